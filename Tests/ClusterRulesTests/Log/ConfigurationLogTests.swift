@@ -21,8 +21,8 @@ struct ConfigurationLogTests {
         var log: ConfigurationLog
         var tag = SessionTag(round: 0, membership: 0)
 
-        init() throws {
-            log = try ConfigurationLog(settings: .init(member: m1, incarnation: 1), image: founding)
+        init(votes: VoteTable = table) throws {
+            log = try ConfigurationLog(settings: .init(member: m1, incarnation: 1), image: .founding(by: n1, payload: [], votes: votes))
             let hello = try #require(sent(by: log.handle(.membership([m1, m2]), at: .zero)).first)
             tag = hello.tag
             _ = log.handle(.delivered(from: m1, hello), at: .zero)
@@ -45,6 +45,14 @@ struct ConfigurationLogTests {
                     Hello(
                         members: [m1, m2], leftOut: leavingOut, incarnation: 2,
                         replica: ReplicaReport(position: position, counts: counts, tables: [table]), witness: report)))
+        }
+        /// The hello that node 1 says at a time, or a tick later when its pulse has come round.
+        mutating func hello(at second: Double) -> Hello? {
+            var said = sent(by: log.handle(.tick, at: .seconds(second)))
+            for pulse in said where pulse.body == .pulse { _ = log.handle(.delivered(from: m1, pulse), at: .seconds(second)) }
+            said += sent(by: log.handle(.tick, at: .seconds(second + 0.1)))
+            for case .hello(let hello) in said.map(\.body) { return hello }
+            return nil
         }
         /// Up to node 1's own promise.
         mutating func begin(_ effects: [ReplicationOutput]) throws {
@@ -139,12 +147,8 @@ struct ConfigurationLogTests {
         var replica = try Replica()
         // Node 2 has the better log, so it coordinates, and is silent for so long that node 1 asks for a round without it.
         _ = replica.hearHello(counts: true, position: Self.better)
-        let round = Self.sent(by: replica.log.handle(.tick, at: .seconds(10)))
-        guard case .hello(let hello)? = round.first?.body else {
-            Issue.record("no hello, but \(round)")
-            return
-        }
-        #expect(hello.leftOut == [n2] && hello.replica.position.promised == 1)
+        let hello = replica.hello(at: 10)
+        #expect(hello?.leftOut == [n2] && hello?.replica.position.promised == 1)
         // Ordered before that hello, so of the session before: no lie was told only if it is ignored.
         let begin = Begin(
             epoch: 3, leader: n2, base: Self.better, baseIsWitness: false, tables: [Self.table],
@@ -164,13 +168,34 @@ struct ConfigurationLogTests {
             return
         }
         #expect(hello.leftOut == [])
-        #expect(Self.sent(by: replica.log.handle(.tick, at: .seconds(21))).isEmpty)
-        let later = Self.sent(by: replica.log.handle(.tick, at: .seconds(23)))
-        guard case .hello(let other)? = later.first?.body else {
-            Issue.record("nobody answers, and it waits on: \(later)")
-            return
-        }
-        #expect(other.leftOut == [n2])
+        _ = replica.log.handle(.delivered(from: Self.m1, asked[0]), at: .seconds(20))
+        #expect(replica.hello(at: 21) == nil)
+        #expect(replica.hello(at: 23)?.leftOut == [n2], "nobody answers, and it waits on")
+    }
+
+    /// Without the rule a starved node left out the healthy leader whenever it woke, and guests on healthy nodes were paused.
+    @Test("Who stood still reads what has come meanwhile before it calls anybody late")
+    func ownSilence() throws {
+        var replica = try Self.follower()
+        let woken = Self.sent(by: replica.log.handle(.tick, at: .seconds(10))).filter { $0.body == .pulse }
+        let probe = try #require(woken.first)
+        #expect(replica.hello(at: 12) == nil, "nothing comes round")
+        var frozenAgain = replica
+        _ = replica.log.handle(.delivered(from: Self.m1, probe), at: .seconds(13))
+        _ = replica.log.handle(.tick, at: .seconds(13))
+        _ = replica.log.handle(.delivered(from: Self.m2, probe), at: .seconds(13))
+        #expect(replica.hello(at: 13.1) == nil, "the leader's pulse was right behind")
+
+        _ = frozenAgain.log.handle(.delivered(from: Self.m1, probe), at: .seconds(13))
+        #expect(Self.sent(by: frozenAgain.log.handle(.tick, at: .seconds(20))).map(\.body) == [.pulse], "what it knows is old")
+    }
+
+    /// Without the rule the node with the only vote stayed out for half a minute at a time, and all guests were ended for want of quorum.
+    @Test("Who was left out waits longer each time, unless the others cannot go on without it", arguments: [true, false])
+    func neededBack(isNeeded: Bool) throws {
+        var replica = try Replica(votes: isNeeded ? VoteTable(nodes: [n1: 1, n2: 0], witness: 0) : Self.table)
+        _ = replica.hearHello(leavingOut: [n1], round: 2)
+        #expect((replica.hello(at: 1.2) != nil) == isNeeded)
     }
 
     /// Without the rule a forced epoch could be under way while the only node that keeps its number from being used again forgot it.
@@ -273,15 +298,11 @@ struct ConfigurationLogTests {
     @Test("Nobody is late while the group delivers nothing")
     func heldUp() throws {
         var replica = try Replica()
-        func hello(at second: Int) -> Hello? {
-            for case .hello(let hello) in Self.sent(by: replica.log.handle(.tick, at: .seconds(second))).map(\.body) { return hello }
-            return nil
-        }
         for second in 1...20 {
             _ = replica.log.handle(.heldUp, at: .seconds(second))
-            #expect(hello(at: second) == nil)
+            #expect(replica.hello(at: Double(second)) == nil)
         }
-        #expect(hello(at: 40)?.leftOut == [n2])
+        #expect(replica.hello(at: 40)?.leftOut == [n2])
     }
 
     /// Without the rule the round was asked for as soon as the group delivered again, although its answer was on the way.

@@ -89,7 +89,11 @@ extension ConfigurationLog {
         gatheringSince = now
         if leavingOut.contains(me) {
             awaitedHello = nil
-            if rejoinAt == nil {
+            let others = members.map(\.node).filter { !leavingOut.contains($0) }
+            if LogSession.lacking(tables, nodes: others, witnessID: tables.last?.witnessID) != nil {
+                // They cannot go on without this node: waiting spares them nothing.
+                rejoinAt = now + patience
+            } else if rejoinAt == nil {
                 rejoinAt = now + rejoinWait + patience
                 rejoinWait = min(rejoinWait * 2, settings.longestRejoinWait)
             }
@@ -121,19 +125,33 @@ extension ConfigurationLog {
 
     /// A member that hangs must not hold up the others: after a deadline somebody asks for a round without it. That is a message like any
     /// other, so all members agree on who takes part.
+    ///
+    /// Everybody seems silent to a node that stood still itself, or whose Corosync did. So it sends a message round first, and believes only
+    /// the silence that is still there a moment after that has come back.
     mutating func leaveOutTheSilent() {
-        guard members.contains(settings.member), awaitedHello == nil, session?.leftOut.contains(me) != true else { return }
-        let leftOut = session?.leftOut ?? []
-        if session.map({ !isComplete($0) }) ?? true {
-            let silent = silent.filter { $0 != me }
-            if !silent.isEmpty, now - gatheringSince >= settings.helloDeadline + patience {
-                gatheringSince = now
-                startRound(leavingOut: (leftOut + silent).sorted())
-            }
-        } else if let leader, leader != me, now - leaderHeardAt >= settings.leaderDeadline + patience {
-            leaderHeardAt = now
-            startRound(leavingOut: (leftOut + [leader]).sorted())
+        guard awaitedHello == nil, let session, !session.leftOut.contains(me) else { return }
+        let late = late(in: session)
+        guard !late.isEmpty else {
+            self.session?.probe = nil
+            return
         }
+        switch session.probe {
+        case .sent: break
+        case .cameRound(let time) where now - time <= settings.pulseInterval:
+            if now - time >= settings.roundTime { startRound(leavingOut: (session.leftOut + late).sorted()) }
+        default:
+            self.session?.probe = .sent
+            send(.pulse)
+        }
+    }
+
+    /// Members that have not been heard by their deadline.
+    private func late(in session: LogSession) -> [NodeID] {
+        guard isComplete(session) else {
+            return now - gatheringSince >= settings.helloDeadline + patience ? silent.filter { $0 != me } : []
+        }
+        guard let leader, leader != me, now - leaderHeardAt >= settings.leaderDeadline + patience else { return [] }
+        return [leader]
     }
 
     mutating func noteForeign(_ tag: SessionTag) {

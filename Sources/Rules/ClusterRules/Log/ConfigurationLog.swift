@@ -21,6 +21,8 @@ public struct ConfigurationLog: Sendable {
         /// A leader that was silent for so long is left out.
         public var leaderDeadline = Duration.seconds(3)
         public var pulseInterval = Duration.milliseconds(500)
+        /// After a ring has stood still, what all members had to say has come round within this time.
+        public var roundTime = Duration.milliseconds(50)
         /// The first wait of a member that was left out before it asks to be let in; it doubles up to ``longestRejoinWait``.
         public var rejoinWait = Duration.seconds(1)
         public var longestRejoinWait = Duration.seconds(30)
@@ -180,6 +182,7 @@ public struct ConfigurationLog: Sendable {
             heard(hello, round: message.tag.round, from: from)
             return
         }
+        if from == settings.member, message.body == .pulse, session?.probe == .sent { session?.probe = .cameRound(at: now) }
         guard isOfSession(message, from: from.node), let session else { return noteForeign(message.tag) }
         if from.node == leader { leaderHeardAt = now }
         guard !session.leftOut.contains(me) else { return }

@@ -38,6 +38,13 @@ struct LogSession: Sendable {
     var leaderCommitted: UInt64 = 0
     /// Delivered proposals that are in no entry yet.
     var proposals: [RequestID: Proposal] = [:]
+    /// The message that this node sent round when another seemed late.
+    var probe: Probe?
+
+    enum Probe: Hashable {
+        case sent
+        case cameRound(at: Duration)
+    }
 
     static func tag(round: UInt64, members: [GroupMember], leftOut: [NodeID]) -> SessionTag {
         var hash = DifferenceHash(from: round)
