@@ -47,6 +47,11 @@ struct HostUpdateTests {
         #expect(broken.phase == "7 failed\n" && broken.calls.split(separator: "\n").count == 1)
     }
 
+    @Test("A host with nothing to install says so")
+    func nothingDue() throws {
+        #expect(try run("look", apt: "exit 0").phase == "7 current\n")
+    }
+
     @Test("What a power cut has broken off is finished first")
     func brokenOff() throws {
         let apt = """
