@@ -136,11 +136,13 @@ private final class StillMachine: Sendable {
         }
         try file.truncate(atOffset: UInt64(memoryMiB) << 20)
         try file.close()
+        try FileManager.default.setAttributes([.ownerAccountID: user.userID], ofItemAtPath: memory)
         process = Process()
-        process.executableURL = URL(filePath: "/usr/bin/qemu-system-x86_64")
+        process.executableURL = URL(filePath: "/usr/bin/setpriv")
         process.arguments =
             [
-                "-nodefaults", "-display", "none", "-S", "-runas", user.name, "-accel", "tcg", "-m", "\(memoryMiB)", "-machine",
+                "--reuid", "\(user.userID)", "--regid", "\(user.groupID)", "--clear-groups", "qemu-system-x86_64",
+                "-nodefaults", "-display", "none", "-S", "-accel", "tcg", "-m", "\(memoryMiB)", "-machine",
                 "q35,memory-backend=memory",
                 "-object", "memory-backend-file,id=memory,size=\(memoryMiB)M,mem-path=\(memory),share=on", "-qmp",
                 "unix:\(folder.controlSocket),server=on,wait=off",
