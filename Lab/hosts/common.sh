@@ -66,7 +66,7 @@ goes_on() {
   [ "$(ticks "$1")" -gt "$before" ]
 }
 # written_once HOST - by the guest's journal, with its disk as that host sees it.
-written_once() { run "$1" "dd if=\$(ls /dev/mapper/apus-*-root) bs=1M count=1 iflag=direct status=none" | "$here/guest/journal.sh" || die "two have written to the disk"; }
+written_once() { run "$1" "dd if=\$(ls /dev/mapper/apus-*-root) bs=1M count=16 iflag=direct status=none" | "$here/guest/journal.sh" || die "two have written to the disk"; }
 # runs_on HOST [MACHINE] - tick, or that one.
 runs_on() { deadline=20 run n1 "apus vm show ${2:-tick} --json" | grep -q "\"owner\" : \"$1\""; }
 

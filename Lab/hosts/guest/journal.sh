@@ -4,7 +4,7 @@
 # Fails when a number is missing, or when a block of an earlier boot lies among those of a later one: then two have written.
 set -euo pipefail
 # Only of those numbers that the guest calls written. A pipe that ends early is no fault.
-{ head -c 1M; cat >/dev/null; } | tail -c +513 | { grep -aoE '(TICK|SINCE) [0-9]{8}' || :; } | awk '
+{ head -c 16M; cat >/dev/null; } | tail -c +513 | { grep -aoE '(TICK|SINCE) [0-9]{8}' || :; } | awk '
   function die(text) { print "Lab/hosts/guest/journal.sh: " text >"/dev/stderr"; failed = 1; exit 1 }
   $1 == "TICK" { tick[++count] = $2 + 0 }
   $1 == "SINCE" { since[count] = $2 + 0 }
