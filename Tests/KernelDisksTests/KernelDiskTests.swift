@@ -40,7 +40,16 @@ private struct FakeSystem {
         }
         try Data((id + "\n").utf8).write(to: URL(filePath: folder + "/dm/uuid"))
         try Data((map + "\n").utf8).write(to: URL(filePath: folder + "/dm/name"))
-        for disk in disks { try Data().write(to: URL(filePath: folder + "/slaves/" + disk)) }
+        for disk in disks { try addPath(disk, to: name) }
+    }
+    func addPath(_ disk: String, to map: String) throws {
+        try Data().write(to: URL(filePath: path + "/block/\(map)/slaves/\(disk)"))
+        try FileManager.default.createDirectory(atPath: path + "/block/\(disk)/holders/\(map)", withIntermediateDirectories: true)
+    }
+    /// As when the session of a path ends.
+    func removePath(_ disk: String, from map: String) throws {
+        try FileManager.default.removeItem(atPath: path + "/block/\(map)/slaves/\(disk)")
+        try FileManager.default.removeItem(atPath: path + "/block/" + disk)
     }
     /// How many reads and writes of a device have no answer.
     func setRequests(_ text: String, of device: String) throws {
@@ -101,6 +110,42 @@ struct KernelDiskTests {
         // A disk that is not there says so, as an array would.
         let gone = try await transport.execute(.testUnitReady, on: try #require(LogicalUnitNumber(9)), within: .seconds(1))
         #expect(gone.sense?.isUnitGone == true)
+    }
+
+    @Test("A disk that was found while its host started has the devices that came later")
+    func latePaths() async throws {
+        let system = try FakeSystem()
+        defer { system.remove() }
+        let transport = KernelTransport(system: system.path)
+        let lun = try #require(LogicalUnitNumber(3))
+        try system.addDisk("sdb", at: "platform/host2/session1/target2:0:0/2:0:0:3", wwid: "naa.6001")
+        _ = try await transport.execute(.reportLUNs(), on: .zero, within: .seconds(1))
+        #expect(transport.disk(lun)?.device == "/dev/sdb")
+        try system.addMap("dm-1", id: "mpath-36001", called: "36001", over: ["sdb"])
+        #expect(transport.disk(lun)?.device == "/dev/dm-1")
+        try system.addDisk("sdc", at: "platform/host3/session2/target3:0:0/3:0:0:3", wwid: "naa.6001")
+        #expect(KernelDisk.all(in: system.path).map(\.device) == ["/dev/dm-1"])
+        try system.addPath("sdc", to: "dm-1")
+        #expect(transport.disk(lun)?.paths == ["/dev/sdb", "/dev/sdc"])
+        #expect(transport.unregisteredPaths(of: lun).contains("/dev/sdc"))
+    }
+
+    @Test("A device whose name went to another disk gets no commands for the first, which stays known without any path")
+    func reusedNames() async throws {
+        let system = try system()
+        defer { system.remove() }
+        let transport = KernelTransport(system: system.path)
+        let (joined, single) = (try #require(LogicalUnitNumber(3)), try #require(LogicalUnitNumber(4)))
+        _ = try await transport.execute(.reportLUNs(), on: .zero, within: .seconds(1))
+        try system.removePath("sdb", from: "dm-1")
+        try system.addDisk("sdb", at: "platform/host5/session3/target5:0:0/5:0:0:8", wwid: "naa.6008")
+        #expect(transport.disk(joined)?.paths == ["/dev/sdc"])
+        try system.removePath("sdc", from: "dm-1")
+        try FileManager.default.removeItem(atPath: system.path + "/block/sdd")
+        try system.addDisk("sdd", at: "platform/host5/session3/target5:0:0/5:0:0:9", wwid: "naa.6009")
+        #expect(transport.disk(single) == nil)
+        #expect(transport.disk(joined)?.device == "/dev/dm-1" && transport.disk(joined)?.paths == [])
+        await #expect(throws: SCSITransportError.self) { try await transport.execute(.testUnitReady, on: joined, within: .seconds(1)) }
     }
 
     @Test("A device of a machine's extents has a name that device-mapper takes, whatever the disk is called")

@@ -167,9 +167,9 @@ struct DiskWork: Sendable {
     }
 
     private func lost(_ reasons: [String]) -> SCSITransportError {
-        SCSITransportError(
-            cause: .refused, outcome: .unknown,
-            description: "\(command.name) got through no path of \(disk.device): \(reasons.joined(separator: "; ")).")
+        let why = reasons.isEmpty ? "it has none" : reasons.joined(separator: "; ")
+        return SCSITransportError(
+            cause: .refused, outcome: .unknown, description: "\(command.name) got through no path of \(disk.device): \(why).")
     }
 
     private func send(_ command: SCSICommand, to path: String) -> PathOutcome {

@@ -31,13 +31,20 @@ public final class KernelTransport: SCSITransport {
     /// - Parameter system: As of ``KernelDisk/all(in:)``.
     public init(system: String = "/sys") { self.system = system }
 
-    public func disk(_ lun: LogicalUnitNumber) -> KernelDisk? { known.withLock { $0.disks[lun] } }
+    /// The disk with this number, and the devices that it has at this moment.
+    public func disk(_ lun: LogicalUnitNumber) -> KernelDisk? {
+        guard let last = known.withLock({ $0.disks[lun] }) else { return nil }
+        if let disk = last.current(in: system) { return disk }
+        _ = look()
+        return known.withLock { $0.disks[lun] }
+    }
 
     /// Looks which disks there are. Each has the number that the array gave it, or the next one that no other disk has.
     private func look() -> [LogicalUnitNumber] {
         let found = KernelDisk.all(in: system)
         return known.withLock { known in
-            known.disks = [:]
+            // Multipath holds writes back for a disk without paths, so that one must not be forgotten.
+            known.disks = known.disks.compactMapValues { $0.current(in: system) }.filter(\.value.paths.isEmpty)
             for disk in found {
                 var number = known.numbers[disk.name]
                 if number == nil {
@@ -128,11 +135,22 @@ public final class KernelTransport: SCSITransport {
     /// Registers a key through paths that lack it.
     ///
     /// - Parameter key: One that is registered through another path.
-    public func register(_ key: ReservationKey, through paths: Set<String>, of lun: LogicalUnitNumber) async throws(SCSITransportError) {
+    /// - Returns: The paths that did not have it before.
+    public func register(
+        _ key: ReservationKey, through paths: Set<String>, of lun: LogicalUnitNumber
+    ) async throws(SCSITransportError) -> Set<String> {
+        // The array keeps the key of a path that was only away. This changes nothing, and is refused on the others.
+        try await send(.register(old: key, new: key, persistent: true), through: paths, of: lun)
+        let lacking = paths.intersection(unregisteredPaths(of: lun))
+        try await send(.registerAndIgnore(new: key, persistent: true), through: lacking, of: lun)
+        return lacking.subtracting(unregisteredPaths(of: lun))
+    }
+
+    private func send(_ action: ReservationAction, through paths: Set<String>, of lun: LogicalUnitNumber) async throws(SCSITransportError) {
         guard var disk = disk(lun) else { return }
         disk.paths = disk.paths.filter(paths.contains)
         guard !disk.paths.isEmpty else { return }
-        let command = SCSICommand.reserve(.registerAndIgnore(new: key, persistent: true))
+        let command = SCSICommand.reserve(action)
         let work = DiskWork(disk: disk, command: command, limit: DiskPatience.change, devices: devices)
         _ = try await Blocking.run("\(command.name) on \(disk.device)", within: DiskPatience.change) { () throws(SCSITransportError) in
             try work.reply()

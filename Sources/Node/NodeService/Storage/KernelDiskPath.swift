@@ -350,9 +350,8 @@ final class KernelDiskSession: ServingSession {
         do {
             // Not after a fence.
             guard try await reservations.keys(until: .now + DiskPatience.question).keys.contains(key) else { return }
-            try await transport.register(key, through: paths, of: unit.lun)
+            let new = try await transport.register(key, through: paths, of: unit.lun)
             let left = transport.unregisteredPaths(of: unit.lun)
-            let new = paths.subtracting(left)
             // Nor during one: that took the key from the other paths, and would have left it here.
             let after = try await reservations.keys(until: .now + DiskPatience.change).keys.count { $0 == key }
             guard after > new.count else {
@@ -360,7 +359,7 @@ final class KernelDiskSession: ServingSession {
                 return logger.error("this node was fenced while it registered through a path", metadata: ["disk": "\(disk)"])
             }
             state.withLock { if $0.units[disk]?.key == key.rawValue { $0.units[disk]?.silentPaths = left } }
-            logger.notice("registered through new paths", metadata: ["disk": "\(disk)", "paths": "\(new.sorted())"])
+            logger.notice("registered through new paths", metadata: ["disk": "\(disk)", "paths": "\(paths.subtracting(left).sorted())"])
         } catch {
             guard unit.silentPaths != paths else { return }
             state.withLock { if $0.units[disk]?.key == key.rawValue { $0.units[disk]?.silentPaths = paths } }

@@ -115,7 +115,7 @@ enum StorageCollector {
     private static func describe(_ disk: inout DiskFacts, _ device: KernelDisk, _ host: HostUseCollector) {
         disk.path = device.map.map { "/dev/mapper/" + $0 } ?? device.device
         disk.pathCount = device.paths.count
-        let name = String(device.paths[0].dropFirst("/dev/".count))
+        let name = String((device.paths.first ?? device.device).dropFirst("/dev/".count))
         disk.transport = transport(name, (try? FileManager.default.destinationOfSymbolicLink(atPath: "/sys/block/" + name)) ?? "")
         // Joined by multipath it comes from an array, whatever is below it.
         if disk.transport == "local" { disk.transport = device.speaksNVMe ? "nvme" : "multipath" }
