@@ -1,8 +1,8 @@
 #!/bin/bash
 # release.sh [PACKAGE.deb...] - three hosts with Debian 12 get Debian 13 by one command, while one guest writes to its disk and another one answers
-# datagrams. The second host loses its power at the worst moment of its upgrade.
+# datagrams. n3 loses its power at the worst moment of its upgrade.
 #
-# Takes packages as test.sh does, and about two hours. Leaves the hosts with KEEP=1. Needs root.
+# Takes packages as test.sh does, and two to three hours. Leaves the hosts with KEEP=1. Needs root.
 . "$(dirname "$(realpath "$0")")/common.sh"
 nodes=(n1 n2 n3)
 client=$("${SWIFT:-swift}" build --package-path "$here/../.." --show-bin-path)/apus-lab-client
