@@ -85,7 +85,7 @@ struct Folder {
     }
 
     func isMultipath(_ device: String) -> Bool { device.hasPrefix("dm-") && text(device + "/dm/uuid")?.hasPrefix("mpath-") == true }
-    /// The devices below one of multipath.
+    /// The devices below one of device-mapper.
     func paths(of map: String) -> [String] { Folder(path + "/\(map)/slaves").entries.sorted() }
     /// The worldwide name of the disk behind a SCSI or NVMe device. The kernel remembers it, so a dead path keeps nobody waiting.
     func identity(of device: String) -> String? { text(device + "/device/wwid") ?? text(device + "/wwid") }

@@ -34,7 +34,10 @@ public final class KernelTransport: SCSITransport {
     /// The disk with this number, and the devices that it has at this moment.
     public func disk(_ lun: LogicalUnitNumber) -> KernelDisk? {
         guard let last = known.withLock({ $0.disks[lun] }) else { return nil }
-        if let disk = last.current(in: system) { return disk }
+        return last.current(in: system) ?? lookedUp(lun)
+    }
+
+    private func lookedUp(_ lun: LogicalUnitNumber) -> KernelDisk? {
         _ = look()
         return known.withLock { $0.disks[lun] }
     }
@@ -63,8 +66,7 @@ public final class KernelTransport: SCSITransport {
         _ command: SCSICommand, on lun: LogicalUnitNumber, within limit: Duration
     ) async throws(SCSITransportError) -> SCSIReply {
         if command.descriptorBlock[0] == Operation.reportLUNs { return reportLUNs() }
-        if disk(lun) == nil { _ = look() }
-        guard let disk = disk(lun) else {
+        guard let disk = disk(lun) ?? lookedUp(lun) else {
             return SCSIReply(status: .checkCondition, sense: SCSISense(key: .illegalRequest, code: 0x2500))
         }
         let change = Operation.changing.contains(command.descriptorBlock[0]) ? known.withLock { $0.beginChange(of: lun) } : nil

@@ -27,7 +27,7 @@ public struct MappedDeviceState: Hashable, Sendable, CustomStringConvertible {
             // Reads and writes (Documentation/block/stat.rst of the kernel).
             let requests = blocks.text(device + "/inflight")?.split(whereSeparator: \.isWhitespace).compactMap { Int($0) } ?? []
             return MappedDeviceState(
-                name: name, disks: Set(Folder(blocks.path + "/\(device)/slaves").entries.map { "/dev/" + $0 }),
+                name: name, disks: Set(blocks.paths(of: device).map { "/dev/" + $0 }),
                 requestCount: requests.reduce(0, +), isSuspended: blocks.text(device + "/dm/suspended") == "1")
         }.sorted { $0.name < $1.name }
     }
