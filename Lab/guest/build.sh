@@ -39,7 +39,7 @@ if [ ! -d "$guest" ]; then
     mkdir "$tmp/modules"
     install -m 0644 "$tmp"/kernel/boot/vmlinuz-* "$tmp/modules/vmlinuz"
     # In load order. llc to 8021q are for VLANs, evdev and button for the power button, the last three for a guest that hangs or is asked.
-    for m in virtio_ring virtio virtio_pci_modern_dev virtio_pci_legacy_dev virtio_pci failover net_failover virtio_net virtio_blk \
+    for m in virtio_ring virtio virtio_pci_modern_dev virtio_pci_legacy_dev virtio_pci failover net_failover virtio_net virtio_blk virtio_balloon \
       llc stp mrp garp 8021q evdev button virtio_console pvpanic pvpanic-mmio; do
       # Debian 13 has them below /usr, and packed; and some are part of its kernel.
       file=$(find "$tmp/kernel" -name "$m.ko" -o -name "$m.ko.xz")

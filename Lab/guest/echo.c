@@ -1,4 +1,4 @@
-/* echo: answers TCP and UDP on port 7, IPv4 and IPv6, many connections at a time, with what was sent. */
+/* echo [PORT]: answers TCP and UDP on port 7 or PORT, IPv4 and IPv6, many connections at a time, with what was sent. */
 #define _GNU_SOURCE
 #include <errno.h>
 #include <netinet/in.h>
@@ -10,7 +10,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-enum { port = 7, room = 65536 };
+enum { room = 65536 };
 
 /* What was read from a connection and is not yet sent back: bytes start..<end of data. */
 struct connection {
@@ -19,7 +19,7 @@ struct connection {
     unsigned char data[room];
 };
 
-static int listening(int kind) {
+static int listening(int kind, int port) {
     int s = socket(AF_INET6, kind | SOCK_NONBLOCK | SOCK_CLOEXEC, 0), on = 1, off = 0;
     struct sockaddr_in6 any = {.sin6_family = AF_INET6, .sin6_port = htons(port), .sin6_addr = IN6ADDR_ANY_INIT};
     /* After a pause, all that was sent meanwhile comes at once, and all answers leave at once: with the usual room the 278th would be
@@ -66,9 +66,10 @@ static int serve(int epoll, struct connection *c) {
     }
 }
 
-int main(void) {
+int main(int argc, char **argv) {
     static unsigned char datagram[room];
-    int streams = listening(SOCK_STREAM), datagrams = listening(SOCK_DGRAM), epoll = epoll_create1(EPOLL_CLOEXEC), on = 1;
+    int port = argc > 1 ? atoi(argv[1]) : 7;
+    int streams = listening(SOCK_STREAM, port), datagrams = listening(SOCK_DGRAM, port), epoll = epoll_create1(EPOLL_CLOEXEC), on = 1;
     watch(epoll, EPOLL_CTL_ADD, streams, EPOLLIN, &streams);
     watch(epoll, EPOLL_CTL_ADD, datagrams, EPOLLIN, &datagrams);
     for (;;) {
