@@ -13,14 +13,14 @@ die() {
 run() { "$hosts" run "$@"; }
 # eventually SECONDS WHAT COMMAND... - until the command succeeds.
 eventually() {
-  local end=$((SECONDS + $1)) what=$2; shift 2
-  until "$@" >/dev/null 2>&1; do [ $SECONDS -lt $end ] || die "$what: not in time"; sleep 1; done
+  local end=$((SECONDS + $1)) what=$2 output; shift 2
+  until output=$("$@" 2>&1); do [ $SECONDS -lt $end ] || die "$what: not in time${output:+. Last output: $output}"; sleep 1; done
 }
 
-# form_cluster [--nvme] [PACKAGE.deb...] - the hosts of `nodes` with these packages, a cluster of them, and the volumes vms and more.
+# form_cluster [--nvme|--kvm] [PACKAGE.deb...] - the hosts of `nodes` with these packages, a cluster of them, and the volumes vms and more.
 form_cluster() {
   protocol=()
-  [ "${1:-}" != --nvme ] || { protocol=(--nvme); shift; }
+  case ${1:-} in --nvme | --kvm) protocol=("$1"); shift ;; esac
   packages=("$@")
   [ $# != 0 ] || packages=("$here"/../../build-packages/${DEBIAN:+$DEBIAN/}*.deb)
   [ -e "${packages[0]}" ] || die "there are no packages; build them with \`make package\` or Lab/hosts/packages.sh"
@@ -33,9 +33,10 @@ form_cluster() {
   step "forming a cluster"
   tokens=
   for host in "${nodes[@]:1}"; do
-    eventually 60 "$host's node service" run "$host" "apus node token"
+    eventually 180 "$host's node service" run "$host" "apus node token"
     tokens+=" --token $(run "$host" "apus node token" 2>/dev/null | head -n 1)"
   done
+  eventually 180 "n1's node service" run n1 "apus disk list"
   deadline=300 run n1 "apus cluster create hosts --nodes $(IFS=,; echo "${nodes[*]}") $tokens --skip-validation"
   for volume in 2:vms 3:more; do
     disk=$(run n1 "apus disk list" | awk -v lun=${volume%:*} '$1 == lun {print $2}')

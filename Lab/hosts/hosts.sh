@@ -1,7 +1,8 @@
 #!/bin/bash
 # hosts.sh COMMAND... - real Debian hosts as emulated machines: the nodes n1 to n3, and san, whose disks they share.
 #
-#   up [--nvme] [HOST...]          starts n1, n2 and san, or these; takes two or three minutes. The disks come by iSCSI, or by NVMe over TCP
+#   up [--nvme|--kvm] [HOST...]    starts n1, n2 and san, or these; takes two or three minutes. The disks come by iSCSI, or by NVMe over TCP.
+#                                  With --kvm the nodes have an AMD CPU with SVM, and so a working /dev/kvm
 #   down                           ends them and removes everything
 #   status                         which run, and how many paths to the SAN each node has
 #   run HOST COMMAND...            as root; `run HOST` alone opens a shell
@@ -16,6 +17,7 @@
 #   power-on HOST                  and waits until it is up
 #
 # Needs root and what `make setup` installs. DEBIAN=trixie starts hosts with Debian 13. APUS_HOSTS_MEMORY is the memory of a node in MiB, 1536 unless told otherwise.
+# APUS_HOSTS_CPUS is the number of CPUs of a node (default: 1).
 set -euo pipefail
 here=$(dirname "$(realpath "$0")")
 . "$here/archive.sh"
@@ -26,9 +28,12 @@ hosts=("${nodes[@]}" san)
 networks=(cluster0 storage0 storage1 machine0)
 disks=(witness data1 data2)       # of the SAN
 target=iqn.2025-01.io.apus.lab:hosts.san
+# TCG emulates AMD's SVM with nested paging. It lacks vme and the mitigation flags, which guests expect; x-force-features reports them anyway.
+svm_cpu=EPYC,+svm,+npt,+vme,+ibpb,+amd-ssbd,+amd-stibp,+virt-ssbd
+svm_cpu+=,-rdseed,-sha-ni,-fxsr-opt,-misalignsse,-3dnowprefetch,-osvw,-topoext,-nrip-save,-xsavec,x-force-features=on
 
 die() { echo "Lab/hosts/hosts.sh: $*" >&2; exit 1; }
-usage() { sed -n 2,18p "$0" >&2; exit 64; }
+usage() { sed -n 2,20p "$0" >&2; exit 64; }
 inside() { ip netns exec $space "$@"; }
 
 # number HOST - its place in the addresses.
@@ -71,11 +76,12 @@ make_networks() {
 
 make_state() {
   local image
-  image=$("$here/image.sh" "${DEBIAN:-bookworm}")
+  image=$("$here/image.sh" "${DEBIAN:-bookworm}" "$([ "$1" != kvm ] || echo kvm)")
   mkdir -m 700 "$state" "$state/share"
   chmod 755 "$state/share"
   cp --sparse=always "$image"/{disk.img,id} "$state/"
   if [ "$1" = nvme ]; then cp -r "$("$here/nvme.sh")" "$state/nvme"; fi
+  [ "$1" != kvm ] || touch "$state/kvm"
   truncate -s 64M "$state/witness.lun"
   truncate -s 4G "$state/data1.lun" "$state/data2.lun"
   cat >"$state/ssh" <<CONF
@@ -120,20 +126,21 @@ CONF
 
 # boot HOST - starts its machine and returns.
 boot() {
-  local host=$1 n memory i=0 network device=() disk unit words
+  local host=$1 n memory i=0 network device=() disk unit words cpu=Nehalem cpus=${APUS_HOSTS_CPUS:-1}
   n=$(number "$host") memory=${APUS_HOSTS_MEMORY:-1536}
   rm -f "$state/$host.ssh"        # the last boot's connection
   [ -e "$state/$host.disk" ] || cp --sparse=always "$state/disk.img" "$state/$host.disk"
   words="root=/dev/vda console=ttyS0 quiet mitigations=off nokaslr norandmaps audit=0 apparmor=0 net.ifnames=0"
   words+=" lab.id=$n systemd.hostname=$host systemd.machine_id=0000000000000000000000000000000$n"
   if [ "$host" = san ]; then
-    memory=512
+    memory=512 cpus=1
     for unit in corosync.service nvmf-autoconnect.service open-iscsi.service {iscsid,multipathd}.{socket,service}; do words+=" systemd.mask=$unit"; done
     for disk in "${disks[@]}"; do device+=(-drive "id=$disk,file=$state/$disk.lun,if=virtio,format=raw,cache=unsafe,discard=unmap"); done
   else
     # The machine type's own watchdog would be /dev/watchdog on some starts, and this one on others.
     words+=" modprobe.blacklist=iTCO_wdt"
     device+=(-device i6300esb -action watchdog=reset)
+    ! has_kvm || cpu=$svm_cpu
   fi
   if [ "$host" = san ] && is_nvme; then
     # That kernel has no 9p.
@@ -150,7 +157,7 @@ boot() {
   done
   # A raw disk: what the host has written is in this machine's memory when the process is killed, as if the disk had taken it.
   inside nice -n 19 qemu-system-x86_64 -daemonize -pidfile "$state/$host.pid" -name "$host" \
-    -machine q35 -accel tcg,tb-size=1024 -cpu Nehalem -smp 1 -m "$memory" -nodefaults -no-user-config -display none \
+    -machine q35 -accel tcg,tb-size=1024 -cpu "$cpu" -smp "$cpus" -m "$memory" -D "$state/$host.qemu" -nodefaults -no-user-config -display none \
     -drive "file=$state/$host.disk,if=virtio,format=raw,cache=unsafe,discard=unmap" -device virtio-rng-pci \
     -virtfs "local,path=$state/share,mount_tag=share,security_model=none,readonly=on" \
     -serial "file:$state/$host.log" -qmp "unix:$state/$host.qmp,server=on,wait=off" "${device[@]}" \
@@ -179,6 +186,7 @@ connect() {
 }
 is_connected() { remote "$1" "iscsiadm -m node -T $target >/dev/null 2>&1 || grep -qs traddr=10.90 /etc/nvme/discovery.conf"; }
 is_nvme() { [ -d "$state/nvme" ]; }
+has_kvm() { [ -e "$state/kvm" ]; }
 has_paths() { [ "$(paths "$1")" = "2 2 2" ]; }
 # paths NODE - how many paths to each disk work.
 paths() {
@@ -192,18 +200,20 @@ paths() {
 }
 
 up() {
-  local protocol=iscsi chosen host
-  [ "${1:-}" != --nvme ] || { protocol=nvme; shift; }
+  local variant=plain chosen host
+  case ${1:-} in --nvme | --kvm) variant=${1#--}; shift ;; esac
   chosen=("$@")
   [ -e /dev/net/tun ] || die "this machine has no /dev/net/tun; load the module tun"
   [ $# -gt 0 ] || chosen=(n1 n2 san)
   for host in "${chosen[@]}"; do number "$host" >/dev/null; done
   if ! is_up; then
     [ ! -e "$state" ] && [ ! -e /run/netns/$space ] || down        # half of an earlier one
-    make_state $protocol
+    make_state "$variant"
     make_networks
-  elif [ $protocol = nvme ] && ! is_nvme; then
+  elif [ "$variant" = nvme ] && ! is_nvme; then
     die "the hosts that run have their disks by iSCSI; end them with \`$0 down\`"
+  elif [ "$variant" = kvm ] && ! has_kvm; then
+    die "the running hosts have no KVM; remove them with \`$0 down\`"
   fi
   for host in "${chosen[@]}"; do pid "$host" >/dev/null || boot "$host"; done
   for host in "${chosen[@]}"; do await "$host"; done

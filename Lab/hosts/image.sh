@@ -1,6 +1,6 @@
 #!/bin/bash
-# image.sh [RELEASE] - builds what the emulated hosts start from: a Debian with its full kernel, and the packages that Apus needs. The release is
-# bookworm unless told otherwise.
+# image.sh [RELEASE [kvm]] - builds what the emulated hosts start from: a Debian with its full kernel, and the packages that Apus needs. The release is
+# bookworm unless told otherwise. With `kvm` the image also contains the tools that kvm.sh and bench.sh use.
 #
 # Prints the folder that holds it, /var/cache/apus-lab/hosts-RELEASE-HASH, where HASH covers this script, so what is there is never built again:
 #
@@ -10,7 +10,7 @@
 # No loop device. Needs root, for the users in the file system, and a network. Debian packages: mmdebstrap e2fsprogs openssh-client.
 set -euo pipefail
 . "$(dirname "$(realpath "$0")")/archive.sh"
-release=${1:-bookworm}
+release=${1:-bookworm} variant=${2:-}
 
 # What an administrator finds on a host.
 system=(
@@ -20,6 +20,14 @@ system=(
 # What Apus needs from Debian. It is marked as installed automatically: a package that forgets one of these as a dependency loses it
 # at the `apt-get autoremove` that ends `hosts.sh install`.
 needed=(qemu-system-x86 qemu-utils corosync restic fuse3 libiscsi7 libsqlite3-0)
+# Services of the additional packages. They are masked, because tgt would take the SAN's port and bench.sh starts its own libvirtd.
+masked=()
+if [ "$variant" = kvm ]; then
+  system+=(tcpdump openssl libvirt-daemon-system libvirt-clients)
+  # The dependencies of apus-lab. Installing a compiler on an emulated host takes minutes.
+  system+=(busybox-static cpio dosfstools gcc libc6-dev mtools syslinux syslinux-common syslinux-efi tgt)
+  masked=(tgt.service libvirt-guests.service {libvirtd,virtlogd,virtlockd}{.service,.socket,-admin.socket} libvirtd-ro.socket logrotate.timer)
+fi
 # What nobody reads there, and drivers of hardware that QEMU does not give these hosts: an emulated processor needs minutes to install them.
 unwanted=(/usr/share/{doc,man,locale} {,/usr}/lib/modules/\*/kernel/{sound,drivers/{ata,bluetooth,comedi,gpu,hid,hwmon,iio,infiniband,input,media,mtd,net/{ethernet,wireless},platform,staging,usb,video}})
 
@@ -32,7 +40,8 @@ mkdir -p "$cache"
 exec 9>"$cache/.hosts-lock"
 flock -w 1200 9 || die "another build has run for 20 minutes; look for it with \`fuser $cache/.hosts-lock\`"
 
-image=$cache/hosts-$release-$(sha256sum <"$0" | cut -c 1-12)
+name=hosts-${variant:+$variant-}$release
+image=$cache/$name-$(sha256sum <"$0" | cut -c 1-12)
 [ ! -d "$image" ] || { echo "$image"; exit 0; }
 [ "$(id -u)" = 0 ] || die "needs root to build the image"
 echo "Lab/hosts/image.sh: building the hosts' image, about three minutes" >&2
@@ -237,7 +246,7 @@ install -D -m 0600 "$out/id.pub" "$root/root/.ssh/authorized_keys"
 chroot "$root" systemctl -q enable lab-host lab-san ssh
 # Nothing to fetch, nothing to clean up, nobody at a screen: every program that does not start makes an emulated host start sooner.
 for unit in apt-daily.timer apt-daily-upgrade.timer dpkg-db-backup.timer e2scrub_reap.service e2scrub_all.timer \
-  systemd-binfmt.service systemd-update-utmp.service systemd-update-utmp-runlevel.service getty@tty1.service serial-getty@ttyS0.service; do
+  systemd-binfmt.service systemd-update-utmp.service systemd-update-utmp-runlevel.service getty@tty1.service serial-getty@ttyS0.service "${masked[@]}"; do
   ln -sf /dev/null "$root/etc/systemd/system/$unit"
 done
 rm -rf "$root"/var/cache/apt/* "$root"/var/lib/apt/lists/*
@@ -245,6 +254,6 @@ rm -rf "$root"/var/cache/apt/* "$root"/var/lib/apt/lists/*
 truncate -s 8G "$out/disk.img"
 mke2fs -q -F -t ext4 -m 0 -N 200000 -E root_owner=0:0,lazy_itable_init=0 -d "$root" "$out/disk.img" || die "cannot make the file system"
 chmod 755 "$out"
-rm -rf "$cache"/hosts-"$release"-*        # older ones; running hosts have copies
+rm -rf "${cache:?}/$name"-*        # older ones; running hosts have copies
 mv -T "$out" "$image"
 echo "$image"

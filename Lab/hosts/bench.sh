@@ -1,0 +1,175 @@
+#!/bin/bash
+# bench.sh [apus] [libvirt] - compares Apus with libvirt under nested KVM, with vhost-net and kernel disks, and prints rows for Docs/performance.md.
+#
+# Uses the running hosts of `kvm.sh cluster`, on which no other VM should run. Both sides boot the same guest, one after the other, on the same
+# extent of the same LUN. With an argument it measures only that side and keeps the other side's last results. RUNS is the number of load
+# measurements (default: 3), MIGRATIONS that of live migrations (default: 2). Needs root.
+# shellcheck source=Lab/hosts/kvm-common.sh
+. "$(dirname "$(realpath "$0")")/kvm-common.sh"
+KEEP=1
+results=$share/bench
+runs=${RUNS:-3} migrations=${MIGRATIONS:-2} number=3
+command_line='console=ttyS0 quiet cryptomgr.notests mitigations=off init_on_alloc=0 apus.load=/dev/vda'
+
+# measure_load SIDE - appends the guest's network and disk rates to the files SIDE.NAME.
+measure_load() {
+  local run json name
+  for run in $(seq "$runs"); do
+    json=$(at_client timeout 600 "$client" load "$(address_of $number)" --seconds 2) || die "$1: the load measurement failed"
+    echo "$1, load $run/$runs: $json"
+    for name in receiveMbit sendMbit requests read1 read32 write1 write32; do field $name <<<"$json" >>"$results/$1.$name"; done
+  done
+}
+
+# measure_migrations SIDE SOURCE - migrates the guest back and forth with the function migrate_SIDE.
+measure_migrations() {
+  local source=$2 run start milliseconds probe=$results/probes/probe-7.json
+  for run in $(seq "$migrations"); do
+    start_probes "$results/probes" $number 7
+    sleep 3
+    start=$(date +%s%N)
+    "migrate_$1" "$source" "$(other "$source")" || die "$1: the migration failed"
+    milliseconds=$((($(date +%s%N) - start) / 1000000))
+    sleep 5
+    stop_probes
+    echo "$1, migration $run/$migrations: $milliseconds ms, $(cat "$probe")"
+    awk "BEGIN { print $milliseconds / 1000 }" >>"$results/$1.seconds"
+    field gapMaxMs <"$probe" >>"$results/$1.gap"
+    field lost <"$probe" >>"$results/$1.lost"
+    source=$(other "$source")
+  done
+}
+migrate_apus() { on "$1" 600 "apus vm migrate bench --to $2"; }
+migrate_libvirt() { on "$1" 600 "virsh -q migrate --live --tls bench qemu+tcp://$2/system --migrateuri tcp://10.90.0.${2#n}"; }
+
+# create_vm - creates the VM unless it exists. It also reserves the extent that libvirt's guest uses.
+create_vm() {
+  local guest
+  guest=$("$here/../guest/build.sh")
+  install -m 644 "$guest/vmlinuz" "$guest/initrd.zst" "$share/"
+  cat >"$share/bench.yaml" <<YAML
+name: bench
+memory: 256 MiB
+cpu: Nehalem
+machine: pc-q35-7.2
+firmware: { kernel: /srv/share/vmlinuz, initrd: /srv/share/initrd.zst, commandLine: "$command_line" }
+disks: [{ name: root, size: 64 MiB }]
+networks: [{ name: lan, bridge: br0, mac: "$(mac_of $number)" }]
+YAML
+  on n1 300 "apus vm show bench >/dev/null 2>&1 || apus vm create /srv/share/bench.yaml --volume vms" || die "cannot create the VM"
+}
+
+measure_apus() {
+  local host
+  start_vm bench $number
+  host=$(owner bench)
+  expect_kvm "$host" "$(vm_field bench processID "$host")" 1
+  measure_load apus
+  measure_migrations apus "$host"
+  on n1 300 "apus vm stop bench --force" || die "cannot stop the VM"
+}
+
+start_libvirt() {
+  local host offset
+  on n1 300 "apus vm stop bench --force" || die "cannot stop the VM"
+  offset=$(vm_field bench byteOffset) || die "cannot find the VM's disk"
+  openssl req -x509 -newkey rsa:2048 -nodes -days 30 -subj /CN=bench -keyout "$share/ca-key.pem" -out "$share/ca-cert.pem" 2>/dev/null
+  cp "$here/../../Bench/libvirt-node.sh" "$share/"
+  for host in "${nodes[@]}"; do
+    # Apus maps a thick disk in the same way: linearly onto the multipath device of data1.
+    on "$host" 120 "set -e
+      dmsetup create libvirt-bench --table \"0 131072 linear \$(realpath /dev/disk/by-id/dm-uuid-mpath-360014050000000200004000800000000) $((offset / 512))\"
+      systemd-run --quiet --collect --unit apus-bench-libvirt -p PrivateMounts=yes /srv/share/libvirt-node.sh 10.90.0.${host#n} /srv/share" \
+      || die "cannot start libvirtd on $host"
+  done
+  for host in "${nodes[@]}"; do eventually 400 "libvirtd on $host" on "$host" 300 "virsh -q domcapabilities --machine q35 --virttype kvm >/dev/null"; done
+}
+# stop_libvirt - QEMU ends with libvirtd's unit. A host on which nothing was started is no error.
+stop_libvirt() {
+  local host
+  for host in "${nodes[@]}"; do
+    on "$host" 200 "systemctl stop apus-bench-libvirt machine-qemu*.scope 2>/dev/null; rm -rf /run/libvirt
+      [ ! -e /dev/mapper/libvirt-bench ] || dmsetup remove --retry libvirt-bench" || echo "cannot clean up after libvirt on $host" >&2
+  done
+}
+
+measure_libvirt() {
+  trap 'clean_up; stop_libvirt' EXIT
+  start_libvirt
+  cat >"$share/bench.xml" <<XML
+<domain type='kvm'>
+  <name>bench</name>
+  <memory unit='MiB'>256</memory>
+  <vcpu>1</vcpu>
+  <os>
+    <type arch='x86_64' machine='pc-q35-7.2'>hvm</type>
+    <kernel>/srv/share/vmlinuz</kernel>
+    <initrd>/srv/share/initrd.zst</initrd>
+    <cmdline>$command_line</cmdline>
+  </os>
+  <features><acpi/></features>
+  <cpu mode='custom' match='exact' check='none'><model fallback='forbid'>Nehalem</model></cpu>
+  <devices>
+    <disk type='block' device='disk'>
+      <driver name='qemu' type='raw' cache='none' io='native'/>
+      <source dev='/dev/mapper/libvirt-bench'/>
+      <target dev='vda' bus='virtio'/>
+    </disk>
+    <interface type='bridge'>
+      <mac address='$(mac_of $number)'/>
+      <source bridge='br0'/>
+      <model type='virtio'/>
+      <rom enabled='no'/>
+    </interface>
+    <serial type='file'><source path='/run/libvirt/serial.log'/></serial>
+    <rng model='virtio'><backend model='builtin'/></rng>
+    <controller type='usb' model='none'/>
+  </devices>
+</domain>
+XML
+  connect_client $number
+  on n1 300 "virsh -q create /srv/share/bench.xml" || die "libvirt does not start the guest"
+  eventually 400 "libvirt's guest answers the client" answers $number
+  expect_kvm n1 "$(on n1 60 "cat /run/libvirt/qemu/bench.pid")" 1
+  measure_load libvirt
+  measure_migrations libvirt n1
+  trap clean_up EXIT
+  stop_libvirt
+}
+
+# spread FILE - prints the minimum, median and maximum of the numbers in a file.
+spread() { sort -g "$1" | awk '{ v[NR] = $1 } END { print v[1], (v[int((NR + 1) / 2)] + v[int(NR / 2) + 1]) / 2, v[NR] }'; }
+# row NAME UNIT RESULT PEER GOAL - prints a row with the columns of apus-bench. GOAL is "ratio >= N", "ratio <= N" or "max = 0".
+row() {
+  [ -s "$results/apus.$3" ] && [ -s "$results/libvirt.$3" ] || return 0
+  echo "$(spread "$results/apus.$3") $(spread "$results/libvirt.$3") $5" |
+    awk -v name="$1" -v unit="$2" -v peer="$4" -v goal="$5" -v runs="$(wc -l <"$results/apus.$3")" '{
+      ratio = $5 == 0 ? "-" : sprintf("%.2f", $2 / $5)
+      met = $7 == "max" ? $3 == 0 : $5 != 0 && ($8 == ">=" ? $2 / $5 >= $9 : $2 / $5 <= $9)
+      printf "| nested-%s | %s | %d | %g / %g / %g | %s | %g / %g / %g | %s | %s | %s |\n", name, unit, runs, $1, $2, $3, peer, $4, $5, $6, ratio, goal,
+        met ? "yes" : "**no**"
+    }'
+}
+
+sides=("$@")
+[ $# != 0 ] || sides=(apus libvirt)
+for side in "${sides[@]}"; do [[ $side =~ ^(apus|libvirt)$ ]] || { sed -n 2,6p "$0" >&2; exit 64; }; done
+[ -x "$client" ] || { echo "Lab/hosts/bench.sh: there is no KVM cluster; start one with \`Lab/hosts/kvm.sh cluster\`" >&2; exit 1; }
+trap clean_up EXIT
+mkdir -p "$results"
+create_vm
+for side in "${sides[@]}"; do
+  step "$side"
+  rm -f "$results/$side".*
+  "measure_$side"
+done
+step "done"
+row guest-net-receive Mbit/s receiveMbit libvirt "ratio >= 1"
+row guest-net-send Mbit/s sendMbit libvirt "ratio >= 1"
+row guest-net-requests requests/s requests libvirt "ratio >= 1"
+for operation in read write; do
+  for depth in 1 32; do row "guest-disk-$operation-$depth" IOPS "$operation$depth" libvirt "ratio >= 0.95"; done
+done
+row live-idle-256M s seconds "virsh --tls" "ratio <= 0.25"
+row live-idle-256M-gap ms gap "virsh --tls" "ratio <= 0.5"
+row live-idle-256M-lost datagrams lost "virsh --tls" "max = 0"
