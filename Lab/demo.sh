@@ -2,9 +2,10 @@
 # demo.sh - a machine boots from the SAN, moves between two nodes while a client talks to it, leaves one that is drained, and comes back when
 # the other loses power.
 #
-#   [KEEP=1] [BIN=.build/debug] Lab/demo.sh            in the sources; the package apus-lab has it as /usr/share/apus/lab/demo.sh
+#   [KEEP=1] [INTERVAL_MS=2] [BIN=.build/debug] Lab/demo.sh    in the sources; the package apus-lab has it as /usr/share/apus/lab/demo.sh
 #
 # KEEP=1 leaves the lab up at the end. Prints a story for people; everything is measured in this run.
+# INTERVAL_MS is the time between two requests of the client. Raise it on a very slow host.
 set -euo pipefail
 lab=$(dirname "$(realpath "$0")")
 [ "$lab" != /usr/share/apus/lab ] || BIN=${BIN:-/usr/bin}
@@ -37,20 +38,30 @@ TEXT
 trap finish EXIT
 trap 'exit 130' INT TERM
 
-# How long the client talks to the machine around each migration, in seconds.
-talk=10
+interval=${INTERVAL_MS:-2}
 
 # value FILE KEY: a number out of flat JSON; "-" when it is absent.
 value() { grep -o "\"$2\" *: *[-0-9.]*" "$1" | head -1 | sed 's/.*: *//' | grep . || echo -; }
 round() { if [ "$1" = - ]; then echo -; else printf '%.0f' "$1"; fi; }
 
+# await_answer: prints dots until the VM answers the client. Fails after five minutes.
+await_answer() {
+  local end=$((SECONDS + 300))
+  until timeout 15 "$apus" lab exec --prefix $prefix client -- "$peer" echo $address --seconds 1 >"$work/answer.json" 2>/dev/null \
+    && [ "$(value "$work/answer.json" answers)" -gt 0 ]; do
+    [ $SECONDS -lt $end ] || return 1
+    printf .; sleep 0.1
+  done
+}
+
 say "1. A data centre: a SAN with three disks, four networks, a client, and two nodes that form a cluster"
-timeout 180 "$apus" lab up --prefix $prefix --nodes 2
+timeout 400 "$apus" lab up --prefix $prefix --nodes 2
 APUS_SOCKET=$("$apus" lab path --prefix $prefix n1); export APUS_SOCKET
 "$apus" cluster status
+"$apus" node list
 
 say "2. A machine on the Cluster Shared Volume"
-"$lab/guest/image.sh" "$work/guest.img" apus.journal=10
+"$lab/guest/image.sh" "$work/guest.img" apus.journal=$((5 * interval))
 cat >"$work/$vm.yaml" <<YAML
 name: $vm
 uuid: 6f1b6c6a-3a0e-4a55-9c1e-2f7d1c0e8a10
@@ -65,22 +76,19 @@ YAML
 "$apus" vm create "$work/$vm.yaml" --image "$work/guest.img"
 "$apus" vm start $vm
 printf 'It boots from the SAN '
-for _ in $(seq 120); do
-  timeout 5 "$apus" lab exec --prefix $prefix client -- "$peer" echo $address --seconds 1 >"$work/first.json" 2>/dev/null \
-    && [ "$(value "$work/first.json" answers)" -gt 0 ] && break
-  printf .; sleep 0.5
-done
-[ "$(value "$work/first.json" answers)" -gt 0 ] || { echo; echo "The machine does not answer." >&2; exit 1; }
+await_answer || { echo; echo "The machine does not answer." >&2; exit 1; }
 echo " and answers the client at $address."
 
 # move NAME ARGUMENTS...: one migration, with a TCP and a UDP conversation from before to after.
 move() {
   name=$1; shift
-  "$apus" lab exec --prefix $prefix client -- "$peer" echo $address --seconds $talk >"$work/$name-tcp.json" & tcp=$!
-  "$apus" lab exec --prefix $prefix client -- "$peer" udp $address --seconds $talk >"$work/$name-udp.json" & udp=$!
+  "$apus" lab exec --prefix $prefix client -- "$peer" echo $address --interval-ms "$interval" >"$work/$name-tcp.json" & tcp=$!
+  "$apus" lab exec --prefix $prefix client -- "$peer" udp $address --interval-ms "$interval" >"$work/$name-udp.json" & udp=$!
   sleep 1.5
-  timeout 120 "$apus" vm migrate $vm "$@"
-  echo "The client goes on talking until $talk s are over."
+  timeout 300 "$apus" vm migrate $vm "$@"
+  # A late TCP retransmission belongs to the migration that caused it.
+  sleep 3
+  kill $tcp $udp
   wait $tcp $udp
   "$apus" migration list --json >"$work/$name.json"
 }
@@ -95,21 +103,16 @@ say "5. Live migration back to n1, while the client talks to it"
 move live --to n1
 
 say "6. Work on n1: its machines leave it first"
-timeout 120 "$apus" node pause n1 --drain
+timeout 300 "$apus" node pause n1 --drain
 "$apus" node resume n1
 
 say "7. n2 loses power, with the machine on it"
 "$apus" lab kill --prefix $prefix n2
 cut=$(date +%s%N)
 printf 'The client asks for the machine '
-for _ in $(seq 200); do
-  timeout 5 "$apus" lab exec --prefix $prefix client -- "$peer" echo $address --seconds 1 >"$work/back.json" 2>/dev/null \
-    && [ "$(value "$work/back.json" answers)" -gt 0 ] && break
-  printf .
-done
+await_answer || { echo; echo "The machine does not come back." >&2; "$apus" events >&2; exit 1; }
 # The last second was spent talking.
 away=$((($(date +%s%N) - cut) / 1000000 - 1000))
-[ "$(value "$work/back.json" answers)" -gt 0 ] || { echo; echo "The machine does not come back." >&2; "$apus" events >&2; exit 1; }
 echo " and has it back after $away ms, on n1. What happened:"
 "$apus" events | tail -5
 "$apus" vm list
@@ -134,6 +137,6 @@ row "datagrams sent" "$(value "$work/quick-udp.json" sent)" "$(value "$work/live
 row "datagrams lost" "$(value "$work/quick-udp.json" lost)" "$(value "$work/live-udp.json" lost)"
 row "frames handed over" "$(value "$work/quick.json" forwardedFrames)" "$(value "$work/live.json" forwardedFrames)"
 row "memory sent" "$(($(value "$work/quick.json" transferredBytes) >> 20)) MiB" "$(($(value "$work/live.json" transferredBytes) >> 20)) MiB"
-[ $broken = no ] || { echo "The disk journal is broken." >&2; exit 1; }
+[ "$broken" = no ] || { echo "The disk journal is broken." >&2; exit 1; }
 row "away after the power cut" "" "$away ms"
 echo "disk journal: whole, one writer at a time"
