@@ -97,27 +97,13 @@ struct LabTests {
         try await LabBuilder.down(prefix: "ltc")
     }
 
-    /// The `apus` program beside this one, if it knows `lab`.
-    private static let program: String? = {
-        guard let beside = try? LabTools.find().apusd else { return nil }
-        let path = (beside as NSString).deletingLastPathComponent + "/apus"
-        let process = Process()
-        process.executableURL = URL(fileURLWithPath: path)
-        process.arguments = ["lab", "down", "--prefix", "ltk", "--json"]
-        process.standardOutput = FileHandle.nullDevice
-        process.standardError = FileHandle.nullDevice
-        guard (try? process.run()) != nil else { return nil }
-        process.waitUntilExit()
-        return process.terminationStatus == 0 && Traces(prefix: "ltk").found.isEmpty ? path : nil
-    }()
-
     @Test(
         "Whoever builds a lab may be killed at any time: down leaves nothing",
-        .enabled(if: program != nil, "The program apus has no lab commands."), .timeLimit(.minutes(2)),
+        .timeLimit(.minutes(2)),
         arguments: [10, 30, 60, 100, 150, 200, 300, 400, 600, 900])
     func killedBuilder(milliseconds: Int) async throws {
         let process = Process()
-        process.executableURL = URL(fileURLWithPath: try #require(Self.program))
+        process.executableURL = URL(filePath: try LabTools.find().apusd).deletingLastPathComponent().appending(path: "apus")
         process.arguments = ["lab", "up", "--prefix", "ltk", "--nodes", "4", "--bare"]
         process.standardOutput = FileHandle.nullDevice
         process.standardError = FileHandle.nullDevice

@@ -38,7 +38,7 @@ struct TurnsTests {
     }
 
     @Test("The node looks after a machine beside a copy of its disks, unless it reads them itself")
-    func besideCopy() {
+    func besideCopy() throws {
         var turns = Turns()
         let (copy, _) = turns.ask(for: .copy)
         #expect(turns.takeIfFree(for: .look) == nil, "nothing may start it")
@@ -52,7 +52,8 @@ struct TurnsTests {
         turns.end(look)
         #expect(turns.has(copy) == true)
         // The QEMU that copied was ended.
-        guard let second = turns.takeIfFree(for: .look) else { return }
+        let taken = turns.takeIfFree(for: .look)
+        let second = try #require(taken)
         turns.endCopy()
         turns.end(second)
         #expect(turns.has(copy) == false && turns.isFree)

@@ -14,9 +14,10 @@ struct HTMLReportTests {
         "caption", "thead", "tbody", "tr", "th", "td", "details", "summary", "code", "footer",
     ]
 
-    @Test("Well-formed for any number of nodes, with every landmark and heading", arguments: [1, 2, 3, 8], [false, true])
+    @Test(
+        "Well-formed for any number of nodes, with every landmark and heading",
+        arguments: [(1, false), (2, false), (2, true), (3, false), (3, true), (8, false), (8, true)])
     func wellFormed(nodes: Int, faulty: Bool) throws {
-        guard nodes > 1 || !faulty else { return }
         let run = try SampleRun.make(nodes: nodes, faulty: faulty)
         let text = HTMLReport.text(of: run)
         // Where somebody who works on the page finds it.

@@ -60,10 +60,9 @@ struct LogMessageCodecTests {
         #expect(throws: CodingError.unknownKind(200)) { try LogMessageCodec.decode(bytes) }
     }
 
-    @Test("Giant lengths and counts reserve nothing", arguments: bodies.indices)
+    @Test("Giant lengths and counts reserve nothing", arguments: bodies.indices.filter { bytes(bodies[$0]).count > 22 })
     func giantLengths(index: Int) {
         let whole = Self.bytes(Self.bodies[index])
-        guard whole.count > 22 else { return }
         for offset in 18..<whole.count - 3 {
             var bytes = whole
             for place in offset..<offset + 4 { bytes[place] = 0xFF }

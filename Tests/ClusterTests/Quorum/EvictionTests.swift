@@ -84,7 +84,7 @@ struct EvictionTests {
         try await follow(
             try await evicted.destroyCluster(DestroyClusterRequest(name: nil, localOnly: true, force: false)), evicted)
         #expect(try await evicted.membership().state == .free)
-        try await addInterrupted(evicted, by: lab.node("n2"), lookingAt: first)
+        try await addInterrupted(third, by: lab.node("n2"), lookingAt: first)
         try await wait("it votes again", at: first) { $0.votesTotal == 3 && $0.votesPresent == 3 }
 
         // The end: one node is off, and is left out only by force; another takes part, but nobody can tell it.
@@ -149,19 +149,23 @@ struct EvictionTests {
     }
 
     /// The node that adds another one is killed in the middle: both are as before, and the same order works afterwards.
-    private func addInterrupted(_ newcomer: NodeClient, by driver: LabNode, lookingAt witness: LabNode) async throws {
+    private func addInterrupted(_ node: LabNode, by driver: LabNode, lookingAt witness: LabNode) async throws {
+        let newcomer = NodeClient(socketPath: node.apiSocket).waiting(.seconds(30))
         let client = NodeClient(socketPath: driver.apiSocket).waiting(.seconds(30))
-        _ = try await client.addNode(AddNodeRequest(token: try await newcomer.makeToken(TokenRequest()).token))
-        // It is in the configuration some seconds before it is told to become a member.
+        let change = try await client.addNode(AddNodeRequest(token: try await newcomer.makeToken(TokenRequest()).token))
+        // Stop the new node after its first response, so that it cannot become a member before the driver is killed.
+        for try await progress in try await client.followChange(change.id)
+        where progress.steps.contains(where: { $0.text.contains("answers at") }) {
+            break
+        }
+        try #require(node.signal(SIGSTOP, processesNamed: "apusd") == 1)
         try await wait("it is in the configuration", at: witness) { $0.nodes.contains { $0.name == Self.n3 } }
         #expect(driver.signal(SIGKILL, processesNamed: "apusd") == 1)
-        try await wait("the addition is over", at: witness) { report in
-            guard let found = report.nodes.first(where: { $0.name == Self.n3 }) else { return report.isOpen }
-            return found.votes == 1
-        }
+        #expect(node.signal(SIGCONT, processesNamed: "apusd") == 1)
+        try await wait("the addition is rolled back", at: witness) { $0.isOpen && $0.nodes.map(\.name) == [Self.n1, Self.n2] }
         try await driver.waitForService(seconds: 90)
-        // On a slow machine it was told before the kill, and is a member now.
-        guard try await newcomer.membership().state == .free else { return }
+        let state = try await newcomer.membership().state
+        try #require(state == .free)
         let token = try await newcomer.makeToken(TokenRequest()).token
         try await wait("the node that adds takes part again", at: driver) { $0.isOpen && $0.nodes.map(\.name) == [Self.n1, Self.n2] }
         try await follow(try await client.addNode(AddNodeRequest(token: token)), client)

@@ -5,6 +5,7 @@ import Foundation
 import Lab
 import LabTesting
 import NodeClient
+import Synchronization
 import Testing
 
 /// A lab, and a browser in its network.
@@ -20,6 +21,8 @@ struct ConsoleStage: Sendable {
     /// On `n1`, as the node sees it.
     static let image = "/var/lib/apus/guest.img"
     private static let port = 7_061
+    /// The last byte of the next VM's MAC address.
+    private static let nextMACByte = Atomic<UInt8>(16)
 
     let lab: Lab
     let browser: Browser
@@ -59,7 +62,7 @@ struct ConsoleStage: Sendable {
         let client = try client("n1")
         let name = VMName(unchecked: name)
         if try await !client.machines().contains(where: { $0.machine.name == name }) {
-            let number = UInt8.random(in: 10..<250)
+            let number = Self.nextMACByte.add(1, ordering: .relaxed).oldValue
             let definition = VMDefinition(
                 name: name, id: UUID(), memoryMiB: 128, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2", firmware: .bios,
                 disks: [VMDisk(name: "system", byteCount: 64 << 20)],
