@@ -57,14 +57,22 @@ extension MigrationTests {
                 definition.interfaces[0].hasMACFilter = isOn ? true : nil
                 _ = try await machine.client().changeMachine(machine.name, ChangeMachineRequest(definition: definition, basis: basis))
             }
-            func isHeard(within seconds: Double = 60) async throws -> Bool {
+            func isHeard(within seconds: Double) async throws -> Bool {
                 try await eventually(within: seconds) { try await machine.answers() }
             }
+            // The client would keep the previous MAC address in its ARP cache for up to 50 s.
+            func isHeard(from mac: String) async throws -> Bool {
+                try await eventually(within: 60) {
+                    let flushed = try await machine.lab.client.exec(["ip", "neighbor", "flush", "to", machine.address.v4])
+                    guard flushed.isSuccess else { throw Unexpected("\(flushed)") }
+                    guard try await machine.answers() else { return false }
+                    return try await machine.lab.client.exec(["ip", "neighbor", "show", "to", machine.address.v4]).output.contains(mac)
+                }
+            }
+            let foreign = "52:54:00:99:99:99"
             try await filter(false)
-            try await use(mac: "52:54:00:99:99:99")
-            // Until the client has asked for its new address.
-            _ = try await eventually(within: 10) { try await !machine.answers() }
-            #expect(try await isHeard())
+            try await use(mac: foreign)
+            #expect(try await isHeard(from: foreign))
             try await filter(true)
             #expect(try await !isHeard(within: 3))
             let flushed = try await machine.lab.node(node.rawValue).exec(["nft", "flush", "ruleset"])
@@ -76,7 +84,7 @@ extension MigrationTests {
             #expect(isBack)
             #expect(try await !isHeard(within: 3))
             try await use(mac: machine.mac)
-            #expect(try await isHeard())
+            #expect(try await isHeard(from: machine.mac))
         }
     }
 }
