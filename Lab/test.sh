@@ -1,105 +1,151 @@
 #!/bin/bash
-# test.sh - runs every test, after `swift build --build-tests`.
+# test.sh - runs the Swift tests. Build them first with `swift build --build-tests`.
 #
-#   Lab/test.sh [TARGET...]                       for instance Migration, or MigrationTests
-#   SLOWEST=30 Lab/test.sh                        and prints the slowest tests, with what they waited for
-#   ALL=1 Lab/test.sh                             all of it; else the commit chooses an eighth of the fault matrix, and every fourth of the suites with a TestPart
+#   Lab/test.sh                                   the standard set: all tests except those in Tests/extended.txt
+#   ALL=1 Lab/test.sh                             all tests, with all their cases
+#   Lab/test.sh NAME...                           only these targets, suites or tests: Migration, ClusterTests.FailoverTests/frozen
+#   SLOWEST=30 Lab/test.sh                        also prints the slowest tests and what they waited for
 #   APUS_PROGRAMS=.build/release Lab/test.sh      the labs start the programs of `swift build -c release`
 #
-# Goes on after a failure; exits 1 if any test failed.
+# Continues after a failure. The last line is "N passed, N failed, N skipped". Exits 1 if a test failed or none passed.
 set -uo pipefail
-cd "$(dirname "$(realpath "$0")")/.."
-SWIFT=${SWIFT:-swift}
-# Each line is one process, whose tests go in order, and runs what no line above it names.
-# What is wrong with a rule shows before a lab is built.
+cd "$(dirname "$(realpath "$0")")/.." || exit 1
+die() { echo "Lab/test.sh: $*" >&2; exit 1; }
+# The build directory can be outside the checkout, where the programs do not find Lab/ by themselves.
+export APUS_LAB=${APUS_LAB:-$PWD/Lab}
+
+# Each expression is one process. It runs its tests one at a time, except those that an earlier expression matches.
+# Tests without a lab run first: they fail fast, and their CPU load would starve a lab.
 without_lab=(
   'NodeServerTests\.'
-  '(Simulation|ClusterRules|MigrationRules|Membership|ClusterStore|SwitchoverFrames|SCSI|DataPathServer)Tests\.'
+  'SimulationTests\.'
+  '(ClusterRules|MigrationRules|Membership|ClusterStore|SwitchoverFrames|SCSI|DataPathServer)Tests\.'
   '(?!(Cluster|SharedDisks|QEMU|Lab|ValidationLab|Console|Migration|Corosync)Tests\.)'
 )
-# These start real QEMUs, iSCSI targets and namespaces, and mostly wait for them; so several go side by side, in labs of their own, the longest first.
+# These mostly wait for QEMU, iSCSI targets and Corosync, so they run in parallel in separate labs. Keep the longest first.
 with_lab=(
   'ClusterTests\.BackupMonth'
-  'ClusterTests\.(Machine|Failover)Tests'
-  'ClusterTests\.(ThinDisk|Change|DiskMove)Tests'
-  'ClusterTests\.(Three|Four|Five|Many|TwoLink)'
+  'ClusterTests\.CloudImage'
+  'MigrationTests\.(FixedList|MigrationTests/(Command|Crashes|Faults|LostWay|Orders|Refusals|Standstill))'
+  'ClusterTests\.MachineTests'
   'ClusterTests\.(TwoNode|Quorum|Forced|Witness)'
-  'ClusterTests\.'
-  '(SharedDisks|QEMU|Lab)Tests\.'
-  'MigrationTests\.(FixedList|MixedRelease|MigrationTests/(Command|Crashes|Faults|LostWay|Orders|Refusals|Standstill))'
-  'ValidationLabTests\.'
   'ConsoleTests\.'
+  'ValidationLabTests\.'
+  'ClusterTests\.(ThinDisk|DiskMove)Tests'
+  '(SharedDisks|QEMU|Lab)Tests\.'
+  'ClusterTests\.(Windows|Restore)Tests'
+  'MigrationTests\.MixedRelease'
+  'ClusterTests\.FailoverTests'
+  'ClusterTests\.(Three|Four|Five|Many|TwoLink)'
+  'ClusterTests\.ChangeTests'
+  'ClusterTests\.FirstCluster'
+  'ClusterTests\.(Fencing|Eviction)'
+  'ClusterTests\.FailureStorm'
+  'ClusterTests\.'
 )
-# Nothing runs beside these: how long a machine stands still is measured, and a Corosync that waits for the processor loses its token.
+# These run alone: they count lost packets during a migration, and a Corosync that waits for a CPU loses its token.
 alone=('(Migration|Corosync)Tests\.')
-# More would starve each other on a machine that emulates its guests.
-side_by_side=$(($(nproc) + 1))
+# More processes would starve each other on a host that emulates its guests.
+parallel=$(($(nproc) + 1))
 
-if [ -z "${ALL:-}" ] && [ -z "${APUS_PART:-}" ]; then
-  commit=$(git rev-parse --short=7 HEAD 2>/dev/null || echo 0)
-  export APUS_PART=$((0x$commit % 8 + 1))/8
+# `swift test` would lock the build directory and check the whole package for each process, so the script runs the bundle itself.
+bundle=$("${SWIFT:-swift}" build --show-bin-path)/apusPackageTests.xctest || exit 1
+[ -x "$bundle" ] || die "the tests are not built; run \`swift build --build-tests\`"
+all_tests=$("$bundle" --testing-library swift-testing --list-tests | grep -E '^\w+Tests\.') || die "$bundle lists no tests"
+
+# expression_for NAME... - prints a regular expression for these targets, suites and tests. Fails if a name matches no test.
+expression_for() {
+  local name expression expressions=()
+  for name; do
+    # Not \b: Swift's regular expressions see no word boundary at a dot between two letters.
+    expression="${name//./\\.}(?!\\w)"
+    grep -qP "^$expression" <<<"$all_tests" || die "no test matches \"$name\""
+    expressions+=("$expression")
+  done
+  (IFS='|'; echo "${expressions[*]}")
+}
+
+selected='\w'
+if [ $# -gt 0 ]; then
+  names=()
+  for name; do
+    [[ $name == *.* ]] || name=${name%Tests}Tests
+    names+=("$name")
+  done
+  selected=$(expression_for "${names[@]}") || exit 1
 fi
-echo "Part of what runs in turns: ${APUS_PART:-all}"
+mapfile -t names < <(grep -oE '^[^# ]+' Tests/extended.txt)
+extended=$(expression_for "${names[@]}") || die "correct or remove that line of Tests/extended.txt"
+# No test ID starts with a blank.
+if [ -n "${ALL:-}" ]; then excluded=' ' timeout=3600; else excluded=$extended timeout=1500; fi
 
-# What `swift test` starts. That itself lets nobody else test in the same folder meanwhile, and looks through the whole package each time.
-tests=$("$SWIFT" build --show-bin-path)/apusPackageTests.xctest || exit 1
-[ -x "$tests" ] || { echo "There are no tests yet; run \`swift build --build-tests\`." >&2; exit 1; }
-folder=$(mktemp -d)
-# Who ends this ends the tests, also those in the background.
-trap 'kill $(cat "$folder"/*.pid 2>/dev/null) 2>/dev/null; rm -rf "$folder"' EXIT
+# count EXPRESSION - prints how many of the selected tests match.
+count() { grep -cP "^(?=$selected)($1)" <<<"$all_tests"; }
 
-# run TITLE OPTION... - runs the tests that the options choose, tells how it went, and leaves "PASSED FAILED" in a file.
+directory=$(mktemp -d)
+# Stopping this script also stops the tests in the background.
+trap 'kill $(cat "$directory"/*.pid 2>/dev/null) 2>/dev/null; rm -rf "$directory"' EXIT
+
+# run TITLE EXPECTED OPTION... - runs the EXPECTED number of tests in one process, prints the result and writes the counts to a file.
 run() {
-  local title=$1 began=$SECONDS name log status summary count failures passed=0 failed=0; shift
-  name=$(mktemp "$folder/XXXXXX") log=$name.log
-  # Until it is known better: a part that dies must not pass for one that passed.
-  echo "0 1" >"$name.count"
-  timeout --kill-after=10 1500 "$tests" --testing-library swift-testing --no-parallel "$@" >"$log" 2>&1 &
+  local title=$1 expected=$2 began=$SECONDS name log status total passed failed skipped
+  shift 2
+  name=$(mktemp "$directory/XXXXXX")
+  log=$name.log
+  # Counts as a failure if this function is killed.
+  echo "0 1 0" >"$name.count"
+  timeout --kill-after=10 "$timeout" "$bundle" --testing-library swift-testing --no-parallel "$@" >"$log" 2>&1 &
   echo $! >"$name.pid"
   wait $!
   status=$?
   rm "$name.pid"
-  summary=$(grep -E 'Test run with [0-9]+ tests?' "$log" | tail -1)
-  count=$(grep -oE 'with [0-9]+ test' <<<"$summary" | grep -oE '[0-9]+')
+  total=$(grep -aoP 'Test run with \K[0-9]+(?= test)' "$log" | tail -1)
+  passed=$(grep -acP '✔ Test (?!run with [0-9]).* passed after ' "$log")
+  failed=$(grep -acP '✘ Test (?!run with [0-9]).* failed after ' "$log")
+  skipped=$(grep -acP '➜ Test .* skipped[.:]' "$log")
   {
     echo "== $title"
-    if [ $status = 0 ] && [ "${count:-0}" -gt 0 ]; then
-      passed=$count
-      echo "   $count tests passed in $((SECONDS - began)) s"
-    else
-      failures=$(grep -E '^✘ Test .* failed after' "$log" | grep -vc 'Test run with')
-      failed=$((failures > 0 ? failures : 1))
-      passed=$((${count:-0} > failures ? ${count:-0} - failures : 0))
-      grep -E '✘|error:|Fatal|↳' "$log" | cut -c1-1500 | head -60
-      echo "   FAILED (exit code $status) after $((SECONDS - began)) s"
-      [ "${count:-0}" -gt 0 ] || tail -20 "$log"
+    grep -aP '➜ Test .* skipped[.:]' "$log" | cut -c1-300
+    if [ $status != 0 ] || [ "${total:-0}" != "$expected" ] || [ $((passed + skipped)) != "$expected" ]; then
+      failed=$((failed > 0 ? failed : 1))
+      grep -aE '✘|error:|Fatal|↳' "$log" | cut -c1-1500 | head -60
+      [ -n "$total" ] || tail -20 "$log"
+      [ $status != 124 ] || echo "   The process exceeded its limit of $timeout s."
+      echo "   FAILED: exit code $status, $expected tests expected"
     fi
+    echo "   $passed passed, $failed failed, $skipped skipped in $((SECONDS - began)) s"
   } >"$name.out"
   cat "$name.out"
-  echo "$passed $failed" >"$name.count"
+  echo "$passed $failed $skipped" >"$name.count"
 }
 
-# each LIMIT EXPRESSION... - runs a process for each expression, so many side by side; leaves out what ran before.
-above=' '
-each() {
-  local limit=$1 tests_of; shift
-  for tests_of; do
-    while [ "$(jobs -rp | wc -l)" -ge "$limit" ]; do wait -n; done
-    run "$tests_of" --filter "^$tests_of" --skip "^($above)" &
-    above+="|$tests_of"
+# run_groups TITLE LIMIT EXPRESSION... - runs one process for each expression that has tests left, at most LIMIT at a time.
+run_groups() {
+  local title=$1 limit=$2 began=$SECONDS group expected
+  shift 2
+  for group; do
+    expected=$(count "(?!$excluded)($group)")
+    if [ "$expected" -gt 0 ]; then
+      while [ "$(jobs -rp | wc -l)" -ge "$limit" ]; do wait -n; done
+      run "$group" "$expected" --filter "^(?=$selected)($group)" --skip "^($excluded)" &
+    fi
+    excluded+="|$group"
   done
   wait
+  echo "$title: $((SECONDS - began)) s"
 }
 
-if [ $# = 0 ]; then
-  each $side_by_side "${without_lab[@]}"
-  each $side_by_side "${with_lab[@]}"
-  each 1 "${alone[@]}"
-else
-  for target; do run "$target" --filter "^${target%Tests}Tests\\."; done
-fi
+left_out=$(count "$excluded")
+echo "0 0 $left_out" >"$directory/extended.count"
+run_groups 'Tests without a lab' $parallel "${without_lab[@]}"
+run_groups 'Parallel lab tests' $parallel "${with_lab[@]}"
+run_groups 'Lab tests that run alone' 1 "${alone[@]}"
+unassigned=$(count "(?!$excluded)")
+[ "$unassigned" = 0 ] || die "$unassigned tests belong to no group of this script"
 
-[ -z "${SLOWEST:-}" ] || Lab/slowest.sh "$SLOWEST" "$folder"/*.log
-read -r passed failed < <(awk '{ passed += $1; failed += $2 } END { print passed, failed }' "$folder"/*.count)
-echo "$passed passed, $failed failed"
-[ "$failed" = 0 ]
+logs=("$directory"/*.log)
+if [ -n "${SLOWEST:-}" ] && [ -f "${logs[0]}" ]; then Lab/slowest.sh "$SLOWEST" "${logs[@]}"; fi
+[ "$left_out" = 0 ] || echo "Skipped $left_out tests of Tests/extended.txt. \`make test-all\` or ALL=1 runs them."
+read -r passed failed skipped < <(awk '{ p += $1; f += $2; s += $3 } END { print p, f, s }' "$directory"/*.count)
+echo "$passed passed, $failed failed, $skipped skipped"
+[ "$failed" = 0 ] && [ "$passed" -gt 0 ]

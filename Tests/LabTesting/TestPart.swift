@@ -1,24 +1,22 @@
 import Foundation
 
-/// What takes minutes and seldom breaks runs in parts: each run takes another one, which `APUS_PART=2/8` names. Without it all of it runs.
+/// Selects the cases of parameterized tests. `make test` runs a fixed subset, and `make test-all` runs all of them.
+///
+/// To move a whole test or suite to `make test-all`, list it in `Tests/extended.txt`.
 public enum TestPart {
-    private static let current: (part: Int, of: Int)? = {
-        let words = ProcessInfo.processInfo.environment["APUS_PART"]?.split(separator: "/").compactMap { Int($0) } ?? []
-        guard words.count == 2, let part = words.first, let parts = words.last, (1...parts).contains(part) else { return nil }
-        return (part - 1, parts)
-    }()
+    /// Whether this is a run of `make test-all`, which sets `ALL`.
+    public static let isAll = ProcessInfo.processInfo.environment["ALL"]?.isEmpty == false
 
-    /// Whether all of it runs, as by `make test-all`.
-    public static var isAll: Bool { current == nil }
+    /// Returns all cases in `make test-all`, and otherwise only the first.
+    public static func of<Case>(_ cases: [Case]) -> [Case] { isAll ? cases : Array(cases.prefix(1)) }
 
-    /// Of many like cases those of this run.
-    public static func of<Case>(_ cases: [Case]) -> [Case] {
-        guard let current else { return cases }
-        return cases.enumerated().filter { $0.offset % current.of == current.part }.map(\.element)
+    /// Returns all cases in `make test-all`, and otherwise those that satisfy `isStandard`.
+    public static func of<Case>(_ cases: [Case], standard isStandard: (Case) -> Bool) -> [Case] {
+        let standard = cases.filter(isStandard)
+        precondition(!standard.isEmpty, "None of these cases is in the standard set: \(cases)")
+        return isAll ? cases : standard
     }
 
-    /// Whether it is this run that takes a suite, as every fourth does.
-    ///
-    /// - Parameter turn: 0 to 3; what takes long has different ones.
-    public static func isTurn(_ turn: Int) -> Bool { current.map { $0.part % 4 == turn } ?? true }
+    /// The same as ``isAll``. The argument is ignored.
+    public static func isTurn(_ turn: Int) -> Bool { isAll }
 }

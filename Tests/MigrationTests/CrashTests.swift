@@ -8,7 +8,7 @@ import Testing
 
 extension MigrationTests {
     /// Guests that hang, with the devices that tell of it.
-    @Suite(.serialized, .enabled(if: TestPart.isTurn(2)))
+    @Suite(.serialized)
     struct Crashes {
         @Test(
             "A guest that hangs is booted again, also when nobody heard of it; one that only stands still for long is not",

@@ -89,7 +89,14 @@ extension MigrationTests {
             Case(.after, .killSourceService, .onDestination),
         ]
 
-        @Test("It runs on exactly one node, and a retry works", .timeLimit(.minutes(4)), arguments: TestPart.of(cases))
+        /// The cases of `make test`: one for each phase before the end, and both sides of the commit.
+        static let standard: [(Moment, Fault)] = [
+            (.preparing, .killSourceService), (.firstPass, .breakMigrationConnections), (.preSwitchover, .killDestinationQEMU),
+            (.committing, .killSourceQEMU), (.committing, .cutClusterLink), (.resuming, .killDestinationQEMU),
+        ]
+        static let tested = TestPart.of(cases, standard: { test in standard.contains { $0.0 == test.moment && $0.1 == test.fault } })
+
+        @Test("It runs on exactly one node, and a retry works", .timeLimit(.minutes(4)), arguments: tested)
         func fault(_ test: Case) async throws {
             let stage = try Stage.get()
             let machine = stage.machine

@@ -8,7 +8,7 @@ import Testing
 import Validation
 
 /// A cluster whose hosts go from one release of Debian to the next: first n2 gets QEMU, Corosync and libraries of Debian 13, at last n1.
-@Suite(.serialized, .enabled(if: TestPart.isTurn(1)), .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."))
 struct MixedReleaseTests {
     @Test(
         "Nodes get the next release unnoticed; half way machines move, outlive either node, and the hosts pass a validation",

@@ -8,7 +8,7 @@ import Testing
 extension MigrationTests {
     /// A guest that changes memory faster than the link carries it runs on the destination before all its memory is there. Losing an end
     /// in that time loses the memory; it must be said, and the disk must be whole.
-    @Suite(.serialized, .enabled(if: TestPart.isTurn(3)))
+    @Suite(.serialized)
     struct PostCopy {
         enum End: Sendable {
             case moved
@@ -20,11 +20,12 @@ extension MigrationTests {
 
         @Test(
             "Post-copy, and what may go wrong in it", .timeLimit(.minutes(4)),
-            arguments: [
-                ([.breakMigrationConnections], .moved), ([.killSourceService, .breakMigrationConnections], .moved),
-                ([.killDestinationService, .breakMigrationConnections], .moved), ([.killSourceQEMU], .lost),
-                ([.killDestinationQEMU], .lostAndBooted),
-            ] as [([Fault], End)])
+            arguments: TestPart.of(
+                [
+                    ([.breakMigrationConnections], .moved), ([.killSourceService, .breakMigrationConnections], .moved),
+                    ([.killDestinationService, .breakMigrationConnections], .moved), ([.killSourceQEMU], .lost),
+                    ([.killDestinationQEMU], .lostAndBooted),
+                ] as [([Fault], End)]))
         func postCopy(faults: [Fault], expected: End) async throws {
             let stage = try Stage.get()
             let machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 15)

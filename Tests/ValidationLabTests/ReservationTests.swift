@@ -63,10 +63,15 @@ extension ValidationLab {
             try await ground.expectClean(within: 30)
         }
 
+        /// Milliseconds: random in `make test-all`, and otherwise the middle of the range.
+        private static func pause(in range: ClosedRange<Int>) -> Int {
+            TestPart.isAll ? .random(in: range) : (range.lowerBound + range.upperBound) / 2
+        }
+
         @Test("A run that is cancelled at any moment leaves no key and no changed block", .timeLimit(.minutes(5)))
         func cancelled() async throws {
             let ground = try await Ground(luns: [2, 3])
-            for pause in [Int.random(in: 0...1_000), Int.random(in: 1_000...4_000)] {
+            for pause in [Self.pause(in: 0...1_000), Self.pause(in: 1_000...4_000)] {
                 let status = try await ground.stage.start(Self.tests, disks: ground.disks)
                 try await ground.wait(for: status.id) { $0.phase == .testing }
                 try await Task.sleep(for: .milliseconds(pause))
@@ -84,7 +89,7 @@ extension ValidationLab {
             let ground = try await Ground(luns: [2, 3])
             let status = try await ground.stage.start(Self.tests, disks: ground.disks)
             try await ground.wait(for: status.id) { $0.phase == .testing }
-            let pause = Int.random(in: 0...4_000)
+            let pause = Self.pause(in: 0...4_000)
             try await Task.sleep(for: .milliseconds(pause))
             let node = try ground.stage.lab.node(name)
             #expect(node.signal(SIGKILL, processesNamed: "apusd") == 1)

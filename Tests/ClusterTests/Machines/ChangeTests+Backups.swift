@@ -100,7 +100,7 @@ extension ChangeTests {
             let journal = try await copy.journal()
             #expect(journal.good && journal.last >= between && between > before, "\(journal)")
             _ = try await client.startMachine(copy.name)
-            let goesOn = try await eventually(within: 90) { try await copy.journal().last > journal.last }
+            let goesOn = try await copy.journalAdvances(beyond: journal.last, within: 90)
             #expect(goesOn)
             try await copy.delete()
 

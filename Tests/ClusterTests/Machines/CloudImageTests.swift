@@ -7,9 +7,7 @@ import NodeClient
 import Testing
 
 /// A Debian that is made as those for clouds are, with nothing of the lab in it.
-@Suite(
-    .serialized, .machines, .enabled(if: geteuid() == 0, "The lab needs root."),
-    .enabled(if: ProcessInfo.processInfo.environment["ALL"] != nil, "It takes minutes to build and to boot; make test-all does it."))
+@Suite(.serialized, .machinesWithoutBoot, .enabled(if: geteuid() == 0, "The lab needs root."))
 struct CloudImageTests {
     private static let address = "10.77.9.9"
 

@@ -37,7 +37,7 @@ struct DiskMoveTests {
             let status = try await client.moveDisks(of: machine.name, MoveDisksRequest(volume: label))
             #expect(status.state == .running)
             #expect(try await place(of: machine) == disk)
-            let writes = try await eventually(within: 30) { try await machine.journal().last > before.last + 50 }
+            let writes = try await machine.journalAdvances(beyond: before.last + 50, within: 30)
             #expect(writes, "Its guest writes no more.")
             let after = try await machine.journal()
             #expect(after.good && after.boots == before.boots, "\(after)")
@@ -53,7 +53,7 @@ struct DiskMoveTests {
         #expect(try await place(of: machine) == new)
         #expect(try await machine.journal().last == last)
         _ = try await client.startMachine(machine.name)
-        let writes = try await eventually(within: 120, every: 500) { try await machine.journal().last > last }
+        let writes = try await machine.journalAdvances(beyond: last, within: 120)
         #expect(writes)
         _ = try await client.moveDisks(of: machine.name, MoveDisksRequest(volume: "csv1"))
         #expect(try await place(of: machine) == old)
@@ -61,7 +61,7 @@ struct DiskMoveTests {
 
     @Test(
         "A service that is killed in the middle leaves the guest writing, and no room behind", .timeLimit(.minutes(6)),
-        arguments: [20, 200, 300, 450, 900])
+        arguments: TestPart.of([20, 200, 300, 450, 900], standard: { $0 == 300 }))
     func killed(after milliseconds: Int) async throws {
         let machine = try MachinesTrait.get()
         let (old, _) = try await volumes(machine.stage)
@@ -75,7 +75,7 @@ struct DiskMoveTests {
         _ = await order.result
         try await machine.stage.settle()
         let disk = try await place(of: machine)
-        let writes = try await eventually(within: 60) { try await machine.journal().last > before.last + 50 }
+        let writes = try await machine.journalAdvances(beyond: before.last + 50, within: 60)
         if !writes { throw Unexpected("Its guest writes no more. \(await machine.story())") }
         let after = try await machine.journal()
         #expect(after.good && after.boots == before.boots, "\(after)")

@@ -67,7 +67,7 @@ struct FailoverTests {
         for _ in 0..<3 {
             #expect(try machine.stage.node(place).signal(SIGKILL, processesNamed: "apus-diskd") == 1)
             let before = try await machine.journal().last
-            let writes = try await eventually(within: Self.untilStarted) { try await machine.journal().last > before }
+            let writes = try await machine.journalAdvances(beyond: before, within: Self.untilStarted)
             if !writes { throw Unexpected("Its guest does not go on. \(await machine.story())") }
         }
         #expect(try machine.processes(on: place) == process)
@@ -138,7 +138,7 @@ struct FailoverTests {
         }
         if !hasMoved { throw Unexpected(await machine.story()) }
         let before = try await machine.journal().last
-        let writes = try await eventually(within: 60) { try await machine.journal().last > before }
+        let writes = try await machine.journalAdvances(beyond: before, within: 60)
         #expect(writes)
         let bootsThere = try machine.bootCount(on: holder)
         #expect(bootsThere == 0, "its guest was booted anew")

@@ -8,9 +8,7 @@ import Testing
 import Validation
 
 /// `Docs/first-cluster.md`, played as a reader would: each command of the page, in its order, and what the page shows must be seen.
-///
-/// It takes three minutes of what others test, too, so only `make test-all` does it.
-@Suite("The tutorial", .enabled(if: geteuid() == 0 && TestPart.isAll, "`make test-all` plays it, as root."))
+@Suite("The tutorial", .enabled(if: geteuid() == 0, "The lab needs root."))
 struct FirstClusterTests {
     /// For what a reader looks at again until it is there; a guest that boots on a busy machine takes longest.
     private static let patience = 120.0
@@ -63,10 +61,13 @@ struct FirstClusterTests {
 
     /// Runs a command as the page has it; only the lab has another name, so that it does not meet somebody's own.
     private static func run(_ command: String, at place: String, in folder: URL) throws -> String {
-        let programs = (try LabTools.find().apusd as NSString).deletingLastPathComponent
+        let tools = try LabTools.find()
+        let programs = (tools.apusd as NSString).deletingLastPathComponent
         let process = Process()
         process.executableURL = URL(filePath: "/usr/bin/env")
-        var words = ["PATH=\(programs):\(ProcessInfo.processInfo.environment["PATH"] ?? "")", "timeout", "--kill-after=10", "120"]
+        let path = ProcessInfo.processInfo.environment["PATH"] ?? ""
+        // Neither the working directory nor the build directory has to be inside the checkout, so the programs cannot search for Lab/.
+        var words = ["PATH=\(programs):\(path)", "APUS_LAB=\(tools.scripts)", "timeout", "--kill-after=10", "120"]
         if place == "lab" {
             let named = command.replacing("apus lab up", with: "apus lab up --prefix \(labPrefix.own) --owner \(getpid())")
                 .replacing(/apus lab (kill|power-on|down)/) { "\($0.0) --prefix \(labPrefix.own)" }

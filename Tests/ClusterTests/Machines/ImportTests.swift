@@ -4,7 +4,7 @@ import Lab
 import LabTesting
 import Testing
 
-@Suite(.serialized, .machines, .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(.serialized, .machinesWithoutBoot, .enabled(if: geteuid() == 0, "The lab needs root."))
 struct ImportTests {
     @Test("a machine of VMware is imported from its folder, with its disk in parts, and boots", .timeLimit(.minutes(3)))
     func boots() async throws {

@@ -108,10 +108,10 @@ struct MachineTests {
         try await checkJournal(machine)
     }
 
-    @Test("the service of the source is killed around the commit", .timeLimit(.minutes(4)), arguments: HeldMoment.allCases)
+    @Test("the service of the source is killed around the commit", .timeLimit(.minutes(4)), arguments: HeldMoment.tested)
     func sourceServiceKilled(moment: HeldMoment) async throws { try await serviceKilled(moment) { other($0) } }
 
-    @Test("the service of the destination is killed around the commit", .timeLimit(.minutes(4)), arguments: HeldMoment.allCases)
+    @Test("the service of the destination is killed around the commit", .timeLimit(.minutes(4)), arguments: HeldMoment.tested)
     func destinationServiceKilled(moment: HeldMoment) async throws { try await serviceKilled(moment) { $0 } }
 
     private func serviceKilled(_ moment: HeldMoment, at node: (_ destination: NodeName) -> NodeName) async throws {
@@ -130,7 +130,7 @@ struct MachineTests {
 
     @Test(
         "the cluster is cut exactly at the switchover", .timeLimit(.minutes(5)),
-        arguments: HeldMoment.allCases, ["the source holds the witness", "the destination holds it"])
+        arguments: HeldMoment.tested, ["the source holds the witness", "the destination holds it"])
     func cutAtSwitchover(moment: HeldMoment, who: String) async throws {
         let machine = try MachinesTrait.get()
         let holder = try await holder(machine)

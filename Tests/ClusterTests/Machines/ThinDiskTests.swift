@@ -8,7 +8,7 @@ import Testing
 /// Disks that take room as they are written.
 ///
 /// Goal: their guests notice nothing of it, nothing that was written is lost, and a volume that is full loses nothing either.
-@Suite(.serialized, .machines, .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(.serialized, .machinesWithoutBoot, .enabled(if: geteuid() == 0, "The lab needs root."))
 struct ThinDiskTests {
     private let n1 = ClusterStage.n1
     private let n2 = ClusterStage.n2

@@ -10,7 +10,7 @@ import Testing
 ///
 /// Goal: what its TPM keeps is never lost, wherever the machine runs.
 @Suite(
-    .serialized, .enabled(if: TestPart.isTurn(0)), .machines, .enabled(if: geteuid() == 0, "The lab needs root."),
+    .serialized, .machinesWithoutBoot, .enabled(if: geteuid() == 0, "The lab needs root."),
     .enabled(if: FileManager.default.fileExists(atPath: "/dev/fuse"), "A TPM needs /dev/fuse."))
 struct WindowsTests {
     private let n1 = ClusterStage.n1

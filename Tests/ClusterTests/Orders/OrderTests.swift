@@ -108,7 +108,7 @@ struct OrderTests {
         #expect(told)
     }
 
-    @Test("A storm of orders", .timeLimit(.minutes(6)), arguments: Walk.seeds(2))
+    @Test("A storm of orders", .timeLimit(.minutes(6)), arguments: Walk.seeds(TestPart.isAll ? 2 : 1))
     func storm(seed: UInt64) async throws {
         let stage = try await Self.prepare()
         try await OrderStorm(stage, seed: seed).play()

@@ -9,7 +9,7 @@ import Validation
 
 extension ValidationLab {
     /// Goal: whatever ends a validation, and whenever, disks are as they were.
-    @Suite("What validations leave behind", .enabled(if: TestPart.isTurn(0))) struct CleanUp {
+    @Suite("What validations leave behind") struct CleanUp {
         /// Those that write longest.
         static let tests = ["storage/latency", "storage/coherence", "storage/flush", "storage/atomicity"]
 

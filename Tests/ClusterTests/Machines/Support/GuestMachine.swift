@@ -197,6 +197,13 @@ struct GuestMachine: Sendable {
         if !writes { throw Unexpected("Its guest does not write. \(await story())") }
     }
 
+    /// Waits until the journal on the SAN has a record after `record`, and returns whether it has.
+    ///
+    /// Each read stops the guest and verifies the whole journal, so frequent polling would delay the boot that the caller waits for.
+    func journalAdvances(beyond record: UInt64, within seconds: Double, for caller: String = #function) async throws -> Bool {
+        try await eventually(within: seconds, every: 500, for: caller) { try await journal().last > record }
+    }
+
     /// How often the guest said that it had booted, to the QEMU on this node.
     func bootCount(on node: NodeName) throws -> Int {
         let text = try String(contentsOfFile: folder(on: node) + "/serial.log", encoding: .utf8)
@@ -274,6 +281,9 @@ struct GuestMachine: Sendable {
 enum HeldMoment: String, CaseIterable, Sendable, CustomTestStringConvertible {
     case preSwitchover = "pre-switchover"
     case committing, resuming
+
+    /// The cases of this test run.
+    static let tested = TestPart.of(allCases, standard: { $0 == .committing })
 
     var testDescription: String { rawValue }
     var phase: MigrationPhase {

@@ -8,6 +8,9 @@ import Testing
 struct MachinesTrait: SuiteTrait, TestScoping {
     @TaskLocal static var machine: GuestMachine?
 
+    /// Whether the suite's VM is started.
+    var bootsMachine = true
+
     static func get() throws -> GuestMachine { try #require(machine, "This test runs without its lab.") }
 
     func provideScope(for test: Test, testCase: Test.Case?, performing function: @Sendable () async throws -> Void) async throws {
@@ -19,8 +22,10 @@ struct MachinesTrait: SuiteTrait, TestScoping {
             try await GuestMachine.prepare(stage)
             let machine = GuestMachine(stage, number: 1)
             try await machine.create()
-            _ = try await machine.client(ClusterStage.n1).startMachine(machine.name)
-            try await machine.waitForGuest()
+            if bootsMachine {
+                _ = try await machine.client(ClusterStage.n1).startMachine(machine.name)
+                try await machine.waitForGuest()
+            }
             try await Self.$machine.withValue(machine) { try await function() }
             await stage.close()
         } catch {
@@ -33,4 +38,6 @@ struct MachinesTrait: SuiteTrait, TestScoping {
 
 extension Trait where Self == MachinesTrait {
     static var machines: MachinesTrait { MachinesTrait() }
+    /// For suites whose tests create their own VMs. It saves a boot, and the CPU time of an unused guest.
+    static var machinesWithoutBoot: MachinesTrait { MachinesTrait(bootsMachine: false) }
 }
