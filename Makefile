@@ -6,17 +6,19 @@ PREFIX ?= lab
 NODES ?= 2
 # Swift's libraries are linked in: the programs run where no Swift is installed, and quicker.
 RELEASE = -c release --static-swift-stdlib
+# Where SwiftPM builds.
+BUILD = $(or $(SWIFTPM_BUILD_DIR),.build)
 
-.PHONY: help setup build check format test test-all test-hosts storm simulate demo lab lab-down bench package
+.PHONY: help setup build build-tests check format lint test test-all test-hosts storm simulate demo lab lab-down bench package
 
 help:
 	@echo "make setup    install Debian packages and the system user that are missing (root)"
 	@echo "make build    debug build of everything"
-	@echo "make check    the format, then make test"
+	@echo "make lint     check Swift formatting, the types of the web console and the shell scripts"
 	@echo "make format   bring all sources into shape"
-	@echo "make test     setup, build, unit and integration tests (root); ONLY=Migration for one target, SLOWEST=30 tells where the time goes"
-	@echo "make test-all the same with every case of the fault matrix, of which make test takes an eighth, and the suites that take turns"
-	@echo "make test-hosts a cluster of emulated Debian hosts, from the packages that make package has built"
+	@echo "make test     lint, build and run the standard tests, as CI does (root); ONLY=Migration selects tests, SLOWEST=30 lists the slowest"
+	@echo "make test-all the same, plus the tests in Tests/extended.txt and every case of the fault matrices"
+	@echo "make test-hosts test the packages of make package on emulated Debian hosts"
 	@echo "make storm    guests that journal while nodes, links and the array fail: MINUTES=20 of the plan of SEED=1"
 	@echo "make simulate replay the rules against faults: SEED=42 for one seed, SEEDS=1000 for a batch from SEED, STEPS=5000, STORM=log, cluster or failover"
 	@echo "make demo     a machine boots from the SAN and moves twice; KEEP=1 leaves the lab up"
@@ -30,20 +32,22 @@ setup:
 build: setup
 	$(SWIFT) build
 
-check: setup
-	$(SWIFT) format lint --strict --parallel --recursive $(SOURCES)
-	@$(MAKE) test
+build-tests: setup
+	$(SWIFT) build --build-tests $(BUILD_OPTIONS)
+
+check: test
 
 format:
 	$(SWIFT) format --in-place --parallel --recursive $(SOURCES)
 
-test: setup
+lint:
 	@Lab/setup.sh browser
-	tsc -p Web
+	SWIFT=$(SWIFT) Lab/lint.sh
+
+test: $(if $(ONLY),,lint) build-tests
+	@Lab/setup.sh browser
 	node --test Web/tests/
-	Lab/check-tuples.sh
-	$(SWIFT) build --build-tests $(BUILD_OPTIONS)
-	SLOWEST=$(SLOWEST) Lab/test.sh $(ONLY)
+	SWIFT=$(SWIFT) SLOWEST=$(SLOWEST) Lab/test.sh $(ONLY)
 
 test-all:
 	@Lab/setup.sh files
@@ -52,6 +56,7 @@ test-all:
 test-hosts: setup
 	Lab/hosts/test.sh
 	Lab/hosts/networks.sh
+	Lab/hosts/kvm.sh
 
 storm: setup
 	$(SWIFT) build --build-tests
@@ -59,23 +64,23 @@ storm: setup
 
 simulate:
 	$(SWIFT) build $(RELEASE) --product apus-simulate
-	.build/release/apus-simulate --storm $(or $(STORM),all) --seed $(or $(SEED),0) --seeds $(or $(SEEDS),$(if $(SEED),1,200)) --steps $(or $(STEPS),5000)
+	$(BUILD)/release/apus-simulate --storm $(or $(STORM),all) --seed $(or $(SEED),0) --seeds $(or $(SEEDS),$(if $(SEED),1,200)) --steps $(or $(STEPS),5000)
 
 demo: setup
-	@[ -x .build/debug/apusd ] || echo "The first build takes about half an hour on two slow cores, and minutes on a fast machine; later ones take seconds."
+	@[ -x $(BUILD)/debug/apusd ] || echo "The first build takes about half an hour on two slow cores, and minutes on a fast machine; later ones take seconds."
 	@for product in apus apusd apus-diskd apus-relay apus-lab-client; do $(SWIFT) build --product $$product || exit 1; done
-	KEEP=$(KEEP) Lab/demo.sh
+	KEEP=$(KEEP) BIN=$(or $(BIN),$(BUILD)/debug) Lab/demo.sh
 
 lab: build
-	.build/debug/apus lab up --prefix $(PREFIX) --nodes $(NODES)
+	$(BUILD)/debug/apus lab up --prefix $(PREFIX) --nodes $(NODES)
 
 lab-down:
-	.build/debug/apus lab down --prefix $(PREFIX)
+	$(BUILD)/debug/apus lab down --prefix $(PREFIX)
 
 bench:
 	@Lab/setup.sh bench
 	$(SWIFT) build $(RELEASE)
-	.build/release/apus-bench $(foreach name,$(ONLY),--only $(name)) $(if $(RUNS),--runs $(RUNS))
+	$(BUILD)/release/apus-bench $(foreach name,$(ONLY),--only $(name)) $(if $(RUNS),--runs $(RUNS))
 
 # What was built against the libraries of one release of Debian is for that one.
 # Where there is no gold, as in Debian 13, Swift takes GNU's ld, whose programs can write to their tables of functions (no RELRO).
@@ -90,7 +95,7 @@ else
 ifndef BIN
 	@mkdir -p $(PACKAGES); options=$$(Packaging/language-data $(PACKAGES)/language-data.o) || exit 1; \
 	for product in apus apusd apus-diskd apus-relay apus-watchdog apus-lab-client; do \
-	  $(SWIFT) build --scratch-path $(BUILD_FOLDER) $(RELEASE) $(LINKER) $$options --product $$product || exit 1; \
+	  env -u SWIFTPM_BUILD_DIR $(SWIFT) build --scratch-path $(BUILD_FOLDER) $(RELEASE) $(LINKER) $$options --product $$product || exit 1; \
 	done
 endif
 	@Packaging/build.sh $(or $(BIN),$(BUILD_FOLDER)/release) $(PACKAGES)

@@ -25,6 +25,8 @@ packages=(
   gzip xz-utils zstd bzip2                       # disk images that come packed
   libarchive-tools mmdebstrap fdisk              # cloud images: reading a seed, building an image
   grub-pc-bin apt-utils                          # emulated hosts: their boot loader, and their source of packages
+  tcpdump                                        # packet captures on emulated hosts
+  shellcheck                                     # make lint
 )
 case ${1:-} in
   '') ;;

@@ -1,0 +1,30 @@
+#!/bin/bash
+# lint.sh - static checks of the Swift sources, the web console and the shell scripts. Runs all checks; exits 1 if any fails.
+set -uo pipefail
+cd "$(dirname "$(realpath "$0")")/.." || exit 1
+
+# These scripts predate ShellCheck in this project. Remove a script from the list when it passes. Do not add any.
+exempt=(
+  Bench/libvirt-node.sh
+  Lab/{build-times,check-tuples,cloud-image,demo,downtime,fuzz,setup,slowest,upgrade}.sh
+  Lab/guest/{build.sh,image.sh,init}
+  Lab/hosts/{archive,check,common,hosts,image,networks,nvme,packages,release,test}.sh
+  Lab/hosts/guest/{image,journal}.sh
+  Packaging/{build.sh,host-update,in-release}
+  Packaging/debian/apus-node.{postinst,postrm,prerm}
+)
+
+# Prints every file that ends in .sh or has a shell as its interpreter.
+shell_scripts() {
+  find . \( -name .git -o -name '.build*' -o -name build-packages \) -prune -o -type f -exec \
+    perl -e 'for (@ARGV) { open my $file, "<", $_ or die "$_: $!\n"; read $file, my $start, 80;
+      print substr($_, 2), "\n" if /\.sh$/ || $start =~ /\A#!.*\b(ba|da)?sh\b/ }' {} +
+}
+
+status=0
+"${SWIFT:-swift}" format lint --strict --parallel --recursive Package.swift Sources Tests || status=1
+Lab/check-tuples.sh || status=1
+tsc -p Web || status=1
+scripts=$(shell_scripts) || status=1
+grep -vxFf <(printf '%s\n' "${exempt[@]}") <<<"$scripts" | xargs -d '\n' shellcheck --external-sources --source-path=SCRIPTDIR || status=1
+exit $status
