@@ -21,18 +21,18 @@ struct DefinitionProblemTests {
             ("memory: 1.1 GB", "2: memory: \"1.1 GB\" is no size; write a whole number and MiB, GiB or TiB, as in 512 MiB."),
             ("memory: 512", "2: memory: \"512\" is no size; write a whole number and MiB, GiB or TiB, as in 512 MiB."),
             ("memory: -1 GiB", "2: memory: \"-1 GiB\" is no size; write a whole number and MiB, GiB or TiB, as in 512 MiB."),
-            ("memory: 8 MiB", "2: memory: 8 MiB of memory; use 16 MiB to 960 GiB."),
-            ("memory: 999999999 TiB", "2: memory: 1048575998951424 MiB of memory; use 16 MiB to 960 GiB."),
+            ("memory: 8 MiB", "2: memory: 8 MiB of memory; use 16 MiB to 4 TiB."),
+            ("memory: 999999999 TiB", "2: memory: 1048575998951424 MiB of memory; use 16 MiB to 4 TiB."),
             (
                 "memory: 99999999999999999999 GiB",
                 "2: memory: \"99999999999999999999 GiB\" is no size; write a whole number and MiB, GiB or TiB, as in 512 MiB."
             ),
             ("memory:", "2: memory: is empty; give a value or leave the field out."),
             ("memory: [1]", "2: memory: is a list or a group of fields; give one value."),
-            ("memory: 1 GiB\nvcpus: 65", "3: vcpus: 65 vCPUs; use 1 to 64."),
-            ("memory: 1 GiB\nvcpus: 0", "3: vcpus: 0 vCPUs; use 1 to 64."),
-            ("memory: 1 GiB\nvcpus: two", "3: vcpus: \"two\" is no number of vCPUs; use 1 to 64."),
-            ("memory: 1 GiB\nvcpus: 99999999999999999999", "3: vcpus: \"99999999999999999999\" is no number of vCPUs; use 1 to 64."),
+            ("memory: 1 GiB\nvcpus: 241", "3: vcpus: 241 vCPUs; use 1 to 240."),
+            ("memory: 1 GiB\nvcpus: 0", "3: vcpus: 0 vCPUs; use 1 to 240."),
+            ("memory: 1 GiB\nvcpus: two", "3: vcpus: \"two\" is no number of vCPUs; use 1 to 240."),
+            ("memory: 1 GiB\nvcpus: 99999999999999999999", "3: vcpus: \"99999999999999999999\" is no number of vCPUs; use 1 to 240."),
             (
                 "memory: 1 GiB\nmachine: q35",
                 "3: machine: \"q35\" is an alias whose meaning changes with QEMU, so two nodes could build different machines. "
@@ -144,7 +144,7 @@ struct DefinitionProblemTests {
             """
             name: Web_1
             memory: lots
-            vcpus: 100
+            vcpus: 1000
             disks:
               - size: 3 cups
             networks:

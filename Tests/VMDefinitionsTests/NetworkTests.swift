@@ -20,6 +20,17 @@ struct NetworkTests {
         #expect(try VMDefinitionFile.change(bridged, "network.lan", to: "network:lab")?.interfaces.map(\.bridge) == [""])
     }
 
+    @Test("An adapter has 1 to 16 queues") func queues() throws {
+        let definition = try parse("bridge: br0, queues: 4")
+        #expect(definition.interfaces[0].queues == 4 && VMDefinitionFile.yaml(of: definition).contains("    queues: 4\n"))
+        let single = try #require(try VMDefinitionFile.change(definition, "queues.lan", to: "1"))
+        #expect(single.interfaces[0].queues == nil && definition.differences(from: single).first?.contains(", 4 queues") == true)
+        for wrong in ["0", "17", "many"] {
+            #expect(throws: DefinitionErrors.self) { try parse("bridge: br0, queues: \(wrong)") }
+            #expect(throws: DefinitionErrors.self) { try VMDefinitionFile.change(definition, "queues.lan", to: wrong) }
+        }
+    }
+
     @Test(arguments: ["network: office, bridge: br0", "bridge: br0, vlans: 20", "network: office, vlans: [4095]", "network: 'a b'"])
     func refused(adapter: String) { #expect(throws: DefinitionErrors.self) { try parse(adapter) } }
 }

@@ -19,7 +19,7 @@ struct WrongFileTests {
         ("<html><body/></html>", "is XML that describes no machine (<html>)"),
         ("<domain><name>a</name></domain>", "does not say how much memory"),
         ("<domain><name>a</name><memory unit='cups'>3</memory></domain>", "is no size"),
-        ("<domain><name>a</name><memory unit='TiB'>99999999999999</memory></domain>", "use 16 MiB to 960 GiB"),
+        ("<domain><name>a</name><memory unit='TiB'>99999999999999</memory></domain>", "use 16 MiB to 4 TiB"),
         ("<domain><name>机器</name><memory>1048576</memory></domain>", "Name it: --name"),
         ("<domain><memory>1048576</memory><os><type arch='aarch64'/></os></domain>", "Apus runs x86_64"),
         ("<Envelope/>", "without a machine in it"), ("<Envelope><VirtualSystem/></Envelope>", "does not describe the machine's hardware"),
@@ -64,7 +64,7 @@ struct WrongFileTests {
         for (choose, words): ((inout ImportChoices) -> Void, String) in [
             ({ $0.images = ["vdb": "/b"] }, "has no disk \"vdb\" for --disk. Its disks: vda"),
             ({ $0.bridges = ["lan": "br0"] }, "has no network \"lan\" for --bridge. Its networks: none"),
-            ({ $0.vcpus = 65 }, "65 vCPUs; use 1 to 64"),
+            ({ $0.vcpus = 241 }, "241 vCPUs; use 1 to 240"),
         ] {
             guard case .failure(let problem) = imported("/a.xml", files, choose) else {
                 Issue.record("was accepted: \(words)")

@@ -52,7 +52,7 @@ extension VMDefinition {
             + definition.disks.map { disk in
                 ("disk \(disk.name)", VMDefinitionFile.size(mebibytes: disk.byteCount >> 20) + (disk.isThin == true ? ", thin" : ""))
             }
-            + definition.interfaces.map { ("network \($0.name)", "\($0.place), \($0.mac), sends from \($0.senders)") }
+            + definition.interfaces.map { ("network \($0.name)", "\($0.place), \($0.mac)\($0.queuesSuffix), sends from \($0.senders)") }
     }
 
     /// A definition for a copy of the machine: another one to its guest, too, with addresses of its own.
@@ -75,6 +75,9 @@ extension VMDefinition {
 }
 
 extension VMInterface {
+    /// `, 4 queues` for a description of the adapter; empty with one queue.
+    public var queuesSuffix: String { queues.map { ", \($0) queues" } ?? "" }
+
     /// What its guest may send from, in words.
     public var senders: String {
         let mac = hasMACFilter == true ? "its own MAC address" : "any MAC address"

@@ -200,7 +200,7 @@ struct DefinitionReader {
                 name: standIn, mac: .derived(machine: machine, adapter: standIn), bridge: "br0", hasMACFilter: true)
             guard
                 let fields = self.fields(
-                    of: node, path: path, allowed: ["name", "mac", "bridge", "network", "vlans", "macFilter", "addresses"])
+                    of: node, path: path, allowed: ["name", "mac", "bridge", "network", "vlans", "macFilter", "addresses", "queues"])
             else {
                 return interface
             }
@@ -211,6 +211,7 @@ struct DefinitionReader {
             plug(&interface, fields, path: path)
             if fields["macFilter"].flatMap({ boolean($0, path: path + ".macFilter") }) == false { interface.hasMACFilter = nil }
             interface.addresses = fields["addresses"].flatMap { addresses($0, path: path + ".addresses") }
+            interface.queues = fields["queues"].flatMap { queues($0, path: path + ".queues") }
             guard let text = text(fields, "mac", in: path) else { return interface }
             // Windows and many switches write hyphens.
             if let mac = MACAddress(anyForm: text) {
@@ -275,10 +276,20 @@ struct DefinitionReader {
     private mutating func vcpus(_ node: Node, path: String) -> Int? {
         guard let text = scalar(node, path: path) else { return nil }
         guard (1...6).contains(text.utf8.count), text.utf8.allSatisfy(isDigit), let number = Int(text) else {
-            note(path, "\(quoted(text)) is no number of vCPUs; use 1 to 64.", line: line(node))
+            note(path, "\(quoted(text)) is no number of vCPUs; use 1 to 240.", line: line(node))
             return nil
         }
         return number
+    }
+
+    /// - Returns: nil for one queue, which is the default.
+    private mutating func queues(_ node: Node, path: String) -> Int? {
+        guard let text = scalar(node, path: path) else { return nil }
+        guard let count = Int(text) else {
+            note(path, DefinitionRules.queuesProblem(text), line: line(node))
+            return nil
+        }
+        return count == 1 ? nil : count
     }
 
     private mutating func boolean(_ node: Node, path: String) -> Bool? {

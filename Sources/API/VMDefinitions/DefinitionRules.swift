@@ -5,12 +5,14 @@ public import ClusterModel
 /// The limits are those that the machine is built for (`Docs/machine-definition.md`): each disk and adapter has a PCI
 /// address of its own, kept free for it, and each name must fit where it will be written.
 public enum DefinitionRules {
-    /// 16 MiB lets a firmware start. QEMU gives a guest 40 bits of physical addresses unless told otherwise, and of this TiB both boards
-    /// keep some 32 GiB for devices: QEMU 7.2 refuses 1,016 GiB on Q35 ("phys-bits too low") and takes 960 GiB on both.
-    public static let memoryMiB = 16...983_040
-    public static let vcpus = 1...64
+    /// 16 MiB lets a firmware start. 4 TiB fit into 43 address bits (``VMDefinition/addressBits``), which every host of that size has.
+    public static let memoryMiB = 16...4_194_304
+    /// Beyond 255 vCPUs a guest needs a virtual IOMMU.
+    public static let vcpus = 1...240
+    /// Queue pairs of a network adapter.
+    public static let queues = 1...16
     public static let maximumDisks = 16
-    public static let maximumFeatures = 64
+    public static let maximumFeatures = 256
     public static let maximumInterfaces = 8
     /// Of one adapter that its guest may send from.
     public static let maximumAddresses = 64
@@ -49,7 +51,7 @@ public enum DefinitionRules {
         if tags.count > maximumTags { found.add("tags", "\(tags.count) tags; a machine has at most \(maximumTags).") }
         if Set(tags).count != tags.count { found.add("tags", "names one twice; upper and lower case are the same.") }
         found.add("memory", memoryProblem(definition.memoryMiB))
-        found.add("vcpus", vcpus.contains(definition.vcpus) ? nil : "\(definition.vcpus) vCPUs; use 1 to 64.")
+        found.add("vcpus", vcpus.contains(definition.vcpus) ? nil : "\(definition.vcpus) vCPUs; use 1 to 240.")
         found.add("cpu", cpuProblem(definition.cpuModel))
         let features = definition.cpuFeatures ?? []
         if features.count > maximumFeatures {
@@ -82,8 +84,12 @@ public enum DefinitionRules {
             ? "contains a control character; use lines of printable text." : nil
     }
 
+    static func queuesProblem(_ text: String) -> String {
+        "\(quoted(text)) is not a valid number of queues; use \(queues.lowerBound) to \(queues.upperBound)."
+    }
+
     private static func memoryProblem(_ memory: Int) -> String? {
-        memoryMiB.contains(memory) ? nil : "\(memory) MiB of memory; use 16 MiB to 960 GiB."
+        memoryMiB.contains(memory) ? nil : "\(memory) MiB of memory; use 16 MiB to 4 TiB."
     }
 
     private static func cpuProblem(_ model: String) -> String? {
@@ -203,6 +209,7 @@ public enum DefinitionRules {
                 found.add(field + ".mac", "\(interface.mac) is given twice; each adapter needs its own.")
             }
             found.add(field + ".addresses", interface.addresses.flatMap(addressProblem))
+            if let count = interface.queues, !queues.contains(count) { found.add(field + ".queues", queuesProblem("\(count)")) }
             let bridge = interface.bridge
             if interface.network != nil {
                 if !bridge.isEmpty { found.add(field + ".bridge", "an adapter has a network or a bridge; leave one of them out.") }

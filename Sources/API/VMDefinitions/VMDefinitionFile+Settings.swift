@@ -12,7 +12,7 @@ extension VMDefinitionFile {
         ("vnc", "yes"), ("onCrash", "stop"), ("clock", "local"), ("secureBootKeys", "2023"), ("cdrom", "IMAGE,empty or none"),
         ("boot", "cdrom,root or none"),
         ("disk.NAME", "40GiB, 40GiB,thin or none"), ("network.NAME", "network:NETWORK, BRIDGE or none"), ("vlans.NAME", "20,30-39 or none"),
-        ("macFilter.NAME", "no"), ("addresses.NAME", "192.0.2.10,2001:db8::10 or any"),
+        ("macFilter.NAME", "no"), ("addresses.NAME", "192.0.2.10,2001:db8::10 or any"), ("queues.NAME", "4"),
     ]
 
     /// A definition with one field changed.
@@ -29,7 +29,8 @@ extension VMDefinitionFile {
             switch parts[0].lowercased() {
             case "disk": return try setDisk(parts[1], value, in: definition)
             case "network": return setInterface(parts[1], value, in: definition)
-            case "macfilter", "addresses", "vlans": return try setSenders(parts[1], parts[0].lowercased(), value, in: definition)
+            case "macfilter", "addresses", "vlans", "queues":
+                return try setAdapterField(parts[1], parts[0].lowercased(), value, in: definition)
             default: return nil
             }
         }
@@ -96,8 +97,8 @@ extension VMDefinitionFile {
         return changed
     }
 
-    /// What the guest may send from, and into which VLANs.
-    private static func setSenders(
+    /// Changes one field of an existing network adapter.
+    private static func setAdapterField(
         _ name: String, _ field: String, _ value: String, in definition: VMDefinition
     ) throws(DefinitionErrors) -> VMDefinition {
         func wrong(_ message: String) -> DefinitionErrors {
@@ -109,6 +110,9 @@ extension VMDefinitionFile {
             throw wrong("\(definition.name) has no network adapter \(quoted(name)). It has: \(names.isEmpty ? "none" : names)")
         }
         switch (field, value.lowercased()) {
+        case ("queues", _):
+            guard let count = Int(value), DefinitionRules.queues.contains(count) else { throw wrong(DefinitionRules.queuesProblem(value)) }
+            changed.interfaces[index].queues = count == 1 ? nil : count
         case ("vlans", "none"): changed.interfaces[index].vlans = nil
         case ("vlans", _):
             changed.interfaces[index].vlans = try value.split(separator: ",", omittingEmptySubsequences: false).map {

@@ -46,6 +46,7 @@ extension VMDefinitionFile {
             lines.append("    mac: \(doubleQuoted(interface.mac.description))")
             lines.append(interface.network.map { "    network: \(plain($0.rawValue))" } ?? "    bridge: \(plain(interface.bridge))")
             if let vlans = interface.vlans { lines.append("    vlans: [\(vlans.map(\.description).joined(separator: ", "))]") }
+            if let queues = interface.queues { lines.append("    queues: \(queues)") }
             if interface.hasMACFilter != true { lines.append("    macFilter: false") }
             if let addresses = interface.addresses {
                 lines.append("    addresses: [\(addresses.map { doubleQuoted($0.description) }.joined(separator: ", "))]")

@@ -101,7 +101,7 @@ struct MachineDraft {
         let firmware = choices.firmware ?? firmware
         let wantedVCPUs = choices.vcpus ?? vcpus
         let allowedVCPUs = choices.vcpus ?? min(max(vcpus, DefinitionRules.vcpus.lowerBound), DefinitionRules.vcpus.upperBound)
-        if allowedVCPUs != wantedVCPUs { notes.append("Its source says \(wantedVCPUs) vCPUs; it gets \(allowedVCPUs), of 1 to 64.") }
+        if allowedVCPUs != wantedVCPUs { notes.append("Its source says \(wantedVCPUs) vCPUs; it gets \(allowedVCPUs), of 1 to 240.") }
         let disks = allowedDisks(&notes)
         let name = try allowedName(choices, firmware, disks, &notes)
         let images = try images(of: disks, choices, in: files, &notes)

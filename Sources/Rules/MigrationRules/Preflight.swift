@@ -13,11 +13,14 @@ public struct PreflightFacts: Hashable, Sendable {
     public var isMigrating: Bool
     /// What its QEMU was built with; nil when there is none.
     public var layout: HardwareLayout?
+    /// The accelerator of the running VM. It can differ from the one that its node uses for new VMs.
+    public var acceleration: Acceleration
 
     public init(
         machine: VirtualMachine, state: VMRunState, owner: NodeName?, source: NodeFacts, destination: NodeFacts,
-        machinesOnDestination: [VMName], isMigrating: Bool, layout: HardwareLayout? = nil
+        machinesOnDestination: [VMName], isMigrating: Bool, layout: HardwareLayout? = nil, acceleration: Acceleration? = nil
     ) {
+        self.acceleration = acceleration ?? source.acceleration
         self.machine = machine
         self.state = state
         self.owner = owner
@@ -58,24 +61,24 @@ public func refusals(of order: MigrationOrder, given facts: PreflightFacts) -> [
     if let layout = facts.layout, !(facts.destination.layouts ?? [1]).contains(layout.rawValue) {
         reasons.append(unknownDevices(of: vm, on: destination))
     }
-    if !facts.destination.cpuModels.contains(definition.cpuModel) {
-        reasons.append(
-            "\(destination) cannot run CPU model \(definition.cpuModel) with \(facts.destination.acceleration.rawValue). "
-                + "Choose a model that every node offers.")
+    if let obstacle = facts.destination.cpuObstacle(for: definition) {
+        let remedy =
+            facts.destination.accelerationProblem == nil ? " Choose another node, or a CPU that every node offers (cpu=best)." : ""
+        reasons.append("\(destination) \(obstacle).\(remedy)")
     }
-    let missing = facts.destination.missingFeatures(for: definition)
-    if !missing.isEmpty { reasons.append("\(destination) lacks processor features that \(vm) has: \(missing.joined(separator: ", ")).") }
-    if facts.source.acceleration == .kvm, facts.destination.acceleration == .kvm, let from = facts.source.cpuVendor,
+    if facts.acceleration == .kvm, facts.destination.acceleration == .kvm, let from = facts.source.cpuVendor,
         let to = facts.destination.cpuVendor, from != to
     {
         reasons.append(
             "\(facts.source.node) has processors of \(from), \(destination) of \(to); a running guest cannot change between them. "
                 + "Stop it and start it there.")
     }
-    if facts.source.acceleration != facts.destination.acceleration {
+    if facts.destination.accelerationProblem == nil,
+        !(facts.destination.accelerations ?? [facts.destination.acceleration]).contains(facts.acceleration)
+    {
         reasons.append(
-            "\(facts.source.node) runs guests with \(facts.source.acceleration.rawValue), \(destination) with "
-                + "\(facts.destination.acceleration.rawValue); a running guest cannot change between them. Stop it and start it there.")
+            "\(vm) runs with \(facts.acceleration.rawValue), and \(destination) runs VMs with \(facts.destination.acceleration.rawValue). "
+                + "A running VM cannot change its accelerator. Stop it and start it there.")
     }
     if order.postCopy {
         for node in [facts.source, facts.destination] where !node.acceptsPostCopy {

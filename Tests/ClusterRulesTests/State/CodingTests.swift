@@ -7,11 +7,11 @@ import Testing
 struct CodingTests {
     @Test("A newer format is refused with both numbers, whatever else it contains")
     func newer() throws {
-        #expect(throws: ClusterCodingError.newer(noun: "entry of the log", found: 9, known: ClusterCoding.version)) {
-            try ClusterCoding.proposal(from: [9, 0])
+        #expect(throws: ClusterCodingError.newer(noun: "entry of the log", found: 99, known: ClusterCoding.version)) {
+            try ClusterCoding.proposal(from: [99, 0])
         }
-        #expect(throws: ClusterCodingError.newer(noun: "copy of the configuration", found: 9, known: ClusterCoding.version)) {
-            try ClusterCoding.state(from: [UInt8](#"{"version":9,"content":{"unheard":"of"}}"#.utf8))
+        #expect(throws: ClusterCodingError.newer(noun: "copy of the configuration", found: 99, known: ClusterCoding.version)) {
+            try ClusterCoding.state(from: [UInt8](#"{"version":99,"content":{"unheard":"of"}}"#.utf8))
         }
     }
 

@@ -17,6 +17,7 @@ extension NodeShortage: Described {
         [
             "machines": "at most \(longestList)",
             "count": .init(.integer(minimum: 1), "how many there are"),
+            "reason": "why no other node can run the first of these VMs; absent if only memory is missing",
         ]
     }
 }

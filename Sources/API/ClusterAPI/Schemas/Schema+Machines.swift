@@ -82,6 +82,7 @@ extension VMInterface: Described {
             "port": "which place for such devices it has, where that is not its position in the list",
             "bridge": "of the node; empty with a network", "network": "of the cluster",
             "vlans": "what its guest gets beside that network, with tags: 20, 30-39",
+            "queues": .init(.integer(minimum: 1), "number of queue pairs (multiqueue); absent for one"),
             "hasMACFilter": "true: what its guest sends from other MAC addresses than the machine's is dropped",
             "addresses": "the only IP addresses and networks that its guest may send from; absent for any",
         ]

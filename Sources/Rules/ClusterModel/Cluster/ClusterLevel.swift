@@ -12,6 +12,7 @@
 ///   witness, authorities that are renewed, the addresses that machines may send from, newer keys for Secure Boot, hosts that get the next release of
 ///   Debian
 /// - 8: plans of backups
+/// - 9: multiqueue network adapters, VMs with more than 960 GiB, 64 vCPUs or 64 CPU features, the paravirtual hardware layout
 extension ClusterState {
     /// From here on what is written to the witness is encrypted.
     public static let sealingLevel = 7

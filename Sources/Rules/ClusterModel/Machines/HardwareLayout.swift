@@ -11,10 +11,13 @@ public enum HardwareLayout: Int, Hashable, Sendable, OrderedCases {
     case pluggable = 3
     /// Also no sleep: nobody sits before a server to wake it up. Windows may ask the hypervisor for two more things (`hv-tlbflush`, `hv-frequencies`).
     case wakeful = 4
+    /// Also a balloon with free page reporting, KVM's paravirtual CPU features, at most 16 queues per disk, and network adapters with a
+    /// larger receive ring that work with vhost-net on every kernel.
+    case paravirtual = 5
 
     /// What a machine is booted with.
     ///
-    /// - Parameter level: The configuration's (``ClusterState/level``); nil where there is none. Below 6 some node may be of a version that
+    /// - Parameter level: The configuration's (``ClusterState/level``); nil where there is none. Below 9 some node may be of a version that
     ///   builds only earlier layouts, and every machine must be able to move to every node.
     public init(atLevel level: Int?) {
         self =
@@ -22,7 +25,8 @@ public enum HardwareLayout: Int, Hashable, Sendable, OrderedCases {
             case ...1: .basic
             case 2...3: .watched
             case 4...5: .pluggable
-            default: .wakeful
+            case 6...8: .wakeful
+            default: .paravirtual
             }
     }
 }

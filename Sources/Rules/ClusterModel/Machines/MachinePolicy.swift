@@ -2,6 +2,17 @@
 public struct MachinePolicy: Hashable, Sendable, Codable {
     public enum Priority: String, Hashable, Sendable, Codable, OrderedCases {
         case high, normal, low
+
+        /// The cgroup CPU weight of a VM. It scales with the vCPUs, so that vCPUs of equal priority get equal time.
+        public func cpuWeight(vcpus: Int) -> Int {
+            let weightPerVCPU =
+                switch self {
+                case .high: 40
+                case .normal: 20
+                case .low: 10
+                }
+            return min(max(vcpus, 1) * weightPerVCPU, 10_000)
+        }
     }
     /// How often a machine may fail over before it is left for an administrator.
     public struct FailureLimit: Hashable, Sendable, Codable {

@@ -34,27 +34,3 @@ public enum ProcessorLevel: Int, Hashable, Sendable, OrderedCases {
         self = level
     }
 }
-
-/// A processor that machines can take along to every node.
-public struct CommonProcessor: Hashable, Sendable {
-    public var level: ProcessorLevel
-    /// Added to the level: encryption, and what guests need against leaks between processes.
-    public var features: [String]
-
-    /// In the order in which a definition lists them.
-    private static let extras = [
-        "aes", "pclmulqdq", "pcid", "spec-ctrl", "stibp", "ssbd", "ibpb", "amd-stibp", "amd-ssbd", "virt-ssbd", "amd-no-ssb", "md-clear",
-    ]
-
-    /// The best that all nodes have.
-    ///
-    /// - Parameter nodes: Every node of the cluster; nil for one that did not say what it has.
-    public init(of nodes: [NodeFacts?]) {
-        let lists = nodes.map { Set($0?.cpuFeatures ?? []) }
-        let common = lists.dropFirst().reduce(lists.first ?? []) { $0.intersection($1) }
-        // A processor that QEMU plays gains nothing from what makes a real one faster.
-        let areReal = nodes.allSatisfy { $0?.acceleration == .kvm }
-        level = areReal ? ProcessorLevel(features: common) ?? .v2 : .v2
-        features = areReal ? Self.extras.filter(common.contains) : []
-    }
-}

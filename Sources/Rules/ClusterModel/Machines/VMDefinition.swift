@@ -95,6 +95,15 @@ extension VMDefinition {
     public var isTrusted: Bool { guest == .windows && firmware == .uefi }
     /// Whether it refuses what Microsoft signs today.
     public var hasOldKeys: Bool { isTrusted && secureBootKeys == nil }
+
+    /// The width of physical addresses that the guest needs; nil if QEMU's default of 40 bits is enough.
+    ///
+    /// It depends only on the memory size, so it is the same on every node. On AMD hosts QEMU places the memory of a large guest above
+    /// 1 TiB, and the PCI window follows it.
+    public var addressBits: Int? {
+        guard memoryMiB > 960 << 10 else { return nil }
+        return memoryMiB <= (3 << 20) - (64 << 10) ? 42 : 43
+    }
 }
 
 /// How a machine finds its operating system.
@@ -159,6 +168,8 @@ public struct VMInterface: Hashable, Sendable, Codable {
     public var hasMACFilter: Bool?
     /// The only IP addresses that its guest sends from; nil for any.
     public var addresses: [IPNetwork]?
+    /// The number of queue pairs (multiqueue virtio-net); nil for one. From level 9 on.
+    public var queues: Int?
     public init(
         name: String, mac: MACAddress, bridge: String, port: Int? = nil, hasMACFilter: Bool? = nil, addresses: [IPNetwork]? = nil
     ) {

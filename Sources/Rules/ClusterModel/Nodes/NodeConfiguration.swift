@@ -19,6 +19,10 @@ public struct NodeConfiguration: Hashable, Sendable, Codable {
     public var outgoingMigrations: Int
     /// Migrations that this node receives at a time; more wait.
     public var incomingMigrations: Int
+    /// See ``NodeSettings/acceleration``; nil for `auto`.
+    public var acceleration: AccelerationSetting?
+    /// See ``NodeSettings/vhostNet``; nil for true.
+    public var vhostNet: Bool?
 
     public init(
         cluster: String, node: NodeName, nodes: [NodeAddress], apiPort: Int = 7060, san: SANConfiguration?,

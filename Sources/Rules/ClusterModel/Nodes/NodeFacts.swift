@@ -45,6 +45,14 @@ public struct NodeFacts: Hashable, Sendable, Codable {
     public var memoryPromisedMiB: Int?
     /// The networks of the cluster, by their names; nil where there are none, and from an older version.
     public var networks: [String: NetworkReach]?
+    /// Why KVM does not work on a node that requires it. Such a node accepts no VMs. nil if there is no problem.
+    public var accelerationProblem: String?
+    /// The accelerators with which it can receive a running VM; nil from an older version, which supports only ``acceleration``.
+    public var accelerations: [Acceleration]?
+    /// The width of the host's physical addresses; nil if unknown.
+    public var cpuAddressBits: Int?
+    /// Why VMs under KVM get no vhost-net; nil if they do.
+    public var vhostNetProblem: String?
 
     public init(
         node: NodeName, apusVersion: String, qemuVersion: String, acceleration: Acceleration, accelerationEvidence: String,
@@ -93,9 +101,24 @@ extension VMDefinition {
 }
 
 extension NodeFacts {
-    /// What a machine's processor has and cannot have on this node.
+    /// The CPU features that a VM uses and this node lacks.
     public func missingFeatures(for definition: VMDefinition) -> [String] {
-        (definition.cpuFeatures ?? []).filter { cpuFeatures?.contains($0) != true }
+        // An older version reports no features. Its list of models covers the levels.
+        guard let cpuFeatures else { return definition.cpuFeatures ?? [] }
+        let offered = Set(cpuFeatures)
+        return definition.requiredCPUFeatures.filter { !offered.contains($0) }
+    }
+
+    /// Why this node's CPU cannot run a VM, as a predicate whose subject is the node; nil if it can.
+    public func cpuObstacle(for definition: VMDefinition) -> String? {
+        if let accelerationProblem { return "cannot use KVM (\(accelerationProblem))" }
+        let missing = missingFeatures(for: definition)
+        if !missing.isEmpty { return "lacks the CPU \(missing.count == 1 ? "feature" : "features") \(abbreviatedList(missing))" }
+        if !cpuModels.contains(definition.cpuModel) { return "cannot run CPU model \(definition.cpuModel) with \(acceleration.rawValue)" }
+        if let needed = definition.addressBits, let cpuAddressBits, cpuAddressBits < needed {
+            return "has \(cpuAddressBits) physical address bits, and the VM needs \(needed)"
+        }
+        return nil
     }
 }
 

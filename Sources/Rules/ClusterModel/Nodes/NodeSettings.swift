@@ -19,6 +19,10 @@ public struct NodeSettings: Hashable, Sendable, Codable {
     /// nil: the host has none, or it is not the cluster's to use.
     public var watchdog: WatchdogSettings?
     public var console = ConsoleSettings()
+    /// Whether VMs run under KVM or are emulated.
+    public var acceleration = AccelerationSetting.auto
+    /// Whether VMs under KVM use vhost-net where the host provides it.
+    public var vhostNet = true
 
     public init(node: NodeName, addresses: LocalAddresses, san: SANConfiguration?) {
         self.node = node
@@ -40,6 +44,8 @@ public struct NodeSettings: Hashable, Sendable, Codable {
         incomingMigrations = try container.decodeIfPresent(Int.self, forKey: .incomingMigrations) ?? incomingMigrations
         watchdog = try container.decodeIfPresent(WatchdogSettings.self, forKey: .watchdog)
         console = try container.decodeIfPresent(ConsoleSettings.self, forKey: .console) ?? console
+        acceleration = try container.decodeIfPresent(AccelerationSetting.self, forKey: .acceleration) ?? acceleration
+        vhostNet = try container.decodeIfPresent(Bool.self, forKey: .vhostNet) ?? vhostNet
     }
 
     /// What the node service is given once it is known which cluster this node belongs to.
@@ -50,9 +56,11 @@ public struct NodeSettings: Hashable, Sendable, Codable {
     public func configuration(cluster: String, nodes: [NodeAddress], identity: String) -> NodeConfiguration {
         var directories = directories
         directories.identity = identity
-        return NodeConfiguration(
+        var configuration = NodeConfiguration(
             cluster: cluster, node: node, nodes: nodes, apiPort: apiPort, san: san, directories: directories, machineUser: machineUser,
             machineIDs: machineIDs, outgoingMigrations: outgoingMigrations, incomingMigrations: incomingMigrations)
+        (configuration.acceleration, configuration.vhostNet) = (acceleration, vhostNet)
+        return configuration
     }
 }
 

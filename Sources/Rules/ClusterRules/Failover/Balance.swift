@@ -24,8 +24,11 @@ public func balance(_ machines: some Sequence<ClusterMachine>, on nodes: [NodeID
         return others(on: place, \.apart) == 0 && others(on: place, \.together) >= others(on: machine.owner, \.together)
             && rank(place) <= rank(machine.owner)
     }
+    // An emulating node is no destination in a cluster with KVM, however empty it is.
+    let usable = nodes.filter { $0.value.accelerationProblem == nil }
+    let hasKVM = usable.values.contains { $0.acceleration == .kvm }
+    let ids = usable.filter { !hasKVM || $0.value.acceleration == .kvm }.keys.sorted()
     while moves.count < 5 {
-        let ids = nodes.keys.sorted()
         guard let full = ids.max(by: { used($0) < used($1) }), let empty = ids.min(by: { used($0) < used($1) }),
             used(full) - used(empty) >= 0.2,
             let source = nodes[full], let destination = nodes[empty]

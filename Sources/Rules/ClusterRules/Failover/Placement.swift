@@ -10,7 +10,7 @@ public struct Placement: Hashable, Sendable {
 
 /// Gives each machine a node, those of high priority first and then the largest, since they fit worst.
 ///
-/// Among the nodes that can run a machine and may, it is one whose bridges have a link; then one that keeps it apart from those it must be apart from; then one that has those it
+/// Among the nodes that can run a machine and may, it is one with KVM; then one whose bridges have a link; then one that keeps it apart from those it must be apart from; then one that has those it
 /// belongs to; then the one that it prefers; then the one that has the most memory free.
 ///
 /// Pure, and the same for the same input: what a node has free was asked before.
@@ -52,6 +52,23 @@ private struct Room {
     private var free: [NodeID: Int]
     /// How many machines with a word are on a node.
     private var words: [NodeID: [String: Int]] = [:]
+    /// The result of ``NodeFacts/cpuObstacle(for:)`` on each node. Many VMs share one CPU, and comparing its features is slow.
+    private var cpuObstacles: [VirtualCPU: [NodeID: String]] = [:]
+
+    private struct VirtualCPU: Hashable {
+        var model: String
+        var features: [String]?
+        var addressBits: Int?
+    }
+
+    private mutating func cpuObstacles(for definition: VMDefinition) -> [NodeID: String] {
+        let cpu = VirtualCPU(model: definition.cpuModel, features: definition.cpuFeatures, addressBits: definition.addressBits)
+        if let known = cpuObstacles[cpu] { return known }
+        var found: [NodeID: String] = [:]
+        for (id, facts) in nodes { found[id] = facts.cpuObstacle(for: definition) }
+        cpuObstacles[cpu] = found
+        return found
+    }
 
     init(_ nodes: [NodeID: NodeFacts], others: some Sequence<ClusterMachine>, leaving: Set<VMName>) {
         self.nodes = nodes.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
@@ -69,13 +86,16 @@ private struct Room {
         let policy = machine.policy ?? MachinePolicy()
         var reasons: [String] = []
         var fitting: [(id: NodeID, facts: NodeFacts)] = []
+        let obstacles = cpuObstacles(for: machine.machine.definition)
         for (id, facts) in nodes {
-            if let lack = facts.lack(for: machine, free: free[id] ?? 0) {
+            if let lack = facts.lack(for: machine, free: free[id] ?? 0, cpuObstacle: obstacles[id]) {
                 reasons.append("\(facts.node) \(lack)")
             } else {
                 fitting.append((id, facts))
             }
         }
+        // Emulation is many times slower, which outweighs every placement preference.
+        if fitting.contains(where: { $0.facts.acceleration == .kvm }) { fitting.removeAll { $0.facts.acceleration != .kvm } }
         // A dead switch takes the network from all nodes, and then none is worse than the others.
         func lost(_ facts: NodeFacts) -> Int {
             machine.machine.definition.interfaces.count(where: facts.isUnlinked)
@@ -107,14 +127,17 @@ extension NodeFacts {
     ///
     /// - Parameter free: Memory in MiB that is left on it.
     func lack(for machine: ClusterMachine, free: Int) -> String? {
+        lack(for: machine, free: free, cpuObstacle: cpuObstacle(for: machine.machine.definition))
+    }
+
+    fileprivate func lack(for machine: ClusterMachine, free: Int, cpuObstacle: String?) -> String? {
         let owners = machine.policy?.possibleOwners ?? []
         if !owners.isEmpty, !owners.contains(node) { return "is none of its possible owners" }
         guard machine.desired == .running else { return nil }
         let (definition, needed) = (machine.machine.definition, machine.neededMemory)
+        if let cpuObstacle { return cpuObstacle }
         if free < needed { return "has \(max(free, 0)) MiB of memory free, not \(needed)" }
         if !machineTypes.contains(definition.machineType) { return "does not know the machine type \(definition.machineType)" }
-        if !cpuModels.contains(definition.cpuModel) { return "has no processor \(definition.cpuModel)" }
-        if let feature = missingFeatures(for: definition).first { return "has no processor with \(feature)" }
         if let lack = definition.interfaces.lazy.compactMap({ self.lack(for: $0) }).first { return lack }
         if let package = missingPackages?.first(where: definition.needs) { return "lacks the Debian package \(package.rawValue)" }
         return nil

@@ -26,9 +26,11 @@ public struct DefinitionChange: Hashable, Sendable {
             zip(current.interfaces, current.interfacePorts).map { ($0.name, $0, $1) },
             zip(wanted.interfaces, wanted.interfacePorts).map { ($0.name, $0, $1) }, canPlug: plugs.interfaces.contains
         ).map { interface in
-            // The cable goes into another bridge; an address is the card's own.
+            // The cable goes into another bridge; the address and the queues belong to the adapter.
             var interface = interface
-            interface.mac = current.interfaces.first { $0.name == interface.name }?.mac ?? interface.mac
+            if let plugged = current.interfaces.first(where: { $0.name == interface.name }) {
+                (interface.mac, interface.queues) = (plugged.mac, plugged.queues)
+            }
             return interface
         }
         now = now.keepingPlaces(of: current, wanted)

@@ -1,0 +1,60 @@
+/// The best CPU that every node can give to a VM: the meaning of `cpu: best`.
+public struct CommonProcessor: Hashable, Sendable {
+    public var level: ProcessorLevel
+    /// The features of ``CPUFeatureCatalog`` that all nodes share beyond the level.
+    public var features: [String]
+
+    /// - Parameter nodes: Every node of the cluster; nil for a node that did not respond.
+    public init(of nodes: [NodeFacts?]) {
+        // An emulated CPU gains nothing from further features, and nothing is known about a node that did not respond.
+        guard nodes.allSatisfy({ $0?.acceleration == .kvm }) else {
+            (level, features) = (.v2, [])
+            return
+        }
+        let lists = nodes.map { Set($0?.cpuFeatures ?? []) }
+        var shared = lists.dropFirst().reduce(lists.first ?? []) { $0.intersection($1) }
+        // KVM emulates this register on AMD, where Windows does not expect it and fails to boot.
+        if nodes.contains(where: { $0?.cpuVendor != "GenuineIntel" }) { shared.remove("arch-capabilities") }
+        level = ProcessorLevel(features: shared) ?? .v2
+        // A part of AVX-512 is of no use.
+        if level < .v4 { shared.remove("avx512f") }
+        let implied = level.features
+        features = CPUFeatureCatalog.usable(among: shared).filter { !implied.contains($0) }
+    }
+}
+
+extension VMDefinition {
+    /// The features of the CPU level and the listed ones. The features of a named QEMU model are not included.
+    public var requiredCPUFeatures: [String] { (ProcessorLevel(cpuModel: cpuModel)?.features ?? []) + (cpuFeatures ?? []) }
+
+    /// The definition with `cpu: best` resolved, and without the features that an earlier `best` selected and that no longer fit.
+    ///
+    /// Call it when a VM is created or gets another CPU model. Features that the request adds are always kept.
+    ///
+    /// - Parameters:
+    ///   - nodes: Every node of the cluster; nil for a node that did not respond.
+    ///   - inherited: The features that the VM had before the request.
+    ///   - limit: The number of features that every node accepts in a definition.
+    public func resolvingCPU(on nodes: [NodeFacts?], inherited: [String], limit: Int) -> VMDefinition {
+        var resolved = self
+        let best = cpuModel == ProcessorLevel.bestModel ? CommonProcessor(of: nodes) : nil
+        if let best { resolved.cpuModel = best.level.cpuModel }
+        let offers = nodes.compactMap { $0?.cpuFeatures }.map(Set.init)
+        var features = (cpuFeatures ?? []).filter { feature in
+            !inherited.contains(feature) || !CPUFeatureCatalog.all.contains(feature) || offers.allSatisfy { $0.contains(feature) }
+        }
+        // A lower level takes away prerequisites, for instance AVX-512 itself.
+        if let level = ProcessorLevel.allCases.first(where: { $0.cpuModel == resolved.cpuModel }) {
+            let usable = CPUFeatureCatalog.usable(among: Set(level.features + features + (best?.features ?? [])))
+            features.removeAll { inherited.contains($0) && CPUFeatureCatalog.all.contains($0) && !usable.contains($0) }
+        }
+        features += (best?.features ?? []).filter { !features.contains($0) }.prefix(max(limit - features.count, 0))
+        resolved.cpuFeatures = features.isEmpty ? nil : features
+        return resolved
+    }
+}
+
+/// Formats a list for a message: the first few items and the number of the others.
+public func abbreviatedList(_ items: [String], showing count: Int = 5) -> String {
+    items.prefix(count).joined(separator: ", ") + (items.count > count ? " and \(items.count - count) more" : "")
+}

@@ -1,0 +1,118 @@
+import ClusterModel
+import ClusterRules
+import Foundation
+import SeededRandom
+import Testing
+
+/// Goal: a VM gets only a CPU that the nodes can provide, is placed under KVM where possible, and the reason is named where it is not.
+@Suite("CPU features and accelerators in placement")
+struct CPUPlacementTests {
+    private static let ids = (1...3).compactMap { NodeID(rawValue: $0) }
+    private static let newer = ProcessorLevel.v4.features + ["aes", "smep", "xsaveopt", "avx512vnni", "sha-ni", "vmx"]
+    private static let older = ProcessorLevel.v3.features + ["aes", "smep", "xsaveopt", "vmx"]
+
+    private static func node(
+        _ number: Int, _ features: [String] = newer, _ acceleration: Acceleration = .kvm, free: Int = 8_000
+    ) -> NodeFacts {
+        NodeFacts(
+            node: NodeName(unchecked: "n\(number)"), apusVersion: "1", qemuVersion: "7", acceleration: acceleration,
+            accelerationEvidence: "", machineTypes: ["pc-q35-7.2"], cpuModels: ProcessorLevel.allCases.map(\.cpuModel),
+            memoryTotalMiB: 64_000, memoryAvailableMiB: free, bridges: [], disks: [], machinesRunning: 0, acceptsPostCopy: true,
+            cpuFeatures: features, cpuVendor: "GenuineIntel")
+    }
+
+    private static func definition(_ name: String = "web", cpu: String = "Nehalem", features: [String]? = nil) -> VMDefinition {
+        VMDefinition(
+            name: VMName(unchecked: name), id: UUID(), memoryMiB: 4_000, vcpus: 1, cpuModel: cpu, machineType: "pc-q35-7.2",
+            firmware: .bios,
+            disks: [], interfaces: [], cpuFeatures: features)
+    }
+
+    private static func machine(_ definition: VMDefinition) -> ClusterMachine {
+        let slot = OwnershipSlot(disk: DiskID("d"), index: 0)
+        return ClusterMachine(
+            machine: VirtualMachine(definition: definition, extents: [:], firmwareVariables: nil, ownershipSlot: slot), owner: ids[0],
+            epoch: 1,
+            desired: .running)
+    }
+
+    private static func best(again definition: VMDefinition, on nodes: [NodeFacts?], limit: Int = 256) -> VMDefinition {
+        var request = definition
+        request.cpuModel = ProcessorLevel.bestModel
+        return request.resolvingCPU(on: nodes, inherited: definition.cpuFeatures ?? [], limit: limit)
+    }
+
+    @Test("cpu=best drops the features that a new node lacks, and keeps the administrator's own")
+    func bestAgain() {
+        let first = Self.best(again: Self.definition(features: ["vmx"]), on: [Self.node(1)])
+        #expect(first.cpuModel == "x86-64-v4" && first.cpuFeatures == ["vmx", "aes", "smep", "xsaveopt", "avx512vnni", "sha-ni"])
+        let second = Self.best(again: first, on: [Self.node(1), Self.node(2, Self.older)])
+        #expect(second.cpuModel == "x86-64-v3" && second.cpuFeatures == ["vmx", "aes", "smep", "xsaveopt"])
+
+        var lowered = first
+        lowered.cpuModel = "Nehalem"
+        let resolved = lowered.resolvingCPU(on: [Self.node(1)], inherited: first.cpuFeatures ?? [], limit: 256)
+        #expect(resolved.cpuFeatures == ["vmx", "aes", "smep", "sha-ni"], "a lower level takes the extensions of XSAVE and AVX-512 along")
+    }
+
+    @Test("After cpu=best every node can run the VM, whatever it had before", arguments: UInt64(0)..<100)
+    func bestFitsEveryNode(seed: UInt64) {
+        var random = SeededGenerator(seed: seed)
+        let optional = CPUFeatureCatalog.all.union(ProcessorLevel.v4.features).sorted()
+        let nodes = (1...3).map { number in
+            Self.node(number, ProcessorLevel.v2.features + optional.filter { _ in Int.random(in: 0..<40, using: &random) != 0 })
+        }
+        let limit = seed.isMultiple(of: 2) ? 64 : 256
+        let before = Self.best(again: Self.definition(), on: [nodes[0]], limit: limit)
+        let after = Self.best(again: before, on: nodes, limit: limit)
+        #expect(nodes.allSatisfy { $0.cpuObstacle(for: after) == nil })
+        #expect(after.cpuFeatures?.count ?? 0 <= limit && Set(after.cpuFeatures ?? []).count == after.cpuFeatures?.count)
+        #expect(Self.best(again: after, on: nodes, limit: limit) == after)
+    }
+
+    @Test("An emulating node gets a VM only when no KVM node has capacity")
+    func prefersKVM() {
+        let nodes = [Self.ids[1]: Self.node(2, Self.newer, .tcg, free: 60_000), Self.ids[2]: Self.node(3, free: 5_000)]
+        var machines = ["a", "b"].map { Self.machine(Self.definition($0)) }
+        machines[0].policy = MachinePolicy(preferredOwners: [NodeName(unchecked: "n2")])
+        #expect(machines.map { place(machines, on: nodes).nodes[$0.name] } == [Self.ids[2], Self.ids[1]])
+        #expect(balance(machines, on: [Self.ids[0]: Self.node(1), Self.ids[1]: Self.node(2, Self.newer, .tcg, free: 60_000)]).isEmpty)
+        #expect(!balance(machines, on: [Self.ids[0]: Self.node(1), Self.ids[1]: Self.node(2, free: 60_000)]).isEmpty)
+    }
+
+    @Test("The reason is named: KVM, a CPU feature or the address width, and not memory")
+    func reasons() {
+        var (failed, narrow) = (Self.node(2, free: 0), Self.node(2, free: 0))
+        failed.accelerationProblem = "/dev/kvm does not exist"
+        narrow.cpuAddressBits = 39
+        var large = Self.definition()
+        large.memoryMiB = 1 << 20
+        func reason(_ definition: VMDefinition, _ node: NodeFacts) -> String? {
+            place([Self.machine(definition)], on: [Self.ids[1]: node]).left[definition.name]
+        }
+        #expect(reason(Self.definition(), failed) == "n2 cannot use KVM (/dev/kvm does not exist).")
+        #expect(reason(Self.definition(features: ["sha-ni"]), Self.node(2, Self.older, free: 0)) == "n2 lacks the CPU feature sha-ni.")
+        #expect(reason(large, narrow) == "n2 has 39 physical address bits, and the VM needs 42.")
+    }
+
+    @Test("A node that lacks a feature which VMs use causes a warning")
+    func warning() throws {
+        var state = ClusterState()
+        for definition in [Self.definition("db", features: ["sha-ni"]), Self.definition("web", features: ["aes"])] {
+            state.machines[definition.name] = Self.machine(definition)
+        }
+        #expect(state.cpuWarning(about: Self.node(2)) == nil)
+        let warning = try #require(state.cpuWarning(about: Self.node(2, Self.older)))
+        #expect(warning.hasPrefix("n2 cannot run db: it lacks the CPU feature sha-ni.") && warning.contains("apus vm set db cpu=best"))
+    }
+
+    @Test("The number of queues changes at the next start")
+    func queues() throws {
+        var current = Self.definition()
+        current.interfaces = [VMInterface(name: "lan", mac: try #require(MACAddress("52:54:00:00:00:01")), bridge: "br0")]
+        var wanted = current
+        wanted.interfaces[0].queues = 4
+        let change = DefinitionChange(from: current, to: wanted, plugs: PluggablePlaces(disks: 0..<8, interfaces: 0..<4))
+        #expect(change.now == current && change.later == wanted && wanted.level == 9)
+    }
+}
