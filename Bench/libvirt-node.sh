@@ -1,10 +1,11 @@
 #!/bin/bash
-# libvirt-node.sh ADDRESS - turns a bare node of the lab into a libvirt host and runs libvirtd until it is ended.
+# libvirt-node.sh ADDRESS [CA_DIRECTORY] - turns a bare node of the lab into a libvirt host and runs libvirtd until it is ended.
 #
 # Runs inside the node, which has its own network, mounts, host name and control group, so that nothing of this is seen outside and
 # all of it, guests included, ends with the lab. What the host has configured for libvirt is hidden. Debian packages:
 # libvirt-daemon-system libvirt-clients.
 set -euo pipefail
+ca=${2:-/run/apus}        # contains ca-cert.pem and ca-key.pem
 
 for folder in /etc/libvirt /var/lib/libvirt /var/log/libvirt /var/cache/libvirt; do
   mount -t tmpfs -o mode=755 libvirt "$folder"
@@ -14,9 +15,9 @@ mkdir -p /run/libvirt
 # For `virsh migrate --tls`: a certificate for the address that memory is sent to, by the authority that both nodes have.
 tls=/etc/libvirt/tls
 mkdir "$tls"
-cp /run/apus/ca-cert.pem "$tls"
+cp "$ca/ca-cert.pem" "$tls"
 openssl req -newkey rsa:2048 -nodes -subj "/CN=$(hostname)" -keyout "$tls/server-key.pem" -out "$tls/request.pem" 2>/dev/null
-openssl x509 -req -days 30 -in "$tls/request.pem" -CA "$tls/ca-cert.pem" -CAkey /run/apus/ca-key.pem -out "$tls/server-cert.pem" \
+openssl x509 -req -days 30 -in "$tls/request.pem" -CA "$tls/ca-cert.pem" -CAkey "$ca/ca-key.pem" -out "$tls/server-cert.pem" \
   -extfile <(echo "subjectAltName=IP:$1"; echo "extendedKeyUsage=serverAuth,clientAuth") 2>/dev/null
 ln "$tls/server-cert.pem" "$tls/client-cert.pem"
 ln "$tls/server-key.pem" "$tls/client-key.pem"

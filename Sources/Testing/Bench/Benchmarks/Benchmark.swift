@@ -8,6 +8,8 @@ enum Benchmark: String, CaseIterable, Sendable {
     case liveIdle = "live-idle-512M"
     case liveCalm = "live-1G-200M-at-50"
     case liveBusy = "live-1G-200M-at-400"
+    case liveQueues = "live-2-queues"
+    case guestLoad = "guest-load"
     case quick = "quick-8G-1G-active"
     case drain = "drain-8-machines"
     case serviceMemory = "apusd-memory-20-machines"
@@ -26,14 +28,15 @@ enum Benchmark: String, CaseIterable, Sendable {
     /// What it is compared with runs in a lab of its own.
     var needsVirsh: Bool {
         switch self {
-        case .liveIdle, .liveCalm, .liveBusy: true
+        case .liveIdle, .liveCalm, .liveBusy, .liveQueues, .guestLoad: true
         default: false
         }
     }
 
     var stage: Stage {
         switch self {
-        case .liveIdle, .liveCalm, .liveBusy, .quick, .drain, .serviceMemory, .diskPath, .thinDisk, .backup: .machines
+        case .liveIdle, .liveCalm, .liveBusy, .liveQueues, .guestLoad, .quick, .drain, .serviceMemory, .diskPath, .thinDisk, .backup:
+            .machines
         case .memoryStream: .stream
         case .commit, .commitMany: .commit
         case .failoverHeld, .failoverTaken: .failover
@@ -71,7 +74,8 @@ extension Stage {
             let apus = try await ApusSide.up(settings.tools)
             guard let facts = try await apus.client("n1").nodes().compactMap(\.facts).first else { throw BenchError("No node answers.") }
             note("QEMU \(facts.qemuVersion), \(facts.acceleration.rawValue.uppercased())")
-            let virsh = wanted.contains(where: \.needsVirsh) ? try await VirshSide.up(settings.tools) : nil
+            let needsVirsh = wanted.contains(where: \.needsVirsh)
+            let virsh = needsVirsh ? try await VirshSide.up(settings.tools, acceleration: facts.acceleration) : nil
             let bench = Bench(apus: apus, virsh: virsh, runs: settings.runs, progress: settings.progress)
             for benchmark in wanted { try await measure(benchmark) { try await bench.rows(of: benchmark) } }
         case .stream:
@@ -117,6 +121,8 @@ struct Bench: Sendable {
             // What is rewritten meanwhile is all of the 200 MB, and TLS carries about 250 MB/s.
             try await liveMigration(
                 benchmark, GuestShape(memoryMiB: 1_024, dirty: (200, 400)), ratio: 0.4, allowances: ["--max-blackout", "1s"])
+        case .liveQueues: try await multiqueueMigration(benchmark)
+        case .guestLoad: try await guestLoad(benchmark)
         case .quick: try await quickMigration(benchmark)
         case .drain: try await drain(benchmark)
         case .serviceMemory: try await serviceMemory(benchmark)

@@ -32,7 +32,7 @@ extension Bench {
             try Row(name + "-plain", unit: "s", ours: ours.map(\.move.seconds), peer: virsh.name, peers: plain.map(\.move.seconds)),
             try Row(
                 name + "-gap", unit: "ms", ours: ours.map(\.gapMilliseconds), peer: encrypted.name, peers: theirs.map(\.gapMilliseconds),
-                goal: .ratioAtMost(0.6)),
+                goal: .ratioAtMost(0.5)),
             try Row(
                 name + "-gap-plain", unit: "ms", ours: ours.map(\.gapMilliseconds), peer: virsh.name, peers: plain.map(\.gapMilliseconds)),
             try Row(
@@ -41,6 +41,24 @@ extension Bench {
                 name + "-lost", unit: "datagrams", ours: ours.map(\.lostDatagrams), peer: encrypted.name,
                 peers: theirs.map(\.lostDatagrams),
                 goal: .everyRunZero),
+        ]
+    }
+
+    /// Counts the datagrams that are lost when a guest with two network queues migrates. Each queue carries a flow.
+    func multiqueueMigration(_ benchmark: Benchmark) async throws -> [Row] {
+        guard let encrypted = virsh?.encrypted else { throw BenchError("\(benchmark.rawValue) needs libvirt.") }
+        let guest = GuestShape(memoryMiB: 512, dirty: nil, queues: 2)
+        var (ours, theirs): ([Trial], [Trial]) = ([], [])
+        for run in 1...runs {
+            ours.append(try await apus.trial(of: guest))
+            progress("\(benchmark.rawValue) \(run)/\(runs)  \(apus.name): \(words(ours[run - 1]))")
+            theirs.append(try await encrypted.trial(of: guest))
+            progress("\(benchmark.rawValue) \(run)/\(runs)  \(encrypted.name): \(words(theirs[run - 1]))")
+        }
+        return [
+            try Row(
+                benchmark.rawValue + "-lost", unit: "datagrams", ours: ours.map(\.lostDatagrams), peer: encrypted.name,
+                peers: theirs.map(\.lostDatagrams), goal: .everyRunZero)
         ]
     }
 

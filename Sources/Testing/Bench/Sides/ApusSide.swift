@@ -34,12 +34,14 @@ struct ApusSide: Side {
 
     func definition(_ name: String, _ shape: GuestShape, mac: String = GuestShape.mac) throws -> VMDefinition {
         guard let address = MACAddress(mac) else { throw BenchError("\(mac) is no MAC address.") }
+        var adapter = VMInterface(name: "net0", mac: address, bridge: "br0")
+        if shape.queues > 1 { adapter.queues = shape.queues }
         return VMDefinition(
-            name: try VMName(name), id: UUID(), memoryMiB: shape.memoryMiB, vcpus: 1, cpuModel: GuestShape.cpuModel,
+            name: try VMName(name), id: UUID(), memoryMiB: shape.memoryMiB, vcpus: shape.queues, cpuModel: GuestShape.cpuModel,
             machineType: GuestShape.machineType,
             firmware: .kernel(path: guest.kernel, initrd: guest.initrd, commandLine: LabGuest.commandLine(options: shape.options)),
             disks: [VMDisk(name: "root", byteCount: UInt64(GuestShape.diskMiB) << 20)],
-            interfaces: [VMInterface(name: "net0", mac: address, bridge: "br0")])
+            interfaces: [adapter])
     }
 
     func boot(_ shape: GuestShape) async throws {
@@ -74,6 +76,4 @@ struct ApusSide: Side {
         _ = try await client.stopMachine(name, force: true)
         try await client.deleteMachine(name)
     }
-
-    func startTraffic() async throws -> Traffic { try Traffic(from: lab) }
 }

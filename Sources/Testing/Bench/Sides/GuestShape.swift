@@ -1,13 +1,23 @@
+import Lab
+
 /// A guest to be moved. Both sides run the same kernel, initramfs and processor model with the same devices.
 struct GuestShape: Sendable {
     var memoryMiB: Int
     /// Rewrites this many megabytes, so many a second; nil leaves the guest idle.
     var dirty: (megabytes: Int, perSecond: Int)?
+    /// Queue pairs of the network adapter. The guest has one vCPU for each.
+    var queues = 1
+    /// Whether the guest serves `apus-lab-client load`.
+    var servesLoad = false
 
     /// Words for the guest on its kernel's command line (Docs/lab.md).
-    var options: [String] { dirty.map { ["apus.dirty=\($0.megabytes):\($0.perSecond)"] } ?? [] }
+    var options: [String] {
+        (dirty.map { ["apus.dirty=\($0.megabytes):\($0.perSecond)"] } ?? []) + (servesLoad ? ["apus.load=/dev/vda"] : [])
+    }
+    /// UDP echo ports, one for each queue.
+    var echoPorts: [Int] { queues == 1 ? [7] : (0..<queues).map { 7_000 + $0 } }
     /// What its console says when it is ready to be moved.
-    var readySign: String { dirty == nil ? "BOOTED" : "FILLED" }
+    var readySign: String { dirty != nil ? "FILLED" : servesLoad ? "LOAD ready" : "BOOTED" }
 
     static let name = "bench"
     static let mac = "52:54:00:77:01:0a"
@@ -39,31 +49,38 @@ struct Trial: Hashable, Sendable {
 protocol Side: Sendable {
     /// Name and version, as in the table.
     var name: String { get }
+    var lab: Lab { get }
     /// Starts the guest on the first node and waits until it is ready.
     func boot(_ guest: GuestShape) async throws
     /// Moves it to the second node.
     func move() async throws -> Move
     /// Ends the guest wherever it is.
     func remove() async throws
-    /// Asks the guest's echo services all the time.
-    func startTraffic() async throws -> Traffic
 }
 
 extension Side {
     /// Boots, moves and removes a guest. Bounded: every step has a deadline.
     func trial(of guest: GuestShape) async throws -> Trial {
-        try await boot(guest)
-        do {
+        try await withGuest(guest) {
             // The guest's start has side effects of its own, on the machine and on its clock.
             try await Task.sleep(for: .seconds(1))
-            let traffic = try await startTraffic()
+            let traffic = try Traffic(from: lab, ports: guest.echoPorts)
             try await Task.sleep(for: .seconds(1))
             let move = try await self.move()
             // A late retransmission belongs to the move that caused it.
             try await Task.sleep(for: .seconds(1.5))
             let seen = try await traffic.end()
-            try await remove()
             return Trial(move: move, gapMilliseconds: seen.gapMilliseconds, lostDatagrams: seen.lostDatagrams)
+        }
+    }
+
+    /// Boots a guest, runs `body`, and removes the guest.
+    func withGuest<Value>(_ guest: GuestShape, _ body: () async throws -> Value) async throws -> Value {
+        do {
+            try await boot(guest)
+            let value = try await body()
+            try await remove()
+            return value
         } catch {
             // What went wrong first is what matters; a guest that stays behind ends with its lab.
             try? await remove()

@@ -1,29 +1,29 @@
 import Foundation
 import Lab
 
-/// The client's probes while a machine moves: a TCP question 2 ms after every answer, and a datagram every 2 ms.
+/// The client's probes while a machine moves: a TCP question 2 ms after every answer, and a datagram every 2 ms to each port.
 struct Traffic: Sendable {
     private let echo: RunningCommand
-    private let datagrams: RunningCommand
+    private let datagrams: [RunningCommand]
 
-    init(from lab: Lab) throws {
+    init(from lab: Lab, ports: [Int]) throws {
         echo = try lab.client.start([lab.tools.client, "echo", GuestShape.address], seconds: 180)
-        datagrams = try lab.client.start([lab.tools.client, "udp", GuestShape.address], seconds: 180)
+        datagrams = try ports.map { try lab.client.start([lab.tools.client, "udp", GuestShape.address, "--port", "\($0)"], seconds: 180) }
     }
 
     func end() async throws -> (gapMilliseconds: Double, lostDatagrams: Double) {
         echo.terminate()
-        datagrams.terminate()
-        let (tcp, udp) = (try await echo.result(), try await datagrams.result())
-        let answers: Echo = try decode(tcp, "apus-lab-client echo")
-        let counts: Datagrams = try decode(udp, "apus-lab-client udp")
+        for probe in datagrams { probe.terminate() }
+        let answers: Echo = try decode(try await echo.result(), "apus-lab-client echo")
+        var counts: [Datagrams] = []
+        for probe in datagrams { counts.append(try decode(try await probe.result(), "apus-lab-client udp")) }
         guard answers.errors == 0 else {
             throw BenchError("The connection to the guest broke \(answers.errors) times: \(answers.lastError ?? "no reason given")")
         }
-        guard answers.answers > 100, counts.answered > 100 else {
-            throw BenchError("The guest answered only \(answers.answers) questions and \(counts.answered) datagrams.")
+        guard answers.answers > 100, counts.allSatisfy({ $0.answered > 100 }) else {
+            throw BenchError("The guest answered only \(answers.answers) questions and \(counts.map(\.answered)) datagrams.")
         }
-        return (answers.gapMaxMs, Double(counts.lost))
+        return (answers.gapMaxMs, Double(counts.map(\.lost).reduce(0, +)))
     }
 
     private struct Echo: Decodable {

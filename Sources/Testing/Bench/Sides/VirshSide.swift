@@ -1,3 +1,4 @@
+import ClusterModel
 import Foundation
 import Lab
 
@@ -6,16 +7,37 @@ import Lab
 struct VirshSide: Side {
     static let prefix = "bvirsh"
     var name: String { "virsh \(version)\(usesTLS ? " --tls" : "")" }
-    private let version: String
-    private let lab: Lab
+    let version: String
+    let lab: Lab
+    private let hypervisor: Hypervisor
     private let guest: LabGuest
     private let daemons: [RunningCommand]
     private var usesTLS = false
 
+    /// The parts of a domain that depend on the acceleration.
+    private struct Hypervisor {
+        var domainType: String
+        var emulator: String
+        var features = ""
+
+        init(_ acceleration: Acceleration, scripts: String) {
+            switch acceleration {
+            case .kvm: (domainType, emulator) = ("kvm", "/usr/bin/qemu-system-x86_64")
+            case .tcg:
+                // The same memory size and translation cache as Apus uses under TCG.
+                (domainType, emulator) = ("qemu", scripts + "/qemu-tcg.sh")
+                features = "<tcg><tb-cache unit='MiB'>256</tb-cache></tcg>"
+            }
+        }
+    }
+
     /// Builds a lab of bare nodes and starts libvirtd on each. Returns when both have found out what their QEMU can do, which
     /// libvirt does only once.
-    static func up(_ tools: LabTools) async throws -> VirshSide {
-        let script = (tools.scripts as NSString).deletingLastPathComponent + "/Bench/libvirt-node.sh"
+    ///
+    /// - Parameter acceleration: The one that Apus uses on this host.
+    static func up(_ tools: LabTools, acceleration: Acceleration) async throws -> VirshSide {
+        let scripts = (tools.scripts as NSString).deletingLastPathComponent + "/Bench"
+        let (script, hypervisor) = (scripts + "/libvirt-node.sh", Hypervisor(acceleration, scripts: scripts))
         guard access(script, X_OK) == 0 else { throw BenchError("\(script) is missing; it belongs to the sources.") }
         guard access("/usr/bin/virsh", X_OK) == 0, access("/usr/sbin/libvirtd", X_OK) == 0 else {
             throw BenchError("virsh and libvirtd are missing; `make bench` installs them.")
@@ -24,10 +46,10 @@ struct VirshSide: Side {
         let lab = try await LabBuilder(LabDescription(prefix: prefix), tools: tools, nodes: .bare).up()
         try await makeAuthority(lab)
         let daemons = try lab.nodes.map { try $0.start([script, $0.address(on: .migration) ?? ""], seconds: 7_200) }
-        for node in lab.nodes { try await waitForLibvirt(node) }
+        for node in lab.nodes { try await waitForLibvirt(node, hypervisor) }
         try await defineSecret(lab)
         let version = try await lab.node("n1").exec(["virsh", "--version"]).output.trimmingCharacters(in: .whitespacesAndNewlines)
-        return VirshSide(version: version, lab: lab, guest: guest, daemons: daemons)
+        return VirshSide(version: version, lab: lab, hypervisor: hypervisor, guest: guest, daemons: daemons)
     }
 
     /// The same with the memory encrypted, and both sides' certificates checked, as ours are.
@@ -48,11 +70,12 @@ struct VirshSide: Side {
         }
     }
 
-    private static func waitForLibvirt(_ node: LabNode) async throws {
+    private static func waitForLibvirt(_ node: LabNode, _ hypervisor: Hypervisor) async throws {
         let end = ContinuousClock.now + .seconds(60)
         var said = ""
         while ContinuousClock.now < end {
-            let result = try await node.exec(["virsh", "-q", "domcapabilities", "--machine", "q35", "--virttype", "qemu"], seconds: 20)
+            let options = ["--machine", "q35", "--virttype", hypervisor.domainType, "--emulatorbin", hypervisor.emulator]
+            let result = try await node.exec(["virsh", "-q", "domcapabilities"] + options, seconds: 20)
             if result.isSuccess { return }
             said = result.errors
             try await Task.sleep(for: .milliseconds(300))
@@ -114,27 +137,25 @@ struct VirshSide: Side {
         }
     }
 
-    func startTraffic() async throws -> Traffic { try Traffic(from: lab) }
-
     /// The machine that Apus would build of the same shape, in libvirt's words. `cache='none'`, because libvirt refuses to move a
     /// machine with a cached disk.
     private func domain(_ shape: GuestShape) -> String {
         let portal = LabNetwork.sanAddress
         return """
-            <domain type='qemu'>
+            <domain type='\(hypervisor.domainType)'>
               <name>\(GuestShape.name)</name>
               <memory unit='MiB'>\(shape.memoryMiB)</memory>
-              <vcpu>1</vcpu>
+              <vcpu>\(shape.queues)</vcpu>
               <os>
                 <type arch='x86_64' machine='\(GuestShape.machineType)'>hvm</type>
                 <kernel>\(guest.kernel)</kernel>
                 <initrd>\(guest.initrd)</initrd>
                 <cmdline>\(LabGuest.commandLine(options: shape.options))</cmdline>
               </os>
-              <features><acpi/><tcg><tb-cache unit='MiB'>256</tb-cache></tcg></features>
+              <features><acpi/>\(hypervisor.features)</features>
               <cpu mode='custom' match='exact' check='none'><model fallback='forbid'>\(GuestShape.cpuModel)</model></cpu>
               <devices>
-                <emulator>/usr/bin/qemu-system-x86_64</emulator>
+                <emulator>\(hypervisor.emulator)</emulator>
                 <disk type='network' device='disk'>
                   <driver name='qemu' type='raw' cache='none'/>
                   <auth username='\(lab.sanCredentials.user)'><secret type='iscsi' usage='san'/></auth>
@@ -148,6 +169,7 @@ struct VirshSide: Side {
                   <mac address='\(GuestShape.mac)'/>
                   <source bridge='br0'/>
                   <model type='virtio'/>
+                  \(shape.queues > 1 ? "<driver queues='\(shape.queues)'/>" : "")
                   <rom enabled='no'/>
                 </interface>
                 <serial type='file'><source path='/run/apus/serial.log'/></serial>

@@ -1,0 +1,45 @@
+import Lab
+
+extension Bench {
+    /// Network and disk rates of the same guest under Apus and under libvirt. Both guests stay up and are measured in turn.
+    func guestLoad(_ benchmark: Benchmark) async throws -> [Row] {
+        guard let virsh else { throw BenchError("\(benchmark.rawValue) needs libvirt.") }
+        let guest = GuestShape(memoryMiB: 512, dirty: nil, servesLoad: true)
+        var (ours, theirs): ([GuestRates], [GuestRates]) = ([], [])
+        try await apus.withGuest(guest) {
+            try await virsh.withGuest(guest) {
+                for run in 1...runs {
+                    ours.append(try await GuestRates.measure(in: apus.lab))
+                    theirs.append(try await GuestRates.measure(in: virsh.lab))
+                    progress("\(benchmark.rawValue) \(run)/\(runs)")
+                }
+            }
+        }
+        func row(_ name: String, _ unit: String, _ rate: KeyPath<GuestRates, Double>, ratio: Double) throws -> Row {
+            try Row(
+                "guest-" + name, unit: unit, ours: ours.map { $0[keyPath: rate] }, peer: "libvirt \(virsh.version)",
+                peers: theirs.map { $0[keyPath: rate] }, goal: .ratioAtLeast(ratio))
+        }
+        return [
+            try row("net-receive", "Mbit/s", \.receiveMbit, ratio: 1), try row("net-send", "Mbit/s", \.sendMbit, ratio: 1),
+            try row("net-requests", "requests/s", \.requests, ratio: 1),
+            try row("disk-read-1", "IOPS", \.read1, ratio: 0.85), try row("disk-read-32", "IOPS", \.read32, ratio: 0.85),
+            try row("disk-write-1", "IOPS", \.write1, ratio: 0.85), try row("disk-write-32", "IOPS", \.write32, ratio: 0.85),
+        ]
+    }
+}
+
+/// The output of `apus-lab-client load`.
+private struct GuestRates: Decodable {
+    var receiveMbit: Double
+    var sendMbit: Double
+    var requests: Double
+    var read1: Double
+    var read32: Double
+    var write1: Double
+    var write32: Double
+
+    static func measure(in lab: Lab) async throws -> GuestRates {
+        try decode(try await lab.client.exec([lab.tools.client, "load", GuestShape.address], seconds: 300), "apus-lab-client load")
+    }
+}
