@@ -101,9 +101,9 @@ Host *
   StrictHostKeyChecking no
   UserKnownHostsFile /dev/null
   LogLevel ERROR
-  ConnectTimeout 5
+  ConnectTimeout 30
   ServerAliveInterval 10
-  ServerAliveCountMax 6
+  ServerAliveCountMax 12
   Ciphers aes128-ctr,chacha20-poly1305@openssh.com
   ControlMaster auto
   ControlPath $state/%n.ssh
