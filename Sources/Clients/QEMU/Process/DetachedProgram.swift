@@ -96,10 +96,10 @@ public struct DetachedProgram: Hashable, Sendable {
     ) throws(MachineProcessError) {
         func words() -> String { lastWords(in: MachineFolder.tail(of: log), program: program) }
         guard let handle = ProcessHandle(identity) else { throw .endedAtStart(program: program, words: words()) }
-        let end = ContinuousClock.now + .seconds(10)
+        var deadline = ProgressDeadline(for: identity.processID, timeout: .seconds(10))
         while !isReady() {
             if handle.waitBlocking(milliseconds: 2) { throw .endedAtStart(program: program, words: words()) }
-            guard ContinuousClock.now < end else { throw .notReady(program: program, seconds: 10, words: words()) }
+            if deadline.hasExpired() { throw .notReady(program: program, seconds: deadline.elapsedSeconds, words: words()) }
         }
     }
 

@@ -16,6 +16,8 @@ public struct MachineProcess: Sendable {
     public let opensTargetItself: Bool
     /// What it was built with.
     public let layout: HardwareLayout
+    /// The accelerator that it runs with, whatever the node uses for new VMs by now.
+    public let acceleration: Acceleration
 
     private init(folder: MachineFolder, handle: ProcessHandle, user: MachineUser, arguments: [String]) {
         self.folder = folder
@@ -23,6 +25,7 @@ public struct MachineProcess: Sendable {
         self.handle = handle
         opensTargetItself = arguments.contains { $0.contains("\"driver\":\"iscsi\"") }
         layout = HardwareLayout(arguments: arguments)
+        acceleration = zip(arguments, arguments.dropFirst()).contains { $0 == "-accel" && $1 == "kvm" } ? .kvm : .tcg
     }
 
     public var processID: Int32 { handle.identity.processID }
@@ -31,7 +34,7 @@ public struct MachineProcess: Sendable {
     ///
     /// The folder is made anew. Files with secrets are gone when this returns, whether it succeeds or not.
     ///
-    /// - Parameter deadline: For QEMU to become ready; a disk that does not answer shows here.
+    /// - Parameter deadline: For QEMU to become ready; a disk that does not answer shows here. It is renewed while QEMU uses CPU time.
     /// - Throws: ``MachineProcessError``; then no process is left.
     public static func start(
         _ commandLine: QEMUCommandLine, folder: MachineFolder, user: MachineUser, program: String = "/usr/bin/qemu-system-x86_64",
@@ -78,12 +81,14 @@ public struct MachineProcess: Sendable {
 
     /// Ends the process at once and waits until it is gone: afterwards it can write nothing more.
     ///
+    /// - Parameter limit: The timeout. It is renewed while the process uses CPU time, because freeing terabytes takes minutes.
     /// - Throws: ``MachineProcessError/unkillable(processID:seconds:)``.
     public func kill(within limit: Duration = .seconds(10)) async throws(MachineProcessError) {
+        var deadline = ProgressDeadline(for: processID, timeout: limit, periods: 60)
         handle.kill()
         // In a task of its own: a wait that is cancelled ends early, and would say of a process that just dies that it cannot be killed.
-        guard await Task(operation: { await hasEnded(within: limit) }).value else {
-            throw .unkillable(processID: processID, seconds: limit / .seconds(1))
+        while await !Task(operation: { await hasEnded(within: limit) }).value {
+            if deadline.hasExpired() { throw .unkillable(processID: processID, seconds: deadline.elapsedSeconds) }
         }
     }
 
@@ -145,12 +150,12 @@ extension MachineProcess {
     ) throws(MachineProcessError) -> ProcessHandle {
         func words() -> String { QEMU.lastWords(in: MachineFolder.tail(of: folder.log), program: program) }
         guard let handle = ProcessHandle(identity) else { throw .endedAtStart(program: program, words: words()) }
-        let end = ContinuousClock.now + deadline
-        while ContinuousClock.now < end {
+        var deadline = ProgressDeadline(for: identity.processID, timeout: deadline)
+        while !deadline.hasExpired() {
             // Two milliseconds pass here, or less when the process ends.
             if handle.waitBlocking(milliseconds: 2) { throw .endedAtStart(program: program, words: words()) }
             if let monitor = MonitorHandshake(socket: folder.eventSocket) {
-                switch monitor.waitForAnswer(of: handle, until: end) {
+                switch monitor.waitForAnswer(of: handle, until: deadline.end) {
                 case .answered: return handle
                 case .closed: continue
                 case .deadline: break
@@ -159,7 +164,7 @@ extension MachineProcess {
         }
         handle.kill()
         guard handle.waitBlocking(milliseconds: 5_000) else { throw .unkillable(processID: identity.processID, seconds: 5) }
-        throw .notReady(program: program, seconds: deadline / .seconds(1), words: words())
+        throw .notReady(program: program, seconds: deadline.elapsedSeconds, words: words())
     }
 
     private static func spawn(

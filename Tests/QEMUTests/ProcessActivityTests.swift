@@ -1,0 +1,20 @@
+import Foundation
+import Testing
+
+@testable import QEMU
+
+@Suite(.timeLimit(.minutes(1)))
+struct ProcessActivityTests {
+    @Test("A deadline is renewed for a busy process, up to its limit, and not for an idle one", arguments: [true, false])
+    func renewal(isBusy: Bool) async throws {
+        let process = Foundation.Process()
+        process.executableURL = URL(filePath: "/bin/sh")
+        process.arguments = ["-c", "while :; do :; done"]
+        try process.run()
+        defer { kill(process.processIdentifier, SIGKILL) }
+        if !isBusy { try #require(kill(process.processIdentifier, SIGSTOP) == 0) }
+        var deadline = ProgressDeadline(for: process.processIdentifier, timeout: .milliseconds(500), periods: 3)
+        while !deadline.hasExpired() { try await Task.sleep(for: .milliseconds(10)) }
+        #expect(deadline.elapsedSeconds == (isBusy ? 1.5 : 0.5))
+    }
+}
