@@ -37,36 +37,68 @@ struct SelectionTests {
     func tapQueue(insideAtFirst: UInt64) throws {
         var queue = TapQueue()
         let takenAtFirst: UInt64 = 5_000
-        queue.observe(before: takenAtFirst, after: takenAtFirst, dropped: 3)
+        queue.observe(before: takenAtFirst, after: takenAtFirst, dropped: 3, at: 0)
         for round in UInt64(1)...4 {
             for _ in 0..<10 { queue.hand() }
             // While QEMU reads, the two readings differ and say nothing.
-            queue.observe(before: takenAtFirst + 1, after: takenAtFirst + 2, dropped: 3)
+            queue.observe(before: takenAtFirst + 1, after: takenAtFirst + 2, dropped: 3, at: 0)
             let taken = takenAtFirst + insideAtFirst + round * 10
-            queue.observe(before: taken, after: taken, dropped: 3)
+            queue.observe(before: taken, after: taken, dropped: 3, at: 0)
         }
         // Seven more, of which two were taken.
         for _ in 0..<7 { queue.hand() }
-        #expect(queue.lastTaken(taken: takenAtFirst + insideAtFirst + 42) == 42)
+        #expect(queue.lastTaken(taken: takenAtFirst + insideAtFirst + 42, learnedBy: 0) == 42)
     }
 
-    @Test("A disturbed count is not believed") func disturbed() {
-        func settled() -> TapQueue {
-            var queue = TapQueue()
-            for _ in 0..<4 { queue.observe(before: 100, after: 100, dropped: 0) }
-            return queue
-        }
-        #expect(settled().lastTaken(taken: 100) == 0)
-        var missed = settled()
-        missed.missed()
-        #expect(missed.lastTaken(taken: 100) == nil)
-        var dropped = settled()
-        dropped.observe(before: 100, after: 100, dropped: 1)
-        #expect(dropped.lastTaken(taken: 100) == nil)
+    /// A queue whose offset was learned at time 0, with `tx_packets` at 100 and no frame captured.
+    private func calibrated() -> TapQueue {
+        var queue = TapQueue()
+        for _ in 0..<4 { queue.observe(before: 100, after: 100, dropped: 0, at: 0) }
+        return queue
+    }
+
+    @Test("Implausible counters give no count") func implausible() {
+        #expect(calibrated().lastTaken(taken: 100, learnedBy: 0) == 0)
+        #expect(calibrated().lastTaken(taken: 100, learnedBy: -1) == nil)
         // Counters that were reset, or are another interface's.
-        #expect(settled().lastTaken(taken: 0) == nil)
-        #expect(settled().lastTaken(taken: .max) == nil)
-        #expect(TapQueue().lastTaken(taken: 0) == nil)
+        #expect(calibrated().lastTaken(taken: 0, learnedBy: 0) == nil)
+        #expect(calibrated().lastTaken(taken: .max, learnedBy: 0) == nil)
+        #expect(TapQueue().lastTaken(taken: 0, learnedBy: 0) == nil)
+    }
+
+    @Test("The count is learned again after a capture overflow") func relearned() {
+        var queue = calibrated()
+        // The guest reads 50 frames, of which the capture misses 20.
+        for _ in 0..<30 { queue.hand() }
+        queue.missed()
+        queue.observe(before: 150, after: 150, dropped: 0, at: 10)
+        #expect(queue.lastTaken(taken: 150, learnedBy: 99) == nil)
+        for _ in 0..<2 { queue.observe(before: 150, after: 150, dropped: 0, at: 20) }
+        for _ in 0..<5 { queue.hand() }
+        #expect(queue.lastTaken(taken: 152, learnedBy: 99) == 32)
+    }
+
+    @Test("Tap overflows during the pause do not change the count") func overflowWhileStopped() {
+        var queue = calibrated()
+        for _ in 0..<10 { queue.hand() }
+        queue.observe(before: 104, after: 104, dropped: 0, at: 10)
+        for round in UInt64(1)...3 {
+            for _ in 0..<100 { queue.hand() }
+            for _ in 0..<4 { queue.observe(before: 104, after: 104, dropped: round * 100, at: 20) }
+        }
+        #expect(queue.lastTaken(taken: 104, learnedBy: 15) == 4)
+    }
+
+    @Test("Without a count, frames that are known to wait in the tap are selected at any age") func busyTap() {
+        var queue = TapQueue()
+        // The reader is never idle.
+        for _ in 0..<10 { queue.hand() }
+        queue.observe(before: 8, after: 9, dropped: 0, at: 0)
+        for _ in 0..<90 { queue.hand() }
+        #expect(queue.lastTaken(taken: 20, learnedBy: 99) == nil)
+        #expect(queue.lastTakenAtMost(taken: 20) == 22)
+        let selection = Selection(cut: 1_000_000, lastTaken: nil, oldestLeft: 500_000)
+        #expect(selection.wants(ordinal: 21, microseconds: 499_000) && !selection.wants(ordinal: 1, microseconds: 400_000))
     }
 
     @Test("The store keeps the newest, in order, and knows what it let go") func store() {

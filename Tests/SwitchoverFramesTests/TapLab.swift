@@ -97,6 +97,8 @@ struct TapLab: Sendable {
             _ = recorder.lastFrameFromGuest
             usleep(2_000)
         }
+        // A count that was learned shortly before the stop is not trusted.
+        usleep(UInt32(Selection.margin))
         return recorder
     }
 
@@ -137,14 +139,14 @@ final class Wire: Sendable {
 final class Tap: Sendable {
     private let file: Int32
 
-    init(name: String) throws {
+    init(name: String, isMultiqueue: Bool = false) throws {
         file = open("/dev/net/tun", O_RDWR | O_NONBLOCK | O_CLOEXEC)
         guard file >= 0 else { throw TapLab.Failure(description: "/dev/net/tun: \(String(cString: strerror(errno)))") }
-        // struct ifreq: 16 bytes of name, then flags IFF_TAP, IFF_NO_PI, IFF_VNET_HDR (linux/if_tun.h).
+        // struct ifreq: 16 bytes of name, then flags IFF_TAP, IFF_NO_PI, IFF_VNET_HDR, IFF_MULTI_QUEUE (linux/if_tun.h).
         var request = [UInt8](repeating: 0, count: 40)
         request.replaceSubrange(0..<name.utf8.count, with: name.utf8)
         request[16] = 0x02
-        request[17] = 0x10 | 0x40
+        request[17] = 0x10 | 0x40 | (isMultiqueue ? 0x01 : 0)
         guard ioctl(file, 0x4004_54ca, &request) == 0 else {
             close(file)
             throw TapLab.Failure(description: "TUNSETIFF \(name): \(String(cString: strerror(errno)))")

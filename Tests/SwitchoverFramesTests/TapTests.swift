@@ -154,6 +154,36 @@ struct TapTests {
         }
     }
 
+    @Test("The recorder sees the guest's announcement from its new port") func announcement() async throws {
+        try await TapLab.with { lab in
+            let old = try lab.tap("source")
+            let wire = try lab.outside()
+            let recorder = try await lab.recorder()
+            let cut = currentMicroseconds()
+            try wire.send(frame(to: broadcast))
+            try old.send(frame(to: broadcast, from: guest))
+            _ = old.takeAll()
+            #expect(!recorder.hasSeenAnnouncement(since: cut))
+            try wire.send(frame(to: broadcast, from: guest, type: [0x80, 0x35]))
+            _ = old.takeAll()
+            #expect(recorder.hasSeenAnnouncement(since: cut))
+            #expect(!recorder.hasSeenAnnouncement(since: currentMicroseconds()))
+        }
+    }
+
+    @Test("The injector reports a guest that does not read its tap") func congestion() async throws {
+        try await TapLab.with { lab in
+            let new = try lab.tap("destination")
+            let injector = try lab.injector()
+            try injector.arm()
+            #expect(!injector.isCongested)
+            #expect(try injector.inject((0..<4_200).map { plainHeader + frame(to: guest, number: $0) }).written == 4_200)
+            #expect(injector.isCongested)
+            for _ in 0..<200 { _ = new.take() }
+            #expect(!injector.isCongested)
+        }
+    }
+
     @Test("A paused QEMU loses one frame and no more: the tap keeps the rest for the guest") func armed() async throws {
         try await TapLab.with { lab in
             let new = try lab.tap("destination")

@@ -19,7 +19,12 @@ enum EthernetFrame {
     static func concerns(_ guest: [UInt8], _ bytes: some RandomAccessCollection<UInt8>) -> Bool {
         guard (shortest...longest).contains(bytes.count) else { return false }
         let frame = bytes.dropFirst(headerLength)
-        return (isGroup(bytes) || frame.prefix(6).elementsEqual(guest)) && !frame.dropFirst(6).prefix(6).elementsEqual(guest)
+        return (isGroup(bytes) || frame.prefix(6).elementsEqual(guest)) && !isSent(by: guest, bytes)
+    }
+
+    /// Whether the frame's source address is `station`.
+    static func isSent(by station: [UInt8], _ bytes: some RandomAccessCollection<UInt8>) -> Bool {
+        bytes.dropFirst(headerLength + 6).prefix(6).elementsEqual(station)
     }
 
     /// QEMU sends RARP in the guest's name when it resumes it (`announce-self`); such a frame says nothing about the guest.

@@ -23,6 +23,8 @@ public final class FrameInjector: Sendable {
     private let capture: PacketCapture<Sink>
     private let guest: [UInt8]
 
+    /// Half of the tap's queue length. The rest is for frames from the network.
+    private static let unreadLimit: UInt64 = 4_096
     /// How long to wait altogether for a tap that takes no more.
     private static let patience: Int64 = 200_000
 
@@ -66,6 +68,7 @@ public final class FrameInjector: Sendable {
         let guest = guest
         return try capture.withSink { (sink, socket) throws(FrameError) in
             var result = InjectedFrames()
+            defer { sink.written += UInt64(result.written) }
             let deadline = currentMicroseconds() + Self.patience
             for frame in frames {
                 guard EthernetFrame.concerns(guest, frame) else {
@@ -86,6 +89,15 @@ public final class FrameInjector: Sendable {
             return result
         } ended: { _ throws(FrameError) in
             throw .stopped(interface: interface)
+        }
+    }
+
+    /// Whether the guest has left so many injected frames unread that more could overflow the tap, which drops frames silently.
+    public var isCongested: Bool {
+        capture.withSink { (sink, _) in
+            sink.written > sink.taken + Self.unreadLimit
+        } ended: { _ in
+            false
         }
     }
 
@@ -115,6 +127,10 @@ public final class FrameInjector: Sendable {
     private struct Sink: FrameSink {
         var isArmed = false
         var groups = GroupFrames()
+        var written: UInt64 = 0
+        /// Frames read from the tap since the first reading of its counters.
+        var taken: UInt64 = 0
+        var takenAtStart: UInt64?
         /// Times of the guest's first frames here; as many as may come before anybody asks.
         var fromGuest: [Int64] = []
 
@@ -129,7 +145,10 @@ public final class FrameInjector: Sendable {
 
         // A frame that went unseen may be delivered twice, no more.
         mutating func missed(_ frames: Int) {}
-        mutating func observe(before: cpacket_counters, after: cpacket_counters) {}
+        mutating func observe(before: cpacket_counters, after: cpacket_counters) {
+            let start = takenAtStart ?? before.taken
+            (takenAtStart, taken) = (start, after.taken - min(start, after.taken))
+        }
 
         func first(after time: Int64) -> Int64? { fromGuest.first { $0 >= time } }
     }

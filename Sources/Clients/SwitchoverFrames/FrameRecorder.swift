@@ -7,7 +7,7 @@ public struct RecordedFrames: Hashable, Sendable {
     public var frames: [RecordedFrame]
     /// Give this as `after` to get the next ones.
     public var lastSequence: UInt64
-    /// Frames that should be here and are not, at least: the recorder had no room for them. Counted anew in every answer.
+    /// A lower bound for the frames that are missing from this result because the recorder overflowed.
     public var missed: Int
 }
 
@@ -21,7 +21,8 @@ public struct RecordedFrames: Hashable, Sendable {
 /// - Frames to the guest's address, broadcast and multicast are kept; frames that carry its own address as source are not.
 /// - Broadcast and multicast also reach the destination by themselves. All of them are reported here; ``FrameInjector`` leaves out
 ///   those that it saw arrive there.
-/// - Which frames the guest has seen already is decided by counting, see ``Selection``. It holds for a tap with one queue.
+/// - Which frames the guest has seen already is decided by counting, see ``Selection``. A multiqueue tap needs
+///   ``TapSteering/firstQueue`` for that.
 public final class FrameRecorder: Sendable {
     private let capture: PacketCapture<Sink>
 
@@ -31,7 +32,7 @@ public final class FrameRecorder: Sendable {
     ///   - frameLimit: Frames kept at most; the oldest make room.
     ///   - byteLimit: Bytes kept at most.
     /// - Throws: ``FrameError/invalidAddress(_:)``, ``FrameError/cannotOpen(interface:reason:)``.
-    public init(interface: String, mac: [UInt8], frameLimit: Int = 4_096, byteLimit: Int = 16 << 20) throws(FrameError) {
+    public init(interface: String, mac: [UInt8], frameLimit: Int = 32_768, byteLimit: Int = 64 << 20) throws(FrameError) {
         capture = try PacketCapture(
             interface: interface, guest: mac, filter: .toGuest,
             sink: Sink(guest: mac, store: FrameStore(frameLimit: max(1, frameLimit), byteLimit: max(65_536, byteLimit))))
@@ -62,6 +63,17 @@ public final class FrameRecorder: Sendable {
         }
     }
 
+    /// Whether a frame with the guest's own source address reached the tap from the network at or after `cut`.
+    ///
+    /// Such a frame is the destination's announcement. The switches on its path have learned the guest's new port.
+    public func hasSeenAnnouncement(since cut: Int64) -> Bool {
+        capture.withSink { (sink, _) in
+            sink.lastAnnouncement >= cut
+        } ended: { sink in
+            sink.lastAnnouncement >= cut
+        }
+    }
+
     /// Ends recording; what was recorded stays readable.
     public func stop() { capture.stop() }
 
@@ -70,6 +82,7 @@ public final class FrameRecorder: Sendable {
         var store: FrameStore
         var queue = TapQueue()
         var lastFromGuest: Int64?
+        var lastAnnouncement = Int64.min
         /// Decided once for each stop: while the guest is paused the count of frames taken stands still.
         var selection: Selection?
         var losses: [(microseconds: Int64, frames: Int)] = []
@@ -81,7 +94,10 @@ public final class FrameRecorder: Sendable {
                 return
             }
             queue.hand()
-            guard EthernetFrame.concerns(guest, bytes) else { return }
+            guard EthernetFrame.concerns(guest, bytes) else {
+                if EthernetFrame.isSent(by: guest, bytes) { lastAnnouncement = microseconds }
+                return
+            }
             store.append(frame.content(bytes), microseconds: microseconds, ordinal: queue.handed)
         }
 
@@ -92,7 +108,7 @@ public final class FrameRecorder: Sendable {
         }
 
         mutating func observe(before: cpacket_counters, after: cpacket_counters) {
-            queue.observe(before: before.taken, after: after.taken, dropped: after.dropped)
+            queue.observe(before: before.taken, after: after.taken, dropped: after.dropped, at: currentMicroseconds())
         }
 
         mutating func frames(from cut: Int64, after sequence: UInt64, taken: UInt64?) -> RecordedFrames {
@@ -100,12 +116,14 @@ public final class FrameRecorder: Sendable {
             if let known = self.selection, known.cut == cut {
                 selection = known
             } else {
-                let lastTaken = taken.flatMap { queue.lastTaken(taken: $0) }
-                selection = Selection(cut: cut, lastTaken: lastTaken, oldestLeft: lastTaken.flatMap { store.oldest(after: $0) })
+                let lastTaken = taken.flatMap { queue.lastTaken(taken: $0, learnedBy: cut - Selection.margin) }
+                let bound = lastTaken ?? taken.flatMap { queue.lastTakenAtMost(taken: $0) }
+                selection = Selection(cut: cut, lastTaken: lastTaken, oldestLeft: bound.flatMap { store.oldest(after: $0) })
                 self.selection = selection
             }
             let (kept, evicted) = store.frames(after: sequence, where: selection)
             let uncounted = losses.reduce(0) { $1.microseconds >= cut ? $0 + $1.frames : $0 }
+            losses = []
             return RecordedFrames(frames: kept, lastSequence: store.lastSequence, missed: evicted + uncounted)
         }
     }

@@ -8,6 +8,9 @@ public struct RecordedFrame: Hashable, Sendable {
     public let bytes: [UInt8]
     /// Its place among all frames handed to the tap, those of no interest included.
     let ordinal: UInt64
+
+    /// Whether it is a broadcast or multicast frame.
+    public var isGroup: Bool { EthernetFrame.isGroup(bytes) }
 }
 
 /// The newest recorded frames, within bounds, in order.
@@ -27,7 +30,6 @@ struct FrameStore: Sendable {
 
     /// What is kept of a frame that had to go.
     private struct Mark: Sendable {
-        var sequence: UInt64
         var ordinal: UInt64
         var microseconds: Int64
     }
@@ -53,9 +55,11 @@ struct FrameStore: Sendable {
 
     /// The frames after `sequence` that `selection` wants, and how many it would have wanted of those that had to go.
     func frames(after sequence: UInt64, where selection: Selection) -> (kept: [RecordedFrame], missed: Int) {
-        let kept = frames[head...].filter { $0.sequence > sequence && selection.wants(ordinal: $0.ordinal, microseconds: $0.microseconds) }
-        let missed = evicted.count { $0.sequence > sequence && selection.wants(ordinal: $0.ordinal, microseconds: $0.microseconds) }
-        return (Array(kept), missed)
+        // Sequence numbers have no gaps, so a repeated call visits only the new frames.
+        let new = Int(clamping: self.sequence - min(sequence, self.sequence))
+        let kept = frames.suffix(min(new, count)).filter { selection.wants(ordinal: $0.ordinal, microseconds: $0.microseconds) }
+        let missed = evicted.suffix(max(new - count, 0)).count { selection.wants(ordinal: $0.ordinal, microseconds: $0.microseconds) }
+        return (kept, missed)
     }
 
     /// When the first frame behind `ordinal` that is kept was handed to the tap.
@@ -67,7 +71,7 @@ struct FrameStore: Sendable {
         frames[head] = RecordedFrame(sequence: frame.sequence, microseconds: frame.microseconds, bytes: [], ordinal: frame.ordinal)
         head += 1
         bytes -= frame.bytes.count
-        evicted.append(Mark(sequence: frame.sequence, ordinal: frame.ordinal, microseconds: frame.microseconds))
+        evicted.append(Mark(ordinal: frame.ordinal, microseconds: frame.microseconds))
         // Half at a time, so that it is rare.
         if evicted.count > Self.evictedLimit { evicted.removeFirst(Self.evictedLimit / 2) }
     }

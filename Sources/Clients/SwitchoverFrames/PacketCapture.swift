@@ -98,8 +98,9 @@ final class PacketCapture<Sink: FrameSink>: Sendable {
 
     private static func drain(_ socket: borrowing PacketSocket, into sink: inout Sink) {
         let before = socket.readCounters()
-        let lost = socket.drain { frame, bytes in sink.accept(frame, bytes) }
+        let (lost, isEmpty) = socket.drain { frame, bytes in sink.accept(frame, bytes) }
         if lost > 0 { sink.missed(lost) }
-        if let before, let after = socket.readCounters() { sink.observe(before: before, after: after) }
+        // The counters cannot be compared with the captured frames while some of those are still in the socket.
+        if isEmpty, let before, let after = socket.readCounters() { sink.observe(before: before, after: after) }
     }
 }

@@ -55,13 +55,14 @@ struct PacketSocket: ~Copyable, @unchecked Sendable {
 
     /// Gives every waiting frame to `accept`, up to a number that keeps the caller's lock short under a flood.
     ///
-    /// - Returns: Frames that were lost: the socket had no room for them, or they cannot be represented.
-    borrowing func drain(limit: Int = 16_384, _ accept: (cpacket_frame, UnsafeRawBufferPointer) -> Void) -> Int {
-        var lost = 0
+    /// - Returns: The number of lost frames (socket overflow, or an unsupported offload), and whether the socket is now empty.
+    borrowing func drain(limit: Int = 16_384, _ accept: (cpacket_frame, UnsafeRawBufferPointer) -> Void) -> (lost: Int, isEmpty: Bool) {
+        var (lost, isEmpty) = (0, false)
         for _ in 0..<limit {
             var frame = cpacket_frame()
             let answer = cpacket_receive(descriptor, buffer.baseAddress, buffer.count, &frame)
-            if answer == -EAGAIN { break }
+            isEmpty = answer == -EAGAIN
+            if isEmpty { break }
             // The interface was or went down: said once, and frames come again when it is up.
             if answer == -ENETDOWN || answer == -EINTR { continue }
             // Any other error costs the frame that it came with (EINVAL: an offload that virtio_net_hdr cannot express).
@@ -73,7 +74,7 @@ struct PacketSocket: ~Copyable, @unchecked Sendable {
         }
         var overflow: UInt32 = 0
         if cpacket_overflow(descriptor, &overflow) == 0 { lost += Int(overflow) }
-        return lost
+        return (lost, isEmpty)
     }
 
     /// - Returns: nil when the interface is gone.

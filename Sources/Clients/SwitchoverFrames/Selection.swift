@@ -16,7 +16,7 @@ struct Selection: Hashable, Sendable {
     var cut: Int64
     /// The ordinal of the last frame that QEMU took; nil when that could not be found out, and then times decide alone.
     var lastTaken: UInt64?
-    /// When the oldest of the frames that were left in the tap arrived; nil when none was.
+    /// The arrival time of the oldest frame that is known to be left in the tap; nil if there is none.
     var oldestLeft: Int64?
 
     /// How many of the last frames taken are in doubt.
@@ -30,7 +30,7 @@ struct Selection: Hashable, Sendable {
 
     func wants(ordinal: UInt64, microseconds: Int64) -> Bool {
         if microseconds >= cut { return true }
-        guard let lastTaken else { return microseconds >= cut - Self.margin }
+        guard let lastTaken else { return microseconds >= min(cut, oldestLeft ?? cut) - Self.margin }
         if ordinal > lastTaken { return true }
         guard lastTaken - ordinal < Self.doubtful else { return false }
         return microseconds >= cut - Self.doubt || hadStoppedReading
@@ -38,48 +38,4 @@ struct Selection: Hashable, Sendable {
 
     /// Whether QEMU left frames in the tap long before the stop: the guest had no room for more, perhaps for a long time.
     private var hadStoppedReading: Bool { oldestLeft.map { $0 < cut - Self.doubt } ?? false }
-}
-
-/// Counts what went into a tap and what its reader took out, to know what is still inside.
-struct TapQueue: Hashable, Sendable {
-    /// Frames handed to the tap since recording began.
-    private(set) var handed: UInt64 = 0
-    /// The smallest `handed - taken` seen, modulo 2^64: what it is while the tap is empty.
-    private var emptyDifference: Int64?
-    /// How often that smallest difference was seen.
-    private var sightings = 0
-    private var droppedAtFirst: UInt64?
-    /// Whether no frame went uncounted, nor was counted and then dropped by a full tap.
-    private var isUndisturbed = true
-
-    /// A tap is empty most of the time, so the true difference is seen often; one that was seen rarely may be that of a tap that
-    /// always held something.
-    private static let enoughSightings = 3
-
-    mutating func hand() { handed += 1 }
-    mutating func missed() { isUndisturbed = false }
-
-    /// Takes in the interface's counters.
-    ///
-    /// - Parameters:
-    ///   - before: Frames taken, read before the last frames were counted with ``hand()``.
-    ///   - after: The same, read afterwards. Only when both are equal do they tell about one moment.
-    ///   - dropped: Frames that the tap had no room for.
-    mutating func observe(before: UInt64, after: UInt64, dropped: UInt64) {
-        if let droppedAtFirst, droppedAtFirst != dropped { isUndisturbed = false }
-        if droppedAtFirst == nil { droppedAtFirst = dropped }
-        guard before == after else { return }
-        let difference = Int64(bitPattern: handed &- after)
-        if let emptyDifference, difference > emptyDifference { return }
-        sightings = difference == emptyDifference ? min(sightings + 1, Self.enoughSightings) : 1
-        emptyDifference = difference
-    }
-
-    /// The ordinal of the last frame taken, when `taken` is what the interface counts now; nil when it is not known for certain.
-    func lastTaken(taken: UInt64) -> UInt64? {
-        guard isUndisturbed, sightings >= Self.enoughSightings, let emptyDifference else { return nil }
-        let ordinal = Int64(bitPattern: taken) &+ emptyDifference
-        guard ordinal >= 0, UInt64(ordinal) <= handed else { return nil }
-        return UInt64(ordinal)
-    }
 }

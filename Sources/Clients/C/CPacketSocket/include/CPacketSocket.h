@@ -61,6 +61,10 @@ int cpacket_read_counters(int socket, int index, struct cpacket_counters *counte
 // Sets the interface up. Needs CAP_NET_ADMIN.
 int cpacket_set_up(int socket, const char *interface);
 
+// Steers all frames of the multiqueue tap `interface` to its first queue, or restores the kernel's flow hashing. `process` must have
+// the tap open; -ENODEV if it does not. Needs CAP_SYS_PTRACE and CAP_BPF.
+int cpacket_steer(int process, const char *interface, int to_first_queue);
+
 // A descriptor that poll(2) finds readable once cpacket_signal was called.
 int cpacket_open_event(void);
 int cpacket_signal(int event);
