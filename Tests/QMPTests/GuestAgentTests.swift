@@ -61,6 +61,31 @@ struct GuestAgentTests {
         #expect(await GuestAgent.thaw(at: server.path, within: .seconds(10)) == problem)
     }
 
+    @Test(
+        "The agent gets the host's time in nanoseconds, and its error is reported",
+        arguments: [
+            (#"{"return": {}}"#, GuestAgent.ClockResult.set),
+            (#"{"error": {"class": "GenericError", "desc": "no hwclock"}}"#, .failed("no hwclock")),
+        ])
+    func clock(answer: String, expected: GuestAgent.ClockResult) async throws {
+        let before = Date().timeIntervalSince1970
+        let server = try FakeMonitor { peer, _ in
+            try peer.line(#"{"return": \#(try peer.text().filter(\.isNumber))}"#)
+            let command = try peer.text()
+            let seconds = try #require(Double(command.filter(\.isNumber))) / 1e9
+            try #require(command.contains("guest-set-time") && (before - 1...Date().timeIntervalSince1970 + 1).contains(seconds))
+            try peer.line(answer)
+            peer.untilClosed()
+        }
+        #expect(await GuestAgent.setClock(at: server.path, within: .seconds(10)) == expected)
+    }
+
+    @Test("A silent agent gets no time")
+    func silentClock() async throws {
+        let server = try FakeMonitor { peer, _ in peer.untilClosed() }
+        #expect(await GuestAgent.setClock(at: server.path, within: .milliseconds(50)) == .unresponsive)
+    }
+
     @Test("A machine without the channel has no agent")
     func absent() async { #expect(await !GuestAgent.shutDown(at: "/tmp/there-is-no-such-socket", within: .seconds(2))) }
 }

@@ -65,6 +65,31 @@ public struct GuestAgent: ~Copyable {
         return await agent.carryOut("guest-fsfreeze-thaw", within: limit ?? freezing)
     }
 
+    /// The result of ``setClock(at:within:)``.
+    public enum ClockResult: Hashable, Sendable {
+        case set
+        /// The agent did not respond, and nothing was changed.
+        case unresponsive
+        /// The agent rejected the command or did not confirm it.
+        case failed(String)
+    }
+
+    /// Sets the guest's clock to this host's time.
+    ///
+    /// - Parameters:
+    ///   - socketPath: The host's end of the channel.
+    ///   - limit: The timeout for each of the agent's two responses.
+    public static func setClock(at socketPath: String, within limit: Duration) async -> ClockResult {
+        // Read the time only when the agent is listening. A command that waits in the channel would set an old time.
+        guard let agent = GuestAgent(socketPath), await agent.answers(within: limit) else { return .unresponsive }
+        let nanoseconds = Int64(Date().timeIntervalSince1970 * 1e9)
+        guard agent.send(Array(#"{"execute":"guest-set-time","arguments":{"time":\#(nanoseconds)}}"#.utf8)) else { return .unresponsive }
+        guard let answer = await agent.line(within: limit, where: { _ in true }) else {
+            return .failed("The guest agent did not confirm guest-set-time within \(limit.components.seconds) s.")
+        }
+        return answer.error.map { .failed($0.text) } ?? .set
+    }
+
     /// The order is sent at once, so that an agent which is still at the one before gets it, however long that takes.
     private func carryOut(_ order: String, within limit: Duration) async -> String? {
         let (number, greeting) = Self.greeting()
@@ -75,8 +100,7 @@ public struct GuestAgent: ~Copyable {
             return isGreeted
         }
         guard let answer else { return "Its agent did not answer within \(limit.components.seconds) s." }
-        // The guest wrote it, and people read it.
-        return answer.error.map { "Its agent says: " + ($0.desc ?? $0.class).filter { $0.isASCII && $0 >= " " && $0 <= "~" }.prefix(200) }
+        return answer.error.map { "Its agent says: " + $0.text }
     }
 
     private static func order(_ name: String) -> [UInt8] { Array(#"{"execute":"\#(name)"}"#.utf8) }
@@ -91,9 +115,19 @@ public struct GuestAgent: ~Copyable {
         struct Reason: Decodable {
             var `class`: String
             var desc: String?
+            /// The guest wrote it, and people read it.
+            var text: String { String((desc ?? self.class).filter { $0.isASCII && $0 >= " " && $0 <= "~" }.prefix(200)) }
         }
+        /// nil if the command returns something other than a number.
         var `return`: UInt32?
         var error: Reason?
+
+        private enum CodingKeys: String, CodingKey { case `return`, error }
+        init(from decoder: any Decoder) throws {
+            let members = try decoder.container(keyedBy: CodingKeys.self)
+            self.return = try? members.decode(UInt32.self, forKey: .return)
+            error = try members.decodeIfPresent(Reason.self, forKey: .error)
+        }
     }
 
     /// An order fits into any socket's buffer, so it is written whole or not at all.
