@@ -33,6 +33,14 @@ addresses:
 #  user: apus
 #  secretFile: /etc/apus/san-secret
 
+# How VMs run. With kvm, the node accepts no VMs while KVM does not work.
+# With tcg it emulates, which is many times slower. auto is like kvm, but
+# a host on which KVM has never worked uses emulation.
+#acceleration: auto
+# Whether the kernel processes the network packets of VMs under KVM. It
+# is faster, and exposes more of the host's kernel to guests.
+#vhostNet: true
+
 # The host's watchdog. A host that is without quorum for so long, 10 to
 # 300 seconds, is reset with all its machines.
 #watchdog:

@@ -29,6 +29,8 @@ struct ConfigurationTests {
             ("san: 10.72.0.1:3260", "line 5: san: \"10.72.0.1:3260\" is no group of fields, one per line and indented."),
             ("san:\n  portal: 10.72.0.1:3260", "line 5: san.target: is missing."),
             ("directories:\n  state: {a: b}", "line 6: directories.state: a group of fields is no single value."),
+            ("acceleration: fast", "line 5: acceleration: \"fast\" is not a valid acceleration; use kvm, tcg or auto."),
+            ("vhostNet: maybe", "line 5: vhostNet: \"maybe\" is no Boolean; use true or false."),
             ("apiPort: 0", "line 5: apiPort: 0 is no TCP port; use 1 to 65535."),
             ("nodes: n1", "line 5: nodes: \"n1\" is no list, one entry per line, each starting with a hyphen."),
             ("nodes:\n  - n1", "line 6: nodes[0]: \"n1\" is no group of fields, one per line and indented."),
@@ -39,6 +41,21 @@ struct ConfigurationTests {
         let problem = try Self.load(Data((text + "\n").utf8))
         #expect(problem?.contains(expected) == true, "\(problem ?? "accepted")")
         #expect(problem?.contains("DecodingError") == false && problem?.contains("Debug") == false)
+    }
+
+    @Test(
+        "The accelerator and vhost-net can be set",
+        arguments: [("", AccelerationSetting.auto, true), ("acceleration: KVM\nvhostNet: no", .kvm, false)])
+    func acceleration(lines: String, acceleration: AccelerationSetting, vhostNet: Bool) throws {
+        let file = FileManager.default.temporaryDirectory.appending(path: "apus-node-\(UUID()).yaml")
+        try Data((Self.good + lines).utf8).write(to: file)
+        defer { try? FileManager.default.removeItem(at: file) }
+        guard case .local(let settings) = try NodeConfigurationFile.load(file.path) else {
+            Issue.record("the file was read as a fixed list of nodes")
+            return
+        }
+        let configuration = settings.configuration(cluster: "prod", nodes: [], identity: "")
+        #expect(configuration.acceleration == acceleration && configuration.vhostNet == vhostNet)
     }
 
     @Test("A name that is none is told with its line") func name() throws {

@@ -234,7 +234,7 @@ struct CommandLineTests {
 
     @Test(
         "A machine is booted with what every node of its cluster can build",
-        arguments: [(nil, 1), (1, 1), (2, 2), (3, 2), (4, 3), (5, 3), (6, 4), (7, 4)])
+        arguments: [(nil, 1), (1, 1), (2, 2), (3, 2), (4, 3), (5, 3), (6, 4), (7, 4), (8, 4), (9, 5)])
     func layout(level: Int?, expected: Int) { #expect(HardwareLayout(atLevel: level).rawValue == expected) }
 
     @Test(
@@ -257,8 +257,8 @@ struct CommandLineTests {
             #expect(addresses.count == devices.count - (layout == .basic ? 1 : 3))
         }
         let (channels, watchdog) = layout == .basic ? (0, 0) : (1, 1)
-        #expect(
-            addresses.count == (machineType.contains("q35") ? 2 * (1 + 8 + 16 + channels) + 1 : 1 + 1 + 8 + 16 + channels) + watchdog)
+        let virtioDevices = 1 + 8 + 16 + channels + (layout >= .paravirtual ? 1 : 0)
+        #expect(addresses.count == (machineType.contains("q35") ? 2 : 1) * virtioDevices + 1 + watchdog)
     }
 
     @Test(
@@ -276,7 +276,8 @@ struct CommandLineTests {
 
     @Test("A memory size that no number holds is no trap", arguments: [Int.min, -1, 0, .max])
     func hostileMemorySize(mebibytes: Int) throws {
-        for acceleration in [Acceleration.tcg, .kvm] { _ = GuestMemory(mebibytes: mebibytes, acceleration: acceleration).text }
+        let texts = [Acceleration.tcg, .kvm].map { GuestMemory(mebibytes: mebibytes, acceleration: $0).text }
+        #expect(texts == (mebibytes > 0 ? ["18014398509481919K", "18014398509481983K"] : ["0M", "0M"]))
     }
 
     @Test("Hostile text stays inside its option")

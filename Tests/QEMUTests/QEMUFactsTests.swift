@@ -41,36 +41,6 @@ struct QEMUFactsTests {
         }
     }
 
-    @Test("An openable /dev/kvm proves nothing: the finding agrees with what a guest really does")
-    func kvm() async throws {
-        let finding = try await AccelerationProbe.run(user: nil)
-        let real = try await AccelerationProbe.execute("kvm", program: "/usr/bin/qemu-system-x86_64", user: nil, deadline: .seconds(3))
-        #expect((finding.acceleration == .kvm) == (real.exitCode == ProbeGuest.successCode), "\(finding) but \(real)")
-        #expect(finding.evidence.hasSuffix("."))
-        if finding.acceleration == .tcg { #expect(finding.evidence.contains("TCG is used")) }
-    }
-
-    @Test("Facts are found once a boot and kept; a broken file is written anew")
-    func cache() async throws {
-        let bed = try await TestBed()
-        defer { bed.close() }
-        let cache = bed.folder + "/qemu-facts.json"
-        try "not JSON".write(toFile: cache, atomically: true, encoding: .utf8)
-        let facts = try await QEMUFacts.discover(user: bed.user, cache: cache)
-        #expect(facts.version.split(separator: ".").count == 3)
-        #expect(facts.machineTypes.contains("pc-q35-7.2") && facts.machineTypes.contains("pc-i440fx-7.2"))
-        #expect(!facts.machineTypes.contains("q35") && !facts.machineTypes.contains("pc"))
-        #expect(facts.cpuModels.contains("Nehalem") && !facts.cpuModels.contains("host") && !facts.cpuModels.contains("max"))
-        if facts.acceleration == .tcg { #expect(!facts.cpuModels.contains("EPYC-Milan")) }
-        // What is kept is what is told the next time.
-        var text = try String(contentsOfFile: cache, encoding: .utf8)
-        text = text.replacingOccurrences(of: facts.version, with: "0.0.1")
-        try text.write(toFile: cache, atomically: true, encoding: .utf8)
-        #expect(try await QEMUFacts.discover(user: bed.user, cache: cache).version == "0.0.1")
-        // Another user is another question: it may have other rights to /dev/kvm.
-        #expect(try await QEMUFacts.discover(user: nil, cache: cache).version == facts.version)
-    }
-
     @Test(
         "Answers that make no sense are no answers",
         arguments: [

@@ -29,6 +29,7 @@ public struct NodeService: NodePart, Service {
     private let failover: FailoverCoordinator?
     private let notifier: Notifier?
     private let backups: BackupCoordinator?
+    private let hypervisorMonitor: HypervisorMonitor
 
     /// - Parameter context: Lets the node be taken into a cluster; nil with a fixed list of nodes.
     /// - Throws: When the state folder cannot be used or QEMU cannot be asked what it offers.
@@ -40,7 +41,8 @@ public struct NodeService: NodePart, Service {
         try FileManager.default.createDirectory(
             atPath: configuration.directories.state, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o755])
         peers = try Peers(configuration: configuration)
-        host = try await HostCapabilities.find(configuration: configuration, logger: logger)
+        host = try await HostCapabilities.find(configuration: configuration)
+        hypervisorMonitor = HypervisorMonitor(hypervisor: host.hypervisor, node: node, context: context, logger: logger)
         let dataPath: (any DiskPath)?
         if let san = configuration.san, context != nil {
             dataPath = try DataPathProcess(san, node: node, runtime: configuration.directories.runtime, host: host, logger: logger)
@@ -103,6 +105,7 @@ public struct NodeService: NodePart, Service {
                     group.addTask { await failover?.run() }
                     group.addTask { await notifier?.run() }
                     group.addTask { await backups?.run() }
+                    group.addTask { await hypervisorMonitor.run() }
                     await group.waitForAll()
                 }
             }

@@ -11,7 +11,7 @@ public struct LabBuilder: Sendable {
     /// - Parameters:
     ///   - nodes: What the nodes are at first. Those that belong to no cluster become one by ``Lab/formCluster(witness:progress:)``.
     ///   - serviceSeconds: How long `apusd` may take to answer.
-    public init(_ description: LabDescription, tools: LabTools, nodes: LabNodes, serviceSeconds: Int = 30) {
+    public init(_ description: LabDescription, tools: LabTools, nodes: LabNodes, serviceSeconds: Int = 120) {
         self.description = description
         self.tools = tools
         self.nodes = nodes

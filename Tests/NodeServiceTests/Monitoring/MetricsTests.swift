@@ -16,6 +16,7 @@ struct MetricsTests {
         let n1 = Measured.node
         let id = try #require(NodeID(rawValue: 1))
         var metrics = NodeMetrics(node: n1, version: "1.2.3", isOpen: true)
+        metrics.isKVMWorking = true
         metrics.load = LoadAccount(
             of: n1,
             Measured.sample(

@@ -90,7 +90,7 @@ static int bridge_mtu(const char *bridge, uint32_t *mtu) {
     return error;
 }
 
-static int create(const char *name, uid_t owner, const char **step) {
+static int create(const char *name, uid_t owner, int multiqueue, const char **step) {
     *step = "opening /dev/net/tun";
     int device = open("/dev/net/tun", O_RDWR | O_CLOEXEC);
     if (device < 0) return errno;
@@ -98,7 +98,7 @@ static int create(const char *name, uid_t owner, const char **step) {
     memset(&question, 0, sizeof question);
     strncpy(question.ifr_name, name, IFNAMSIZ - 1);
     // QEMU attaches with exactly these flags (vnet_hdr=on); a device that was made with others would be refused.
-    question.ifr_flags = IFF_TAP | IFF_NO_PI | IFF_VNET_HDR;
+    question.ifr_flags = IFF_TAP | IFF_NO_PI | IFF_VNET_HDR | (multiqueue ? IFF_MULTI_QUEUE : 0);
     int error = 0;
     *step = "creating the tap";
     if (ioctl(device, TUNSETIFF, &question) < 0) error = errno;
@@ -121,14 +121,18 @@ int cprocess_link_plug(const char *name, const char *bridge) {
     return index && bridge_index ? plug(index, bridge_index) : errno;
 }
 
-int cprocess_tap_create(const char *name, uid_t owner, const char *bridge, const uint8_t mac[6], int plugged, const char **step) {
+int cprocess_tap_create(const char *name, uid_t owner, const char *bridge, const uint8_t mac[6], int plugged, int multiqueue,
+                        const char **step) {
     *step = "finding the bridge";
     unsigned bridge_index = if_nametoindex(bridge);
     if (!bridge_index) return errno;
     uint32_t mtu = 0;
     int error = bridge_mtu(bridge, &mtu);
     if (error) return error;
-    if ((error = create(name, owner, step))) return error;
+    error = create(name, owner, multiqueue, step);
+    // A leftover tap of the other kind cannot be converted.
+    if (error == EINVAL && cprocess_link_delete(name) == 0) error = create(name, owner, multiqueue, step);
+    if (error) return error;
 
     *step = "finding the new tap";
     unsigned index = if_nametoindex(name);

@@ -73,8 +73,18 @@ extension DiskAttachment {
     public static func originNode(of node: String) -> String { node + "-origin" }
 
     private static func image(_ node: String) -> OptionValue {
-        ["driver": "qcow2", "node-name": .text(node), "file": .text(fileNode(of: node)), "discard": "unmap"]
+        [
+            "driver": "qcow2", "node-name": .text(node), "file": .text(fileNode(of: node)), "discard": "unmap",
+            "l2-cache-size": .number(maximumL2CacheBytes),
+        ]
     }
+
+    /// The limit of the qcow2 L2 cache; it covers a disk of 8 TiB. QEMU allocates only what the disk's size needs, also after a resize.
+    /// Its default of 32 MiB covers 256 GiB, beyond which a random request needs a second read.
+    private static let maximumL2CacheBytes: UInt64 = 1 << 30
+
+    /// The memory that the L2 cache of a thin disk can take: 8 bytes for each cluster of 64 KiB.
+    public static func l2CacheBytes(forDiskOf byteCount: UInt64) -> UInt64 { min(byteCount / 8_192, maximumL2CacheBytes) }
 
     /// The image of a thin disk as it is opened, for `blockdev-reopen`: JSON.
     public static func imageOptions(of node: String) -> String { image(node).json }

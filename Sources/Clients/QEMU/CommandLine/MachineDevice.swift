@@ -26,11 +26,14 @@ public struct MachineDevice: Hashable, Sendable {
 
 extension MachineDevice {
     /// A disk of a machine, by its position in the definition.
-    public init(disk index: Int, of definition: VMDefinition, _ attachment: DiskAttachment) {
-        self.init(disk: index, of: definition, attachment, secretID: nil)
+    public init(disk index: Int, of definition: VMDefinition, _ attachment: DiskAttachment, layout: HardwareLayout) {
+        self.init(disk: index, of: definition, attachment, layout: layout, secretID: nil)
     }
 
-    init(disk index: Int, of definition: VMDefinition, _ attachment: DiskAttachment, secretID: String?, origin: String? = nil) {
+    init(
+        disk index: Int, of definition: VMDefinition, _ attachment: DiskAttachment, layout: HardwareLayout, secretID: String?,
+        origin: String? = nil
+    ) {
         let port = definition.diskPorts[index]
         id = Self.diskID(port)
         let isThin = definition.disks[index].isThin == true
@@ -39,25 +42,30 @@ extension MachineDevice {
             ? attachment.thinBlockNodes(node: id, secretID: secretID, origin: origin) : attachment.blockNodes(node: id, secretID: secretID)
         network = nil
         // A full or fenced disk pauses the guest with its request kept, which `cont` repeats; the guest never sees an error.
-        device = [
+        let device: OptionValue = [
             "driver": "virtio-blk-pci", "id": .text(id), "drive": .text(id), "serial": .text(definition.disks[index].name),
             "bootindex": .number(Self.bootIndex(of: .disk(index), in: definition)), "werror": "stop", "rerror": "stop",
         ]
+        // QEMU's default is one queue per vCPU. With 16 disks and 240 vCPUs that would use up KVM's 4,096 interrupt routes.
+        self.device = layout >= .paravirtual ? device.adding("num-queues", .number(UInt64(clamping: min(definition.vcpus, 16)))) : device
         place = PCILayout(machineType: definition.machineType).disk(port)
     }
 
     /// A network adapter, by its position in the definition.
     ///
-    /// - Parameters:
-    ///   - tap: The tap device that it is the other end of.
-    ///   - features: As of ``QEMUFacts/kernelNetworkFeatures``.
-    public init(interface index: Int, of definition: VMDefinition, tap: String, without features: [String]) {
-        let end: OptionValue = ["type": "tap", "ifname": .text(tap), "script": "no", "downscript": "no", "vnet_hdr": true, "vhost": false]
-        self.init(interface: index, of: definition, on: end, without: features)
+    /// - Parameter tap: The tap device that it is the other end of.
+    public init(interface index: Int, of definition: VMDefinition, tap: String, _ settings: AdapterSettings) {
+        var end: OptionValue = [
+            "type": "tap", "ifname": .text(tap), "script": "no", "downscript": "no", "vnet_hdr": true,
+            "vhost": .flag(settings.usesVhostNet),
+        ]
+        let queues = UInt64(clamping: definition.interfaces[index].queues ?? 1)
+        if queues > 1 { end = end.adding("queues", .number(queues)) }
+        self.init(interface: index, of: definition, on: end, settings, queues: queues)
     }
 
     /// - Parameter end: What it is connected to, for `-netdev`; without an ID.
-    init(interface index: Int, of definition: VMDefinition, on end: OptionValue, without features: [String]) {
+    init(interface index: Int, of definition: VMDefinition, on end: OptionValue, _ settings: AdapterSettings, queues: UInt64 = 1) {
         let port = definition.interfacePorts[index]
         id = Self.interfaceID(port)
         blockNodes = []
@@ -65,11 +73,15 @@ extension MachineDevice {
         // No boot ROM: its size would be part of the machine, and it changes with the package that brings it.
         // No VLAN filter in the device: QEMU clears its table when a migration loads the features after it (virtio_load calls
         // set_features last), and the guest would get no tagged frame until it makes its VLAN interfaces again. The bridge filters.
-        let device: OptionValue = [
+        var device: OptionValue = [
             "driver": "virtio-net-pci", "id": .text(id), "netdev": .text("tap\(port)"),
             "mac": .text(definition.interfaces[index].mac.description), "romfile": "", "ctrl_vlan": false,
         ]
-        self.device = features.reduce(device) { $0.adding($1, false) }
+        // vhost-net lacks queue reset before Linux 6.3, and a guest that uses it could not migrate to such a host.
+        if settings.layout >= .paravirtual { device = device.adding("rx_queue_size", 1_024).adding("queue_reset", false) }
+        // One interrupt per queue, one for the control queue and one for configuration changes.
+        if queues > 1 { device = device.adding("mq", true).adding("vectors", .number(2 * queues + 2)) }
+        self.device = settings.disabledFeatures.reduce(device) { $0.adding($1, false) }
         place = PCILayout(machineType: definition.machineType).interface(port)
     }
 

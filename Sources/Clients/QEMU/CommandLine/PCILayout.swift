@@ -78,6 +78,14 @@ enum PCILayout {
         }
     }
 
+    /// i440FX has no free slot, so the balloon takes a free function of the chipset's slot.
+    var balloon: Place {
+        switch self {
+        case .q35: Self.behindPort("port-balloon", slot: 0x05, function: 4, chassis: 36)
+        case .i440FX: Place(bus: "pci.0", address: "0x1.0x4")
+        }
+    }
+
     /// A conventional PCI device. Those belong on the root bus of Q35 (docs/pcie.txt, 2.1).
     var watchdog: Place {
         switch self {

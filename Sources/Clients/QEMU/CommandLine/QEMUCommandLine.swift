@@ -23,6 +23,8 @@ public struct MachineHostSettings: Hashable, Sendable {
     public var origins: [String: String] = [:]
     /// In place of ``taps``.
     public var isolatedNetwork: IsolatedNetwork?
+    /// What the host offers to network adapters.
+    public var vhostNet = VhostNet.unavailable(reason: "not requested")
 
     public init(
         acceleration: Acceleration, folder: MachineFolder, attachments: [String: DiskAttachment], firmwareVariables: DiskAttachment? = nil,
@@ -126,6 +128,8 @@ private struct Builder {
     private let definition: VMDefinition
     private let host: MachineHostSettings
     private let places: PCILayout
+    private let adapters: AdapterSettings
+    private let layout: HardwareLayout
     private(set) var arguments: [String] = []
     private(set) var secrets: [String: String] = [:]
     private(set) var tpm: MachineTPM?
@@ -134,10 +138,13 @@ private struct Builder {
     init(_ definition: VMDefinition, _ layout: HardwareLayout, _ host: MachineHostSettings) throws(CommandLineError) {
         self.definition = definition
         self.host = host
+        self.layout = layout
+        adapters = AdapterSettings(
+            layout: layout, acceleration: host.acceleration, vhostNet: host.vhostNet, disabledFeatures: host.kernelNetworkFeatures)
         places = PCILayout(machineType: definition.machineType)
         try addMonitors()
         try addFirmware()
-        addMachine(layout)
+        addMachine()
         addConsole()
         add(device: ["driver": "virtio-rng-pci", "id": "rng0", "rng": "entropy"], at: places.randomNumbers)
         for index in definition.interfaces.indices { try addInterface(index) }
@@ -149,6 +156,7 @@ private struct Builder {
         if layout != .basic { try addWatchers() }
         if layout >= .pluggable { for port in places.pluggablePorts where !ports.contains(port) { add(port: port) } }
         if layout >= .wakeful { for state in ["s3", "s4"] { add("-global", HardwareLayout.disabling(state, places)) } }
+        if layout >= .paravirtual { addBalloon() }
         // Nothing runs before the node service says `cont`, also not when a migration has come in: ownership is settled first.
         add("-S")
         if host.isIncoming { add("-incoming", "defer") }
@@ -179,7 +187,7 @@ private struct Builder {
 
     // MARK: Board, processors, memory
 
-    private mutating func addMachine(_ layout: HardwareLayout) {
+    private mutating func addMachine() {
         let (isWindows, isTrusted, hasKVM) = (definition.guest == .windows, definition.isTrusted, host.acceleration == .kvm)
         // Secure Boot needs a mode of the processor in which only firmware may write the variables.
         var board = keyvalText(definition.machineType) + ",memory-backend=pc.ram,dump-guest-core=off,usb=off,vmport=off"
@@ -192,13 +200,7 @@ private struct Builder {
         add("-machine", board)
         // 256 MiB of translated code is plenty for one guest; QEMU would take up to 1 GiB.
         add("-accel", hasKVM ? "kvm" : "tcg,thread=multi,tb-size=256")
-        // `enforce`: a host that lacks a feature of the model refuses, instead of quietly building another processor.
-        let level = ProcessorLevel(cpuModel: definition.cpuModel)
-        let features = (level?.features ?? []) + (definition.cpuFeatures ?? [])
-        add(
-            "-cpu",
-            ([keyvalText(level == nil ? definition.cpuModel : "qemu64")] + features.map { "+" + $0 }
-                + (isWindows && hasKVM ? Self.hyperVFeatures(layout) : []) + ["enforce"]).joined(separator: ","))
+        add("-cpu", cpu)
         add("-smp", "cpus=\(definition.vcpus),sockets=1,cores=\(definition.vcpus),threads=1")
         let memory = GuestMemory(mebibytes: definition.memoryMiB, acceleration: host.acceleration)
         add("-m", "size=\(memory.text)")
@@ -211,6 +213,24 @@ private struct Builder {
         add("-rtc", (isLocal ? "base=localtime" : "base=utc") + (isWindows ? ",driftfix=slew" : ""), "-boot", "strict=on,menu=off")
         if isWindows, hasKVM { add("-global", "kvm-pit.lost_tick_policy=delay") }
     }
+
+    /// The argument of `-cpu`.
+    private var cpu: String {
+        let model = ProcessorLevel(cpuModel: definition.cpuModel) == nil ? definition.cpuModel : "qemu64"
+        var options = [keyvalText(model)] + definition.requiredCPUFeatures.map { "+" + $0 }
+        if host.acceleration == .kvm {
+            if layout >= .paravirtual { options += Self.paravirtualFeatures.map { "+" + $0 } }
+            if definition.guest == .windows { options += Self.hyperVFeatures(layout) }
+        }
+        if let bits = definition.addressBits { options.append("phys-bits=\(bits)") }
+        // `enforce`: a host that lacks a feature of the model refuses, instead of quietly building another processor.
+        return (options + ["enforce"]).joined(separator: ",")
+    }
+
+    /// The features of KVM that QEMU does not enable by default. They do not depend on the host's CPU, and Linux has all of them since 5.10.
+    private static let paravirtualFeatures = [
+        "kvm-pv-unhalt", "kvm-pv-tlb-flush", "kvm-pv-ipi", "kvm-pv-sched-yield", "kvm-poll-control", "kvm-asyncpf-int",
+    ]
 
     /// What Windows uses where it finds itself on Hyper-V, and KVM offers as well (docs/system/i386/hyperv.rst).
     private static func hyperVFeatures(_ layout: HardwareLayout) -> [String] {
@@ -264,6 +284,11 @@ private struct Builder {
         add("-device", (["driver": "usb-tablet", "id": "tablet", "bus": "usb.0"] as OptionValue).json)
     }
 
+    /// The balloon is never inflated. The guest reports free pages through it, and the host then neither holds nor migrates them.
+    private mutating func addBalloon() {
+        add(device: ["driver": .text(HardwareLayout.balloonDriver), "id": "balloon", "free-page-reporting": true], at: places.balloon)
+    }
+
     private mutating func addTPM() throws(CommandLineError) {
         guard let variables = host.firmwareVariables else { throw .noFirmwareVariables(definition.name) }
         if case .iscsi = variables { throw .noTPM(definition.name) }
@@ -294,17 +319,17 @@ private struct Builder {
     private mutating func addInterface(_ index: Int) throws(CommandLineError) {
         let interface = definition.interfaces[index]
         if let network = host.isolatedNetwork {
-            return add(MachineDevice(interface: index, of: definition, on: network.options(isFirst: index == 0), without: []))
+            return add(MachineDevice(interface: index, of: definition, on: network.options(isFirst: index == 0), adapters))
         }
         guard let tap = host.taps[interface.name] else { throw .noTap(definition.name, interface: interface.name) }
-        add(MachineDevice(interface: index, of: definition, tap: tap, without: host.kernelNetworkFeatures))
+        add(MachineDevice(interface: index, of: definition, tap: tap, adapters))
     }
 
     private mutating func addDisk(_ index: Int) throws(CommandLineError) {
         let disk = definition.disks[index]
         guard let attachment = host.attachments[disk.name] else { throw .noAttachment(definition.name, disk: disk.name) }
         let secretID = addSecret(of: attachment, node: MachineDevice.diskID(definition.diskPorts[index]))
-        add(MachineDevice(disk: index, of: definition, attachment, secretID: secretID, origin: host.origins[disk.name]))
+        add(MachineDevice(disk: index, of: definition, attachment, layout: layout, secretID: secretID, origin: host.origins[disk.name]))
     }
 
     private mutating func add(_ drive: CDROMDrive, _ index: Int) throws(CommandLineError) {
@@ -361,6 +386,7 @@ private struct Builder {
 
 extension HardwareLayout {
     fileprivate static let watchdogDriver = "i6300esb"
+    fileprivate static let balloonDriver = "virtio-balloon-pci"
 
     /// A state of sleep that the board does not offer (ACPI: s3 is memory, s4 disk).
     fileprivate static func disabling(_ state: String, _ board: PCILayout) -> String {
@@ -369,6 +395,10 @@ extension HardwareLayout {
 
     /// What a QEMU was built with, by its arguments. On i440FX ``watched`` and ``pluggable`` are one.
     init(arguments: [String]) {
+        if arguments.contains(where: { $0.hasPrefix("{\"driver\":\"\(Self.balloonDriver)\"") }) {
+            self = .paravirtual
+            return
+        }
         let isWakeful = [PCILayout.q35, .i440FX].contains { arguments.contains(Self.disabling("s4", $0)) }
         let isWatched = arguments.contains { $0.contains("\"driver\":\"\(Self.watchdogDriver)\"") }
         let ports = PCILayout.q35.pluggablePorts.map(\.json)

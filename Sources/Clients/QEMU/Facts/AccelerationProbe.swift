@@ -2,48 +2,8 @@ public import ClusterModel
 import Foundation
 import Glibc
 
-/// Finds out how guests run fast on this node, by starting one: that /dev/kvm opens proves nothing.
+/// Tests an accelerator by running a small guest with it. A `/dev/kvm` that opens does not prove that guests run.
 public enum AccelerationProbe {
-    /// What was found, and the sentence that says why.
-    public struct Finding: Hashable, Sendable, Codable {
-        public var acceleration: Acceleration
-        public var evidence: String
-        public init(_ acceleration: Acceleration, _ evidence: String) {
-            self.acceleration = acceleration
-            self.evidence = evidence
-        }
-    }
-
-    /// Runs ``ProbeGuest`` with KVM.
-    ///
-    /// - Parameters:
-    ///   - user: Whom machines run as; nil runs the probe as the caller.
-    ///   - deadline: A guest that really runs needs a hundredth of the standard 3 s, QEMU's own start included.
-    /// - Throws: ``QEMUFactsError`` when QEMU itself cannot be run.
-    public static func run(
-        program: String = "/usr/bin/qemu-system-x86_64", user: MachineUser?, deadline: Duration = .seconds(3)
-    ) async throws(QEMUFactsError) -> Finding {
-        guard access("/dev/kvm", F_OK) == 0 else {
-            return Finding(.tcg, "This node has no /dev/kvm: TCG is used. Load kvm_intel or kvm_amd if its processors can virtualise.")
-        }
-        if let user, !user.canReadAndWrite("/dev/kvm") {
-            return Finding(
-                .tcg,
-                "\(user.name), the user QEMU runs as, may not open /dev/kvm: TCG is used. "
-                    + "Add it to the group kvm (usermod -aG kvm \(user.name)) and restart the node service.")
-        }
-        let run = try await execute("kvm", program: program, user: user, deadline: deadline)
-        if run.exitCode == ProbeGuest.successCode { return Finding(.kvm, "A guest ran with KVM and its result was right.") }
-        if run.wasKilled {
-            return Finding(
-                .tcg,
-                "/dev/kvm opens, but a guest did not finish its work within \(deadline / .seconds(1)) s, "
-                    + "where real hardware takes milliseconds: TCG is used.")
-        }
-        let words = lastWords(in: run.errors, program: program)
-        return Finding(.tcg, "/dev/kvm opens, but a guest did not run with it" + (words.isEmpty ? "" : " (\(words))") + ": TCG is used.")
-    }
-
     /// How a guest did with one acceleration.
     public struct Trial: Hashable, Sendable {
         /// It ran, and its result was right.

@@ -1,6 +1,5 @@
 public import ClusterModel
 import Foundation
-import Glibc
 
 /// Why nothing could be learned about this node's QEMU.
 public enum QEMUFactsError: Error, Hashable, Sendable, CustomStringConvertible {
@@ -40,50 +39,15 @@ public struct QEMUFacts: Hashable, Sendable, Codable {
     /// What a network adapter can do only where the host's kernel helps. A guest that uses it cannot move to an older kernel, so it is off.
     public var kernelNetworkFeatures: [String]
 
-    /// Asks QEMU, and probes acceleration; or takes what an earlier call found since this boot with the same QEMU and user.
-    ///
-    /// - Parameters:
-    ///   - user: Whom machines run as.
-    ///   - cache: A file that keeps the result; nil keeps nothing. A file that cannot be read is ignored and written anew.
-    public static func discover(
-        program: String = "/usr/bin/qemu-system-x86_64", user: MachineUser?, cache: String?
+    /// Queries QEMU for what it offers with one accelerator.
+    static func query(
+        program: String, user: MachineUser?, acceleration: Acceleration, evidence: String
     ) async throws(QEMUFactsError) -> QEMUFacts {
-        let key = try Self.key(program: program, user: user)
-        if let cache, let text = MachineFolder.tail(of: cache, byteCount: 1 << 20),
-            let kept = try? JSONDecoder().decode(Cached.self, from: Data(text.utf8)), kept.key == key
-        {
-            return kept.facts
-        }
-        let finding = try await AccelerationProbe.run(program: program, user: user)
-        let answers = try await ask(program: program, user: user, acceleration: finding.acceleration)
-        let facts = QEMUFacts(
-            version: answers.version, acceleration: finding.acceleration, evidence: finding.evidence,
-            machineTypes: answers.machineTypes, cpuModels: answers.cpuModels + answers.levels, cpuFeatures: answers.cpuFeatures,
+        let answers = try await ask(program: program, user: user, acceleration: acceleration)
+        return QEMUFacts(
+            version: answers.version, acceleration: acceleration, evidence: evidence, machineTypes: answers.machineTypes,
+            cpuModels: answers.cpuModels + answers.levels, cpuFeatures: answers.cpuFeatures,
             deprecatedMachineTypes: answers.deprecatedMachineTypes, kernelNetworkFeatures: answers.kernelNetworkFeatures)
-        if let cache {
-            do {
-                try JSONEncoder().encode(Cached(key: key, facts: facts)).write(to: URL(filePath: cache), options: .atomic)
-            } catch { throw .cache(path: cache, reason: error.localizedDescription) }
-        }
-        return facts
-    }
-
-    private struct Cached: Codable {
-        var key: String
-        var facts: QEMUFacts
-    }
-
-    /// Everything that could change the answer: the program, the kernel, this boot (modules, hardware), whom it runs as.
-    private static func key(program: String, user: MachineUser?) throws(QEMUFactsError) -> String {
-        var facts = stat()
-        guard stat(program, &facts) == 0 else { throw .notStarted(program: program, reason: systemMessage(errno)) }
-        func line(_ path: String) -> String { (try? String(contentsOfFile: path, encoding: .utf8)) ?? "unknown" }
-        let groups = user.map { $0.groups.sorted().map(String.init).joined(separator: ",") } ?? ""
-        return [
-            program, "\(facts.st_size)", "\(facts.st_mtim.tv_sec)", line("/proc/sys/kernel/osrelease"),
-            line("/proc/sys/kernel/random/boot_id"),
-            user?.name ?? "", groups,
-        ].map { $0.trimmingCharacters(in: .whitespacesAndNewlines) }.joined(separator: " ")
     }
 
     /// A QEMU without a machine that answers on its standard output (QEMU QMP reference, `query-machines`, `query-cpu-definitions`).

@@ -52,9 +52,12 @@ public struct TapDevice: Hashable, Sendable {
     ///
     /// - Parameter isPlugged: Whether it is plugged into the bridge. The tap of a machine that is being received is plugged in at the
     ///   switchover, lest it fill with frames that the guest gets elsewhere.
-    public func create(bridge: String, mac: MACAddress, user: MachineUser, isPlugged: Bool = true) async throws(TapDeviceError) {
+    /// - Parameter isMultiqueue: Whether QEMU will attach several queues. The kernel fixes this when it creates the tap.
+    public func create(
+        bridge: String, mac: MACAddress, user: MachineUser, isPlugged: Bool = true, isMultiqueue: Bool = false
+    ) async throws(TapDeviceError) {
         try await onOwnThread("tap \(name)") { () throws(TapDeviceError) in
-            try createBlocking(bridge: bridge, mac: mac, user: user, isPlugged: isPlugged)
+            try createBlocking(bridge: bridge, mac: mac, user: user, isPlugged: isPlugged, isMultiqueue: isMultiqueue)
         }
     }
 
@@ -73,13 +76,15 @@ public struct TapDevice: Hashable, Sendable {
     }
 
     /// As ``create(bridge:mac:user:)``, on the calling thread and so in its network namespace.
-    func createBlocking(bridge: String, mac: MACAddress, user: MachineUser, isPlugged: Bool = true) throws(TapDeviceError) {
+    func createBlocking(
+        bridge: String, mac: MACAddress, user: MachineUser, isPlugged: Bool = true, isMultiqueue: Bool = false
+    ) throws(TapDeviceError) {
         guard user.canReadAndWrite("/dev/net/tun") else { throw .tunNotAccessible(user: user.name) }
         // A bridge without an address of its own takes the lowest of its ports; with this prefix that is never a tap's, so the
         // node keeps its address when machines come and go.
         let hostSide = [0xfe] + mac.bytes.dropFirst()
         var step: UnsafePointer<CChar>?
-        let error = cprocess_tap_create(name, user.userID, bridge, hostSide, isPlugged ? 1 : 0, &step)
+        let error = cprocess_tap_create(name, user.userID, bridge, hostSide, isPlugged ? 1 : 0, isMultiqueue ? 1 : 0, &step)
         if error == 0 { return }
         let what = step.map { String(cString: $0) } ?? "creating the tap"
         // What was begun is not left lying; until it exists there is nothing of ours to remove.

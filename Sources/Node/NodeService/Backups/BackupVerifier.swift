@@ -84,6 +84,7 @@ actor BackupVerifier: MachinePart {
         _ original: VMDefinition, _ disks: [String: DiskAttachment], as user: MachineUser, _ backup: KeptBackup,
         _ request: VerifyBackupRequest
     ) async throws -> BackupVerification {
+        if let obstacle = host.obstacle(toStarting: original, on: node) { throw error(.refused, obstacle) }
         var definition = original
         (definition.name, definition.vnc) = (VMName(unchecked: "backup-of-\(original.name)"), true)
         for index in definition.disks.indices { definition.disks[index].isThin = nil }
@@ -96,7 +97,9 @@ actor BackupVerifier: MachinePart {
         settings.isolatedNetwork = network
         var commandLine = try QEMUCommandLine(definition, layout: .watched, on: settings)
         try await commandLine.lendKernel(of: host.machineUser, to: user, in: folder)
-        _ = try await MachineProcess.start(commandLine, folder: folder, user: user, deadline: .seconds(120))
+        let process = try await MachineProcess.start(commandLine, folder: folder, user: user, deadline: .seconds(120))
+        await tools.scopes.apply(to: process, of: definition, priority: .low, logger: logger)
+        defer { tools.scopes.remove(definition.name) }
         let monitor = try await QMPClient.connect(to: folder.controlSocket, within: .seconds(5), logger: logger)
         let outcome = await Result { () async throws in
             var doors: [Int: Int] = [:]

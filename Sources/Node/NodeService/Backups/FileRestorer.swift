@@ -29,7 +29,7 @@ actor FileRestorer: MachinePart {
                 try await ImageSocket.serve(open.disks(of: definition), at: self.socketPrefix("files"), for: user.userID) { sockets in
                     let files = GuestFiles(
                         disks: definition.disks.compactMap { sockets[$0.name] }, scratch: scratch, user: user.userID, group: user.groupID,
-                        groups: user.groups, hasKVM: self.host.acceleration == .kvm)
+                        groups: user.groups, hasKVM: self.host.hypervisor.status.isKVMWorking)
                     try await files.copy(request.paths, in: request.fileSystem, to: unfinished)
                 }
             }

@@ -70,6 +70,7 @@ struct ConfigurationMistake: CustomStringConvertible {
     private static func noun(_ type: Any.Type) -> String {
         switch type {
         case is any BinaryInteger.Type: "whole number"
+        case is Bool.Type: "Boolean; use true or false"
         case is Node.Mapping.Type: "group of fields, one per line and indented"
         case is Node.Sequence.Type: "list, one entry per line, each starting with a hyphen"
         default: "single value"

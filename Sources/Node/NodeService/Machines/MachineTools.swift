@@ -18,6 +18,7 @@ struct MachineTools: Sendable {
     let networks: HostNetworks
     let logger: Logger
     let senderFilters = SenderFilters()
+    let scopes = MachineScopes()
 }
 
 /// A part of the node that looks after machines, or uses what they share.

@@ -18,8 +18,11 @@ struct HostMemory {
 
     /// Kept for the host itself: the kernel's caches, the services, a backup.
     static func reserve(of total: Int) -> Int { min(max(total / 32, 256), 4_096) }
-    /// QEMU's own memory beside that of its guest: some for itself, and the page tables.
-    static func needs(of definition: VMDefinition) -> Int { definition.memoryMiB + definition.memoryMiB / 256 + 64 }
+    /// QEMU's own memory beside that of its guest: some for itself, the page tables, and the caches of thin disks.
+    static func needs(of definition: VMDefinition) -> Int {
+        let caches = definition.disks.filter { $0.isThin == true }.reduce(0) { $0 + DiskAttachment.l2CacheBytes(forDiskOf: $1.byteCount) }
+        return definition.memoryMiB + definition.memoryMiB / 256 + 64 + Int(caches >> 20)
+    }
 }
 
 /// What nodes have for machines.
@@ -46,15 +49,21 @@ extension MachinePart {
             let bridges = HostFacts.bridges().filter { !NetworkPlan.isOwn($0) }
             let delays = Dictionary(uniqueKeysWithValues: bridges.map { ($0, HostFacts.portDelaySeconds(of: $0)) }).compactMapValues(\.self)
             let unlinked = bridges.filter(HostFacts.hasLostUplink)
+            let hypervisor = host.hypervisor.status
+            let qemu = hypervisor.facts
             var facts = NodeFacts(
-                node: node, apusVersion: ApusVersion.current, qemuVersion: host.qemuVersion, acceleration: host.acceleration,
-                accelerationEvidence: host.evidence, machineTypes: host.machineTypes, cpuModels: host.cpuModels,
+                node: node, apusVersion: ApusVersion.current, qemuVersion: qemu.version, acceleration: qemu.acceleration,
+                accelerationEvidence: qemu.evidence, machineTypes: qemu.machineTypes, cpuModels: qemu.cpuModels,
                 memoryTotalMiB: memory.total, memoryAvailableMiB: memory.available, bridges: bridges, disks: disks,
                 machinesRunning: await roster.askAll { await $0.local != nil }.values.count { $0 },
                 acceptsPostCopy: HostFacts.acceptsPostCopy(), bridgeDelays: delays.isEmpty ? nil : delays,
                 unlinkedBridges: unlinked.isEmpty ? nil : unlinked, isCompared: tools.gate.mayStart,
-                layouts: HardwareLayout.allCases.map(\.rawValue), cpuFeatures: host.cpuFeatures, cpuVendor: host.cpuVendor,
+                layouts: HardwareLayout.allCases.map(\.rawValue), cpuFeatures: qemu.cpuFeatures, cpuVendor: host.cpu.vendor,
                 missingPackages: missing, memoryPromisedMiB: memory.promised)
+            facts.accelerationProblem = hypervisor.problem
+            facts.accelerations = hypervisor.isKVMWorking ? [.kvm, .tcg] : hypervisor.problem == nil ? [.tcg] : []
+            facts.cpuAddressBits = host.cpu.addressBits
+            facts.vhostNetProblem = hypervisor.isKVMWorking ? hypervisor.vhostNet.problem : nil
             facts.networks = await tools.networks.reach()
             return facts
         } catch { throw translate(error, while: "Reading the facts of \(node)") }

@@ -22,8 +22,25 @@ extension MembershipService {
         return try await begin(.addNode, of: addition.node.rawValue) { report in
             let sentence = try await self.drive(operation) { try await addition.run(report) }
             await Self.remember(note, engine, by, report)
-            return sentence
+            guard let warning = await self.cpuWarning(about: addition.node) else { return sentence }
+            await Self.remember(EventNote(node: nil, severity: .warning, cause: nil, sentence: warning), engine, by, report)
+            return sentence + "\nWarning: " + warning
         }
+    }
+
+    /// Checks whether the CPU of a node that has just joined can run the cluster's VMs.
+    private func cpuWarning(about newcomer: NodeName) async -> String? {
+        guard let state = await context.engine.configuration(), !state.machines.isEmpty else { return nil }
+        // The new node restarts its API with the cluster's certificate, and this node learns its address a moment later.
+        let deadline = ContinuousClock.now + .seconds(10)
+        var failure = "its address is not known yet."
+        repeat {
+            do throws(APIError) {
+                if let peer = peers.client(of: newcomer, waiting: .seconds(5)) { return state.cpuWarning(about: try await peer.facts()) }
+            } catch { failure = error.message }
+            guard await pause(for: .milliseconds(200)) else { break }
+        } while ContinuousClock.now < deadline
+        return "The CPU of \(newcomer) could not be checked: \(failure) Check the warnings of `apus cluster status`."
     }
 
     public func evictNode(_ target: NodeName, _ request: ForceRequest) async throws(APIError) -> ClusterChange {

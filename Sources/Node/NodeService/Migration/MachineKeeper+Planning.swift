@@ -91,11 +91,12 @@ extension MachineKeeper {
                 machine: stored.machine, state: state, owner: record?.owner, source: source, destination: theirs,
                 // What a migration before this one left there gives way to it.
                 machinesOnDestination: there.filter { $0.state != .incoming }.map(\.machine.name), isMigrating: isMigrating,
-                layout: local?.process.layout))
+                layout: local?.process.layout, acceleration: local?.process.acceleration))
         guard reasons.isEmpty else { return reasons }
         let owned = try await ownedRecord(isStuck: state == .ioError)
         let offer = IncomingOffer(
-            migration: UUID(), machine: stored.machine, source: node, epoch: owned.epoch, acceleration: host.acceleration,
+            migration: UUID(), machine: stored.machine, source: node, epoch: owned.epoch,
+            acceleration: local?.process.acceleration ?? host.acceleration,
             qemuVersion: host.qemuVersion, postCopy: order.postCopy, layout: local?.process.layout.rawValue)
         do throws(APIError) {
             let objections = try await peer.checkIncoming(offer).refusals

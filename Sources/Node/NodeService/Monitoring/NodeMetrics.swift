@@ -19,6 +19,8 @@ struct NodeMetrics {
     /// Migrations that left this node and ended, since the service started.
     var migrations: [MigrationOutcome: Int] = [:]
     var lastBlackoutMilliseconds: Double?
+    /// Whether new VMs run under KVM; nil if unknown.
+    var isKVMWorking: Bool?
     /// Set on one node alone.
     var cluster: Cluster?
 
@@ -51,6 +53,9 @@ struct NodeMetrics {
         text.add(
             .gauge, "apus_cluster_open", "Whether the node is in a partition that may run machines: with quorum.",
             isOpen.map { [(["node": name], $0 ? 1 : 0)] } ?? [])
+        text.add(
+            .gauge, "apus_node_kvm_available", "Whether the node starts VMs under KVM: 0 if it emulates them or KVM has failed.",
+            isKVMWorking.map { [(["node": name], $0 ? 1 : 0)] } ?? [])
         guard let last = load?.last else { return }
         text.add(
             .counter, "apus_node_cpu_seconds_total", "Time of all processors of the host together.",

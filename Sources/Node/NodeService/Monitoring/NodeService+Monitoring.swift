@@ -2,6 +2,7 @@ import ClusterAPI
 import ClusterModel
 import ClusterRules
 import Membership
+import QEMU
 
 extension NodeService: MonitoringOperations {
     public func loads() async throws(APIError) -> [NodeLoad] { await machineService.loads.all() }
@@ -16,6 +17,7 @@ extension NodeService: MonitoringOperations {
         metrics.load = try? await machineService.loads.own()
         // Its source tells of one that is on its way here.
         metrics.machines = try await machineService.ownMachines().filter { $0.state != .incoming }
+        metrics.isKVMWorking = host.hypervisor.status.isKVMWorking
         metrics.dataPath = storage.dataPath?.status
         metrics.volumes = state?.volumes ?? [:]
         metrics.migrations = machineService.tools.departures.history.endings

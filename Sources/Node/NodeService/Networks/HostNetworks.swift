@@ -229,7 +229,9 @@ package actor HostNetworks {
         let (adapter, tap) = (definition.interfaces[index], definition.tap(index))
         taps[tap.name] = nil
         let way = try await way(for: adapter, of: definition.name, await adapter.network == nil ? nil : current())
-        try await tap.create(bridge: way.bridge, mac: adapter.mac, user: user, isPlugged: isPlugged && adapter.network == nil)
+        try await tap.create(
+            bridge: way.bridge, mac: adapter.mac, user: user, isPlugged: isPlugged && adapter.network == nil,
+            isMultiqueue: adapter.queues ?? 1 > 1)
         if isPlugged, adapter.network != nil { try await plug(index, of: definition) }
     }
 

@@ -23,8 +23,8 @@ enum GuestTests: TestFamily {
         guard evidence.succeeded else {
             let cure =
                 evidence.acceleration == .kvm
-                ? "Enable virtualization in the firmware of \(node), load kvm_intel or kvm_amd, and restart the node service, which then "
-                    + "chooses anew: systemctl restart apusd."
+                ? "Enable virtualization in the firmware of \(node), and check `dmesg` for errors of kvm_intel or kvm_amd. "
+                    + "`apus node list` shows the result of the node's own checks."
                 : "Install the Debian package qemu-system-x86 on \(node) anew, and look at what the kernel says: dmesg."
             return TestOutcome(
                 ValidationFinding.failure(

@@ -155,7 +155,7 @@ struct HypervisorFacts: Hashable, Sendable, Codable {
     var firmwareImages: [String] = []
 }
 
-/// What the node's QEMU offers, as the node service found when it started, and what the kernel allows it.
+/// What the node's QEMU offers, as the node service found it, and what the kernel allows it.
 enum HypervisorCollector {
     static func collect(_ reader: inout FactReader, _ host: HostCapabilities) -> HypervisorFacts {
         var facts = HypervisorFacts()

@@ -35,7 +35,7 @@ extension MachineKeeper {
             throw error(.refused, "Somebody else changed \(name) meanwhile. Look at it again: apus vm show \(name)")
         }
         var wanted = try await choosingProcessor(
-            await withKnownFilters(request.definition), current: (inLog.planned ?? current).cpuModel)
+            await withKnownFilters(request.definition), current: inLog.planned ?? current)
         wanted.name = name
         let earlier = [inLog.planned, current].compactMap { $0 }
         wanted = wanted.keepingPlaces(of: current, earlier[0])
@@ -221,7 +221,8 @@ extension MachineKeeper {
             }
         }
         await filterSenders(of: machine)
-        try await local.follow(machine, attachments.disks, taps: machine.definition.taps, without: host.kernelNetworkFeatures)
+        try await local.follow(
+            machine, attachments.disks, taps: machine.definition.taps, adapters: host.adapterSettings(for: local.process))
     }
 
     private func unplug(what new: VMDefinition, lacks old: VMDefinition, from local: LocalMachine) async throws {

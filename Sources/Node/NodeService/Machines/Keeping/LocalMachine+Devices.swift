@@ -15,9 +15,8 @@ extension LocalMachine {
     /// - Parameters:
     ///   - attachments: As of ``MachineHostSettings/attachments``.
     ///   - taps: By ``VMInterface/name``; they are there.
-    ///   - features: As of ``QEMUFacts/kernelNetworkFeatures``.
     func follow(
-        _ machine: VirtualMachine, _ attachments: [String: DiskAttachment], taps: [String: String], without features: [String]
+        _ machine: VirtualMachine, _ attachments: [String: DiskAttachment], taps: [String: String], adapters: AdapterSettings
     ) async throws {
         let definition = machine.definition
         let there = Set(try await monitor.execute(.qomList(Self.devices)).map(\.name))
@@ -25,13 +24,13 @@ extension LocalMachine {
             guard let attachment = attachments[definition.disks[index].name] else {
                 throw CommandLineError.noAttachment(machine.name, disk: definition.disks[index].name)
             }
-            return MachineDevice(disk: index, of: definition, attachment)
+            return MachineDevice(disk: index, of: definition, attachment, layout: process.layout)
         }
         let interfaces = try definition.interfaces.indices.map { index in
             guard let tap = taps[definition.interfaces[index].name] else {
                 throw CommandLineError.noTap(machine.name, interface: definition.interfaces[index].name)
             }
-            return MachineDevice(interface: index, of: definition, tap: tap, without: features)
+            return MachineDevice(interface: index, of: definition, tap: tap, adapters)
         }
         let wanted = Set((disks + interfaces).map(\.id))
         try await unplug(there.filter { MachineDevice.isPluggable($0) && !wanted.contains($0) })
@@ -123,7 +122,7 @@ extension LocalMachine {
         let nodes = try await monitor.execute(.queryNamedBlockNodes)
         for (index, disk) in machine.definition.disks.enumerated() where disks.contains(disk.name) {
             guard let attachment = attachments[disk.name] else { throw CommandLineError.noAttachment(machine.name, disk: disk.name) }
-            let device = MachineDevice(disk: index, of: machine.definition, attachment)
+            let device = MachineDevice(disk: index, of: machine.definition, attachment, layout: process.layout)
             _ = try await reopen(device, disk.isThin == true ? DiskAttachment.fileNode(of: device.id) : device.id, nodes)
         }
     }

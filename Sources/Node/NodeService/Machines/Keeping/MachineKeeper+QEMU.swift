@@ -17,7 +17,9 @@ extension MachineKeeper {
             let before = rest.state
             rest.state = .starting
             defer { rest.state = before }
-            started = try await build(machine, HardwareLayout(atLevel: registry.state?.level), incoming: false)
+            if let obstacle = host.obstacle(toStarting: machine.definition, on: node) { throw error(.refused, obstacle) }
+            let layout = await HardwareLayout(atLevel: registry.state?.level)
+            started = try await build(machine, layout, acceleration: host.acceleration, incoming: false)
             local = started
         }
         let epoch = record?.epoch
@@ -40,15 +42,17 @@ extension MachineKeeper {
     }
 
     /// Builds the machine: adapters, QEMU, monitor. It does not run yet.
-    func build(_ machine: VirtualMachine, _ layout: HardwareLayout, incoming: Bool) async throws -> LocalMachine {
+    func build(_ machine: VirtualMachine, _ layout: HardwareLayout, acceleration: Acceleration, incoming: Bool) async throws -> LocalMachine
+    {
         let user = try await host.users.claim(folder, for: machine.definition.id)
         let attachments = try await storage.attachments(of: machine, for: user, images: registry.state?.images ?? [:])
         try await makeAdapters(of: machine, for: user, arePlugged: !incoming)
         do {
             var settings = MachineHostSettings(
-                acceleration: host.acceleration, folder: folder, attachments: attachments.disks,
+                acceleration: acceleration, folder: folder, attachments: attachments.disks,
                 firmwareVariables: attachments.firmwareVariables, taps: machine.definition.taps,
                 seed: CloudInitSeed(of: machine.definition)?.image, kernelNetworkFeatures: host.kernelNetworkFeatures, isIncoming: incoming)
+            settings.vhostNet = host.hypervisor.vhostNet
             settings.origins = try await showOrigin(of: machine, to: user)
             var commandLine = try QEMUCommandLine(machine.definition, layout: layout, on: settings)
             try await commandLine.lendKernel(of: host.machineUser, to: user, in: folder)
@@ -57,6 +61,8 @@ extension MachineKeeper {
                 let state: VMRunState = incoming ? .incoming : .starting
                 let local = try await LocalMachine.attach(to: process, machine: machine, state: state, logger: logger)
                 local.noteFollowed(machine)
+                // Now, because memory stays charged to the cgroup in which it was first touched.
+                await applyScope(to: local)
                 return local
             } catch {
                 try await process.kill(within: .seconds(5))
@@ -67,6 +73,12 @@ extension MachineKeeper {
             await removeAdapters(of: machine)
             throw error
         }
+    }
+
+    /// Puts the VM into its own cgroup, and follows a change of its priority.
+    func applyScope(to local: LocalMachine) async {
+        let priority = await registry.state?.machines[name]?.policy?.priority ?? .normal
+        await tools.scopes.apply(to: local.process, of: local.machine.definition, priority: priority, logger: logger)
     }
 
     /// Finds a QEMU that is here since before this service.
@@ -127,6 +139,7 @@ extension MachineKeeper {
     private func clearAwayHost(of machine: VirtualMachine) async {
         await removeAdapters(of: machine)
         await MachineProcess.endCompanions(in: folder)
+        tools.scopes.remove(machine.name)
         await endShowing()
         copies.restoring = Restoring()
         storage.detached(machine.definition.id)

@@ -167,7 +167,10 @@ extension MachineKeeper {
             others[id] = nil
             // Where it came from it may not have been started either.
             if elapsed < StartAttempts.patience * 10, !notes.ranHere, let last = machine.arrival?.from { others[last] = nil }
-            guard let successor = place([machine], on: others, beside: state.machines.values).nodes[name] else { return }
+            // The next start uses the pending definition.
+            var starting = machine
+            starting.machine.definition = machine.planned ?? machine.machine.definition
+            guard let successor = place([starting], on: others, beside: state.machines.values).nodes[name] else { return }
             guard case .applied = try await give(machine, to: successor) else { return }
             tell(name, "\(name) was given to \(state.name(of: successor)). \(rest.note ?? "")", .warning)
         } catch { logger.warning("a machine cannot be given to another node", metadata: ["vm": "\(name)", "reason": "\(error)"]) }
@@ -180,24 +183,30 @@ extension MachineKeeper {
         return outcome
     }
 
-    /// Why its policy keeps it from being started here; nil when it does not.
+    /// Why its policy or this host's CPU keeps it from being started here; nil when it can start.
     var exclusion: String? {
         get async {
-            let owners = await registry.state?.machines[name]?.policy?.possibleOwners ?? []
-            guard !owners.isEmpty, !owners.contains(node) else { return nil }
-            return "\(name) may run only on \(owners.map(\.rawValue).joined(separator: ", "))."
+            let inLog = await registry.state?.machines[name]
+            let owners = inLog?.policy?.possibleOwners ?? []
+            if !owners.isEmpty, !owners.contains(node) {
+                return "\(name) may run only on \(owners.map(\.rawValue).joined(separator: ", "))."
+            }
+            return host.obstacle(toStarting: inLog?.planned ?? inLog?.machine.definition ?? stored.machine.definition, on: node)
         }
     }
 
     /// Has it started by a node that may run it. It is off here.
     func startElsewhere(because exclusion: String) async throws(APIError) {
+        guard registry.needsQuorum else { throw error(.refused, exclusion) }
         guard let state = await registry.state, var machine = state.machines[name], machine.epoch < .max, machine.owner == registry.nodeID
         else { throw error(.refused, "\(name) is just changing nodes. Try again in a moment.") }
         machine.desired = .running
+        machine.machine.definition = machine.planned ?? machine.machine.definition
         do {
-            let placement = place([machine], on: try await factsOfTakers(in: state), beside: state.machines.values)
+            let others = try await factsOfTakers(in: state).filter { $0.key != machine.owner }
+            let placement = place([machine], on: others, beside: state.machines.values)
             guard let successor = placement.nodes[name] else {
-                throw error(.refused, "\(exclusion) None of them can take it now: \(placement.left[name] ?? "")")
+                throw error(.refused, "\(exclusion) No other node can run it now: \(placement.left[name] ?? "")")
             }
             try await registry.want(.running, of: name, requestedBy: requester)
             switch try await give(machine, to: successor) {

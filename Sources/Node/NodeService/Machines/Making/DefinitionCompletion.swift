@@ -3,27 +3,24 @@ import ClusterModel
 import DiskImages
 import Foundation
 import QEMU
+import VMDefinitions
 
 /// What a definition leaves to the cluster.
 extension MachinePart {
     /// A definition with a processor that there is: the best of all nodes where it asks for that, else its own as QEMU spells it.
     ///
-    /// - Parameter current: What the machine has already, and keeps.
-    nonisolated func choosingProcessor(_ definition: VMDefinition, current: String? = nil) async throws(APIError) -> VMDefinition {
-        guard definition.cpuModel != current else { return definition }
+    /// - Parameter current: The VM's definition before a change; nil for a new VM.
+    nonisolated func choosingProcessor(_ definition: VMDefinition, current: VMDefinition? = nil) async throws(APIError) -> VMDefinition {
+        guard definition.cpuModel != current?.cpuModel else { return definition }
         var definition = definition
         let facts = try await nodeStatuses().map(\.facts)
-        guard definition.cpuModel == ProcessorLevel.bestModel else {
+        if definition.cpuModel != ProcessorLevel.bestModel {
             definition.cpuModel = try knownProcessor(definition.cpuModel, facts.compactMap { $0 })
-            return definition
         }
-        let processor = CommonProcessor(of: facts)
-        definition.cpuModel = processor.level.cpuModel
-        // An older node would lose them.
-        let canKeep = await registry.state?.hasLevel(4) ?? true
-        let features = (definition.cpuFeatures ?? []) + processor.features.filter { definition.cpuFeatures?.contains($0) != true }
-        if canKeep, !features.isEmpty { definition.cpuFeatures = features }
-        return definition
+        // Nodes of older versions accept fewer features in a definition, or none.
+        let state = await registry.state
+        let limit = state?.hasLevel(9) ?? true ? DefinitionRules.maximumFeatures : state?.hasLevel(4) == true ? 64 : 0
+        return definition.resolvingCPU(on: facts, inherited: current?.cpuFeatures ?? [], limit: limit)
     }
 
     private nonisolated func knownProcessor(_ model: String, _ nodes: [NodeFacts]) throws(APIError) -> String {
