@@ -307,7 +307,8 @@ struct PredictionTests {
     func extremes(value: UInt64) {
         for other in [UInt64(0), 1, .max] {
             for third in [UInt64(0), 1, .max] {
-                _ = predictMigration(memoryBytes: value, dirtyBytesPerSecond: other, linkBytesPerSecond: third, order: order())
+                let prediction = predictMigration(memoryBytes: value, dirtyBytesPerSecond: other, linkBytesPerSecond: third, order: order())
+                #expect(prediction.passes >= 1 && prediction.blackout > .zero && prediction.total >= prediction.blackout)
             }
         }
     }

@@ -268,6 +268,7 @@ public struct ResumeRequest: Hashable, Sendable, Codable {
     public var migration: UUID
     /// The epoch that was committed for the destination.
     public var epoch: UInt64
+    /// The first frames of the switchover. A repeated request starts with the same frames.
     public var frames: [CapturedFrame]
     /// Not to run it: the source's QEMU writes what it has of its disks by way of the destination, which owns them meanwhile. nil for running it.
     public var loan: Loan?
@@ -304,7 +305,16 @@ public struct ResumeReply: Hashable, Sendable, Codable {
     public var returnedEpoch: UInt64?
     /// Where the destination shows the disks that it lends.
     public var way: IncomingReady?
-    public init(resumeMilliseconds: Double, returnedEpoch: UInt64? = nil, way: IncomingReady? = nil) {
+    /// See ``FrameReply/deliveredFrames``.
+    public var deliveredFrames: Int?
+    /// See ``FrameReply/queuedFrames``.
+    public var queuedFrames: Int?
+    public init(
+        resumeMilliseconds: Double, returnedEpoch: UInt64? = nil, way: IncomingReady? = nil, deliveredFrames: Int? = nil,
+        queuedFrames: Int? = nil
+    ) {
+        self.deliveredFrames = deliveredFrames
+        self.queuedFrames = queuedFrames
         self.resumeMilliseconds = resumeMilliseconds
         self.returnedEpoch = returnedEpoch
         self.way = way
@@ -314,7 +324,14 @@ public struct ResumeReply: Hashable, Sendable, Codable {
 public struct FrameDelivery: Hashable, Sendable, Codable {
     public var migration: UUID
     public var frames: [CapturedFrame]
-    public init(migration: UUID, frames: [CapturedFrame]) {
+    /// The number of frames of this migration that precede ``frames``, so that a repeated request delivers nothing twice.
+    /// Older versions omit it.
+    public var offset: Int?
+    /// True in the source's last request.
+    public var isLast: Bool?
+    public init(migration: UUID, frames: [CapturedFrame], offset: Int? = nil, isLast: Bool? = nil) {
+        self.offset = offset
+        self.isLast = isLast
         self.migration = migration
         self.frames = frames
     }
@@ -323,7 +340,15 @@ public struct FrameDelivery: Hashable, Sendable, Codable {
 public struct FrameReply: Hashable, Sendable, Codable {
     /// From the machine's resumption here to the first frame the guest sent here; nil while it sent none.
     public var firstFrameMilliseconds: Double?
-    public init(firstFrameMilliseconds: Double?) { self.firstFrameMilliseconds = firstFrameMilliseconds }
+    /// The number of this migration's frames that were written to the guest's taps so far. Older versions omit it.
+    public var deliveredFrames: Int?
+    /// The number of frames that the destination has accepted and not written yet. Older versions omit it.
+    public var queuedFrames: Int?
+    public init(firstFrameMilliseconds: Double?, deliveredFrames: Int? = nil, queuedFrames: Int? = nil) {
+        self.firstFrameMilliseconds = firstFrameMilliseconds
+        self.deliveredFrames = deliveredFrames
+        self.queuedFrames = queuedFrames
+    }
 }
 
 public struct IncomingState: Hashable, Sendable, Codable {

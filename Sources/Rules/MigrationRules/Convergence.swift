@@ -13,7 +13,7 @@ public struct ConvergenceLadder: Hashable, Sendable {
     /// So much memory has been sent when the pass under way is over.
     private var passEnd: UInt64 = 0
     private var passesAtTop = 0
-    private var postCopyStarted = false
+    private(set) var postCopyStarted = false
 
     public enum Step: Hashable, Sendable {
         case allowBlackout(Duration)

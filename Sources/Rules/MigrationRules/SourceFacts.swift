@@ -45,6 +45,8 @@ public enum SourceFact: Hashable, Sendable {
     /// During post-copy the destination lost the machine.
     case destinationLost(String)
     case cancelAsked
+    /// The destination or QEMU is busy with the current step, although no memory is moving.
+    case working
     /// Time passed.
     case tick
 }
@@ -115,7 +117,7 @@ public enum SourceFailure: Error, Hashable, Sendable, CustomStringConvertible {
         case .transfer(let reason):
             "The transfer failed: \(reason)" + (reason.hasSuffix(".") ? "" : ".")
         case .linkStalled(let vm, let node):
-            "No memory of \(vm) reached \(node) for \(Int(SourceMigration.Deadline.stalled.seconds)) s. Check the migration network between the nodes."
+            "The migration of \(vm) timed out: no more memory reached \(node). Check the migration network and the load of both nodes."
         case .cannotConverge(let vm, let dirty, let link, let allowed):
             "\(vm) changes \(mebibytes(dirty)) MiB/s, the link carries \(mebibytes(link)) MiB/s: it cannot switch over within \(allowed) ms. "
                 + "Raise --bandwidth or --max-blackout, allow --post-copy, or use --quick."

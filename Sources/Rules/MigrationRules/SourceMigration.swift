@@ -24,7 +24,11 @@ public struct SourceMigration: Hashable, Sendable {
     public private(set) var phase = MigrationPhase.queued
     public private(set) var statistics: TransferStatistics?
     public private(set) var ladder: ConvergenceLadder
+    /// How long each step may last without progress.
+    public private(set) var timeouts: MigrationTimeouts
+    private var forecast: SwitchoverForecast
     private var meter = ThroughputMeter()
+    private var lastWork = Duration.zero
     private var enteredPhase = Duration.zero
     private var lastMovement = Duration.zero
     private var lastTransferred: UInt64 = 0
@@ -35,7 +39,9 @@ public struct SourceMigration: Hashable, Sendable {
     private var postCopyIsPaused = false
     private var postCopyIsComplete = false
 
-    public init(order: MigrationOrder, source: NodeName, epoch: UInt64, hasThinDisks: Bool = false) {
+    public init(order: MigrationOrder, source: NodeName, epoch: UInt64, hasThinDisks: Bool = false, memoryBytes: UInt64 = 0) {
+        timeouts = MigrationTimeouts(memoryBytes: memoryBytes)
+        forecast = SwitchoverForecast(kind: order.kind, memoryBytes: memoryBytes)
         self.hasThinDisks = hasThinDisks
         self.order = order
         self.source = source
@@ -60,6 +66,15 @@ public struct SourceMigration: Hashable, Sendable {
     /// Whether the switchover that QEMU waits for is still wanted; asked again just before it is told to go on.
     public var maySwitchOver: Bool { phase == .preSwitchover && givenUp == nil }
 
+    /// Whether the guest is stopped or may be stopped within seconds, so that its frames must be recorded.
+    public var isSwitchoverNear: Bool {
+        switch phase {
+        case .queued: false
+        case .preparing, .transferring: order.kind == .quick || forecast.isNear || ladder.postCopyStarted
+        default: true
+        }
+    }
+
     public var bytesPerSecond: UInt64 { meter.bytesPerSecond }
 
     /// The pause to expect if it switched over now; nil while nothing moves.
@@ -78,6 +93,7 @@ public struct SourceMigration: Hashable, Sendable {
             enter(.preparing, at: now)
             return [.prepareBothEnds(allowedBlackout: ladder.allowedBlackout)]
         case (.destinationReady, .preparing):
+            timeouts.notePreparation(took: now - enteredPhase)
             enter(.transferring, at: now)
             lastMovement = now
             // A quick migration stops the guest first, so that one pass is all there is to send.
@@ -193,6 +209,9 @@ public struct SourceMigration: Hashable, Sendable {
             return []
         case (.cancelAsked, _):
             return cancel(at: now)
+        case (.working, _):
+            lastWork = now
+            return []
         case (.tick, _):
             return watch(at: now)
         default:
@@ -207,6 +226,7 @@ public struct SourceMigration: Hashable, Sendable {
 
     private mutating func note(_ statistics: TransferStatistics, at now: Duration) {
         self.statistics = statistics
+        forecast.note(statistics, allowedBlackout: ladder.allowedBlackout, at: now)
         meter.note(bytes: statistics.transferredBytes &+ statistics.savedBytes, at: now)
         guard statistics.transferredBytes > lastTransferred else { return }
         lastTransferred = statistics.transferredBytes
@@ -260,19 +280,9 @@ public struct SourceMigration: Hashable, Sendable {
 }
 
 extension SourceMigration {
-    /// How long each phase may last without a sign of life.
+    /// The timeouts that do not depend on the guest or the hosts. ``MigrationTimeouts`` has the others.
     public enum Deadline {
         public static let queue = Duration.seconds(3_600)
-        public static let preparing = Duration.seconds(30)
-        /// Without a byte moving.
-        public static let stalled = Duration.seconds(10)
-        public static let preSwitchover = Duration.seconds(5)
-        /// For QEMU to end a transfer that it was told to end. It takes milliseconds, unless QEMU or the node hangs.
-        public static let ending = Duration.seconds(10)
-        /// What is left at the switchover fits into the allowed blackout; four times that and three seconds is generous.
-        public static func deviceState(_ order: MigrationOrder) -> Duration {
-            .seconds(3) + .milliseconds(4 * order.maxBlackoutMilliseconds)
-        }
         /// Post-copy waits this long for the link to come back.
         public static let postCopyStalled = Duration.seconds(60)
     }
@@ -281,19 +291,22 @@ extension SourceMigration {
         let inPhase = now - enteredPhase
         if let givenUp, [.transferring, .preSwitchover, .deviceState].contains(phase) {
             // Whatever QEMU still does with it, the destination does not run it without ownership.
-            return inPhase > Deadline.ending ? fail(givenUp, at: now) : []
+            return inPhase > timeouts.ending ? fail(givenUp, at: now) : []
+        }
+        func hasTimedOut(_ timeout: Duration, since start: Duration) -> Bool {
+            now - max(start, lastWork) > timeout || now - start > MigrationTimeouts.limit(for: timeout)
         }
         switch phase {
         case .queued where inPhase > Deadline.queue:
             enter(.failed, at: now)
             return [.finish(.kept(.deadline("It waited an hour for other migrations to end.")))]
-        case .preparing where inPhase > Deadline.preparing:
-            return fail(.destination(order.destination, "It was not ready within \(Int(Deadline.preparing.seconds)) s."), at: now)
-        case .transferring where now - max(lastMovement, enteredPhase) > Deadline.stalled:
+        case .preparing where hasTimedOut(timeouts.preparing, since: enteredPhase):
+            return fail(.destination(order.destination, "It was not ready within \(Int(inPhase.seconds)) s."), at: now)
+        case .transferring where hasTimedOut(timeouts.stalled, since: max(lastMovement, enteredPhase)):
             return giveUp(.linkStalled(order.vm, order.destination), at: now)
-        case .preSwitchover where inPhase > Deadline.preSwitchover:
+        case .preSwitchover where hasTimedOut(timeouts.command, since: enteredPhase):
             return giveUp(.deadline("QEMU on \(source) did not go on at the switchover."), at: now)
-        case .deviceState where inPhase > Deadline.deviceState(order):
+        case .deviceState where hasTimedOut(timeouts.deviceState(order), since: enteredPhase):
             // The destination may have everything by now. It does not run it without ownership, so cancelling is safe.
             return giveUp(.linkStalled(order.vm, order.destination), at: now)
         case .postCopy where now - lastMovement > Deadline.postCopyStalled:

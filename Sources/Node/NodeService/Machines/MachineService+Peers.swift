@@ -82,9 +82,10 @@ extension MachineService: PeerOperations {
         return try await MachineKeeper(stored, record: record, tools: tools).receive(offer, layout)
     }
 
-    /// A machine that left a moment ago may still be forwarding frames; it is gone within a second.
+    /// A machine that left a moment ago may still be forwarding frames; that normally takes less than a second, and 5 s if its
+    /// announcement does not reach this node.
     private func awaitDeparture(of name: VMName) async throws(APIError) {
-        let end = ContinuousClock.now + .seconds(3)
+        let end = ContinuousClock.now + .seconds(8)
         while await roster[name]?.isMigrating == true, ContinuousClock.now < end {
             do { try await Task.sleep(for: .milliseconds(20)) } catch { throw translate(error, while: "Preparing \(name)") }
         }

@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import Foundation
 import Logging
 import MigrationRules
@@ -20,9 +21,19 @@ package actor IncomingMachine {
     private var resumption: Task<Int64, any Error>?
     private var announcement: Task<Void, Never>?
     /// Frames that wait their turn, because a guest takes only so many at once.
-    private var backlog: [CapturedFrame] = []
+    private var backlog: ArraySlice<CapturedFrame> = []
     private var drain: Task<Void, Never>?
+    private var deduplicator = FrameDeduplicator()
+    private var deliveredFrames = 0
+    private var isClosed = false
+    /// The time after which the source is not expected to send more frames.
+    private var framesExpectedUntil = ContinuousClock.now + IncomingMachine.sourceTimeout
     private(set) var failure: String?
+
+    /// Longer than the source repeats a request.
+    private static let sourceTimeout = Duration.seconds(90)
+    /// An older source forwards frames for 300 ms and does not mark its last request.
+    private static let olderSourceTimeout = Duration.seconds(3)
 
     /// - Parameter runsSince: When it was found running, if it was.
     package init(offer: IncomingOffer, local: LocalMachine, networks: HostNetworks? = nil, runsSince: Date? = nil, logger: Logger) {
@@ -67,7 +78,7 @@ package actor IncomingMachine {
 
     /// Port 0 lets the kernel choose; QEMU tells which (migration.json, `socket-address`).
     private func port() async throws -> Int {
-        let end = ContinuousClock.now + .seconds(2)
+        let end = ContinuousClock.now + .seconds(30)
         while ContinuousClock.now < end {
             if let port = try await local.monitor.execute(.queryMigrate).socketAddresses?.last?.port.flatMap({ Int($0) }) { return port }
             try await Task.sleep(for: .milliseconds(2))
@@ -143,48 +154,72 @@ package actor IncomingMachine {
         for (interface, injector) in made { injectors[interface] = injector }
     }
 
-    /// Runs it and hands it the frames it missed.
+    /// Resumes the guest and delivers the frames that it missed. Safe to repeat.
     ///
-    /// Its adapters are plugged in only now. What is handed to them before the machine runs stays in order before what the network brings. After a long
-    /// pause there are more than a guest takes at once; the rest follows a few at a time.
-    /// - Returns: From the order to QEMU's RESUME.
+    /// The adapters are plugged in only now, so the first frames precede those from the network. After a long pause there are more frames
+    /// than a guest takes at once, and the rest follows in bursts.
+    /// - Returns: The time from the request to QEMU's RESUME.
     package func run(frames: [CapturedFrame]) async throws -> Duration {
         let began = ContinuousClock.now
-        let isFirst = resumption == nil
+        accept(frames, at: 0)
         // The source's order and the record on the disk may say so at the same time: it is run once.
-        let task = resumption ?? Task { try await self.resume(with: frames.prefix(Self.atOnce)) }
+        let task = resumption ?? Task { try await self.resume() }
         resumption = task
-        do { resumedAt = try await task.value } catch {
-            resumption = nil
+        do { didResume(at: try await task.value) } catch {
+            if resumption == task { resumption = nil }
             throw error
         }
-        let took = ContinuousClock.now - began
-        if isFirst { announce() }
-        // Not waited for either: after a pause of ten seconds under traffic these take a second.
-        enqueue(isFirst ? frames.dropFirst(Self.atOnce) : frames[...])
-        return took
+        return ContinuousClock.now - began
     }
 
-    /// Hands the guest frames that came after it was resumed, behind those that still wait.
-    func deliver(_ frames: [CapturedFrame]) {
-        if backlog.isEmpty { inject(frames) } else { enqueue(frames[...]) }
+    /// Completes the switchover of a guest that is already running: announces it if necessary, and delivers the frames.
+    ///
+    /// This node may have resumed the guest before the source's request arrived, or QEMU may have answered an earlier request too late.
+    func noteRunning(frames: [CapturedFrame] = []) async {
+        if !frames.isEmpty { accept(frames, at: 0) }
+        didResume(at: (try? await resumption?.value) ?? Int64(Date().timeIntervalSince1970 * 1e6))
     }
 
-    private func enqueue(_ frames: ArraySlice<CapturedFrame>) {
-        backlog += frames
-        guard !backlog.isEmpty, drain == nil else { return }
+    private func didResume(at microseconds: Int64) {
+        if resumedAt == nil {
+            resumedAt = microseconds
+            framesExpectedUntil = .now + Self.sourceTimeout
+        }
+        if announcement == nil { announce() }
+        startDraining()
+    }
+
+    /// Delivers frames that reached the source later, after those that are still queued.
+    func deliver(_ delivery: FrameDelivery) -> FrameReply {
+        let wasIdle = backlog.isEmpty && resumedAt != nil
+        accept(delivery.frames, at: delivery.offset)
+        if delivery.offset == nil { framesExpectedUntil = .now + Self.olderSourceTimeout }
+        if delivery.isLast == true { framesExpectedUntil = .now }
+        if wasIdle { inject(next: Self.atOnce) }
+        startDraining()
+        return frameReply
+    }
+
+    var frameReply: FrameReply {
+        FrameReply(firstFrameMilliseconds: firstFrameMilliseconds, deliveredFrames: deliveredFrames, queuedFrames: backlog.count)
+    }
+
+    private func accept(_ frames: [CapturedFrame], at offset: Int?) {
+        backlog += deduplicator.accept(frames, at: offset)
+        framesExpectedUntil = .now + Self.sourceTimeout
+    }
+
+    private func startDraining() {
+        guard !backlog.isEmpty, resumedAt != nil, drain == nil, !isClosed else { return }
         drain = Task { [weak self] in
-            repeat {
-                do { try await Task.sleep(for: .milliseconds(4)) } catch { return }
-            } while await self?.injectBurst() == true
+            while await pause(for: .milliseconds(4)), await self?.injectBurst() == true {}
         }
     }
 
     /// - Returns: Whether more frames wait.
     private func injectBurst() -> Bool {
-        let burst = backlog.prefix(Self.burst)
-        backlog.removeFirst(burst.count)
-        inject(burst)
+        // A long queue comes from a fast sender, whose guest takes larger bursts.
+        inject(next: max(Self.burst, min(backlog.count / 128, 1_024)))
         if backlog.isEmpty { drain = nil }
         return !backlog.isEmpty
     }
@@ -200,15 +235,17 @@ package actor IncomingMachine {
         }
     }
 
-    private func resume(with frames: some Collection<CapturedFrame>) async throws -> Int64 {
+    private func resume() async throws -> Int64 {
         try openAdapters()
+        // Not earlier: QEMU 10 resets the steering when it loads the device state.
+        await local.steerFrames(.firstQueue)
         let definition = offer.machine.definition
         for (index, interface) in definition.interfaces.enumerated() {
             try injectors[interface.name]?.arm()
             try await networks?.plug(index, of: definition, isUrgent: true)
         }
         let events = await local.monitor.events()
-        inject(frames)
+        inject(next: Self.atOnce)
         try await local.run()
         return try await resumeTime(in: events)
     }
@@ -235,16 +272,26 @@ package actor IncomingMachine {
         }
     }
 
-    private func inject(_ frames: some Collection<CapturedFrame>) {
+    /// Writes the oldest queued frames to the taps, unless the guest has yet to read earlier ones.
+    private func inject(next count: Int) {
+        guard !backlog.isEmpty, !isClosed else { return }
+        // The first frames cannot congest a tap, and the check would prolong the blackout.
+        if deliveredFrames > Self.atOnce, injectors.values.contains(where: \.isCongested) { return }
+        let frames = backlog.prefix(count)
+        backlog = backlog.count > count ? backlog.dropFirst(count) : []
         for (interface, group) in Dictionary(grouping: frames, by: \.interface) {
             do {
-                let done = try injectors[interface]?.inject(group.map { [UInt8]($0.bytes) })
-                if let done, done.refused > 0 {
+                // After a restart of the service, the guest runs and the taps are not open yet.
+                try openAdapters()
+                guard let done = try injectors[interface]?.inject(group.map { [UInt8]($0.bytes) }) else { continue }
+                deliveredFrames += done.written
+                if done.refused > 0 {
                     logger.warning(
                         "frames that are not for the guest were refused",
                         metadata: ["vm": "\(local.machine.name)", "frames": "\(done.refused)"])
                 }
             } catch {
+                if case FrameError.cannotWrite(_, let written, _) = error { deliveredFrames += written }
                 logger.warning("frames could not be handed to the guest", metadata: ["vm": "\(local.machine.name)", "error": "\(error)"])
             }
         }
@@ -256,13 +303,17 @@ package actor IncomingMachine {
         return injectors.values.compactMap { $0.firstFrameFromGuest(after: resumedAt) }.min().map { Double($0 - resumedAt) / 1_000 }
     }
 
-    /// Whether the last late frame has certainly come.
+    /// Whether the source has sent its last frame and the guest has received it, or has stopped reading its adapters.
     var isQuiet: Bool {
-        guard let resumedAt, backlog.isEmpty else { return false }
-        return Int64(Date().timeIntervalSince1970 * 1e6) - resumedAt > 3_000_000
+        resumedAt != nil && ContinuousClock.now >= framesExpectedUntil + (backlog.isEmpty ? .zero : Self.sourceTimeout)
     }
 
     package func close() {
+        if resumedAt != nil, !backlog.isEmpty {
+            logger.warning("frames were lost at a switchover", metadata: ["vm": "\(local.machine.name)", "frames": "\(backlog.count)"])
+        }
+        isClosed = true
+        backlog = []
         announcement?.cancel()
         drain?.cancel()
         for injector in injectors.values { injector.stop() }

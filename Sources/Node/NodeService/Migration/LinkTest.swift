@@ -37,14 +37,20 @@ package enum LinkTest {
 
     /// Only finds out whether memory could be sent to a node.
     static func reach(_ peer: any PeerOperations) async throws {
-        let ready = try await peer.openLinkTest()
-        do {
-            let channel = try await ClientBootstrap(group: NIOSingletons.posixEventLoopGroup)
-                .connectTimeout(.seconds(2))
-                .connect(host: ready.address, port: ready.port).get()
-            try await channel.close()
-        } catch {
-            throw APIError(.unreachable, "\(ready.address) does not answer on the migration network. Check that it joins the nodes.")
+        for attempt in 1... {
+            let asked = ContinuousClock.now
+            let ready = try await peer.openLinkTest()
+            // On an overloaded host, the port may close before the reply arrives.
+            let wasSlow = ContinuousClock.now - asked > .seconds(1)
+            do {
+                let channel = try await ClientBootstrap(group: NIOSingletons.posixEventLoopGroup)
+                    .connectTimeout(.seconds(2))
+                    .connect(host: ready.address, port: ready.port).get()
+                return try await channel.close()
+            } catch {
+                if wasSlow, attempt < 5 { continue }
+                throw APIError(.unreachable, "\(ready.address) does not answer on the migration network. Check that it joins the nodes.")
+            }
         }
     }
 

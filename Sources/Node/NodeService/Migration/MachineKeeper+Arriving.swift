@@ -88,16 +88,24 @@ extension MachineKeeper {
             record = OwnershipRecord(vmID: machine.definition.id, owner: node, epoch: request.epoch)
             becomeOwner()
             await arrived.local.set(.running)
-            return ResumeReply(resumeMilliseconds: took.milliseconds)
+            return await reply(took: took, from: arrived)
         case .alreadyRuns:
+            let arrived = arrival ?? adoptedArrival(request.migration)
+            await arrived?.noteRunning(frames: request.frames)
             becomeOwner()
-            return ResumeReply(resumeMilliseconds: 0)
+            return await reply(took: .zero, from: arrived)
         case .handBack(let theirs):
             let returned = try await registry.outrank(read, with: theirs, of: machine)
             await dropArrival()
             return ResumeReply(resumeMilliseconds: 0, returnedEpoch: returned.epoch)
         case .refuse(let reason): throw error(.refused, reason)
         }
+    }
+
+    private func reply(took: Duration, from arrived: IncomingMachine?) async -> ResumeReply {
+        let frames = await arrived?.frameReply
+        return ResumeReply(
+            resumeMilliseconds: took.milliseconds, deliveredFrames: frames?.deliveredFrames, queuedFrames: frames?.queuedFrames)
     }
 
     /// The source's QEMU writes its disks by way of this node, which owns the machine until that has ended: so they have one writer, and whoever fences
@@ -142,7 +150,8 @@ extension MachineKeeper {
         let machine = IncomingMachine(
             offer: IncomingOffer(
                 migration: migration, machine: stored.machine, source: expected.source, epoch: expected.epoch,
-                acceleration: host.acceleration, qemuVersion: host.qemuVersion, postCopy: false, layout: local.process.layout.rawValue),
+                acceleration: local.process.acceleration, qemuVersion: host.qemuVersion, postCopy: false,
+                layout: local.process.layout.rawValue),
             local: local, networks: tools.networks, runsSince: stored.incoming == nil ? Date() : nil, logger: logger)
         arrival = machine
         return machine
@@ -168,11 +177,10 @@ extension MachineKeeper {
     }
 
     func deliver(_ request: FrameDelivery) async throws(APIError) -> FrameReply {
-        guard let arrival, arrival.offer.migration == request.migration else {
-            throw error(.notFound, "\(node) knows nothing of migration \(request.migration).")
-        }
-        await arrival.deliver(request.frames)
-        return FrameReply(firstFrameMilliseconds: await arrival.firstFrameMilliseconds)
+        let found: IncomingMachine?
+        do { found = try await arrival(of: request.migration) } catch { throw translate(error, while: "Delivering frames to \(name)") }
+        guard let found else { throw error(.notFound, "\(node) knows nothing of migration \(request.migration).") }
+        return await found.deliver(request)
     }
 
     /// What a migration brought; nil when nothing of it is known.
@@ -196,6 +204,8 @@ extension MachineKeeper {
     private func arrival(of migration: UUID) async throws -> IncomingMachine? {
         if let arrival, arrival.offer.migration == migration { return arrival }
         try await find()
+        // A concurrent request may have adopted it meanwhile.
+        if let arrival, arrival.offer.migration == migration { return arrival }
         return adoptedArrival(migration)
     }
 
@@ -246,9 +256,13 @@ extension MachineKeeper {
 
     /// Keeps the frame sockets of a machine that arrived until late frames have stopped coming.
     func retireArrival() async {
-        guard let arrival, stored.incoming == nil, await arrival.isQuiet else { return }
-        // Post-copy may have to be taken up again until the last page is here.
-        if !arrival.local.process.hasEnded, (try? await arrival.local.lacksMemory()) ?? true { return }
+        guard let arrival, stored.incoming == nil else { return }
+        if !arrival.local.process.hasEnded {
+            // QEMU may have resumed the guest after the command timed out, or just before this service restarted.
+            if !isMigrating { await arrival.noteRunning() }
+            // Post-copy may have to be taken up again until the last page is here.
+            guard await arrival.isQuiet, (try? await arrival.local.lacksMemory()) == false else { return }
+        }
         await arrival.close()
         self.arrival = nil
     }

@@ -38,15 +38,16 @@ extension MachineKeeper {
                 $0.orderedAt = Date()
             }
         } catch { throw translate(error, while: "Migrating \(name)") }
-        let runner = SourceRunner(
-            id: id, order: order, epoch: record.epoch, local: local,
-            tools: SourceTools(
-                node: node, peer: peer, peerWithShortTimeout: peers.client(of: order.destination, waiting: .seconds(2)) ?? peer,
-                ownership: registry, mayRun: { [weak self] in await self?.mayGoOn ?? false },
-                noteSent: { [departures = tools.departures] in departures.noteSent(id) },
-                sharers: { [departures = tools.departures] in departures.sharers }, pausePoint: tools.departures.pausePoint,
-                streams: streams(of: local), acceleration: host.acceleration, qemuVersion: host.qemuVersion,
-                logger: logger))
+        var sourceTools = SourceTools(
+            node: node, peer: peer, peerWithShortTimeout: peers.client(of: order.destination, waiting: .seconds(2)) ?? peer,
+            ownership: registry, mayRun: { [weak self] in await self?.mayGoOn ?? false },
+            noteSent: { [departures = tools.departures] in departures.noteSent(id) },
+            sharers: { [departures = tools.departures] in departures.sharers }, pausePoint: tools.departures.pausePoint,
+            streams: streams(of: local), acceleration: local.process.acceleration, qemuVersion: host.qemuVersion, logger: logger)
+        let preparing = MigrationTimeouts(memoryBytes: UInt64(local.machine.definition.memoryMiB) << 20).preparing
+        sourceTools.peerWithLongTimeout = peers.client(of: order.destination, waiting: MigrationTimeouts.limit(for: preparing)) ?? peer
+        sourceTools.growDisks = { [weak self] in try await self?.growDisks(for: order, to: peer) }
+        let runner = SourceRunner(id: id, order: order, epoch: record.epoch, local: local, tools: sourceTools)
         departure = runner
         tools.departures.begin(runner) { await self.attend(runner) }
         return await runner.status
@@ -78,6 +79,7 @@ extension MachineKeeper {
                 try await forget()
             } catch { logger.error("a machine that moved away is not forgotten yet", metadata: ["vm": "\(name)", "error": "\(error)"]) }
         case .failedOver:
+            await runner.forwardLateFrames()
             // What is here is older than the disk may be by now, and must not be taken for the machine.
             do { try await endQEMU() } catch {
                 logger.error("an old copy of a machine is not ended yet", metadata: ["vm": "\(name)", "error": "\(error)"])

@@ -53,17 +53,20 @@ struct MigrationAccount {
 
 /// What the guest and its peers notice of the switchover.
 struct Switchover {
-    /// Frames that reach the machine here and belong there; nil until both ends are prepared.
-    var frames: FrameForwarder?
+    /// Frames that reach the machine here and belong there.
+    let frames: FrameForwarder
+    var isRecording = false
     /// When the guest stopped, in microseconds since 1970. QEMU tells it.
     var cut: Int64?
     private(set) var blackout: Duration?
+
+    init(frames: FrameForwarder) { self.frames = frames }
 
     mutating func noteResumed() {
         if let cut { blackout = .microseconds(Int64(Date().timeIntervalSince1970 * 1e6) - cut) }
     }
     var visibleGap: Duration? {
-        get async { await frames?.visibleGap(cut: cut, blackout: blackout) }
+        get async { await frames.visibleGap(cut: cut, blackout: blackout) }
     }
 }
 

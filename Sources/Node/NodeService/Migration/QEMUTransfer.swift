@@ -14,6 +14,9 @@ struct QEMUTransfer: Sendable {
     let monitor: QMPClient
     let streams: MemoryStreams
     let migration: UUID
+    var timeouts = MigrationTimeouts(memoryBytes: 0)
+    /// For commands during the transfer. ``SourceMigration`` gives up earlier unless QEMU is busy.
+    private var busyTimeout: Duration { MigrationTimeouts.limit(for: timeouts.stalled) }
     /// Where QEMU sends to, or what it refused of what was set before; nil until the destination is ready.
     var way: Result<String, any Error>?
     var isRelayed: Bool { if case .success(let way)? = way { way.hasPrefix("unix:") } else { false } }
@@ -72,7 +75,7 @@ struct QEMUTransfer: Sendable {
     }
 
     /// Begins to send.
-    func start(by way: String) async throws { try await monitor.execute(.migrate(to: way)) }
+    func start(by way: String) async throws { try await monitor.execute(.migrate(to: way), within: timeouts.command) }
 
     /// Takes this migration's part of a bandwidth.
     ///
@@ -87,7 +90,7 @@ struct QEMUTransfer: Sendable {
 
     func allow(blackout: Duration) async throws {
         try await monitor.execute(
-            .migrateSetParameters(QMPMigrationParameters(downtimeLimitMilliseconds: UInt64(blackout.milliseconds))))
+            .migrateSetParameters(QMPMigrationParameters(downtimeLimitMilliseconds: UInt64(blackout.milliseconds))), within: busyTimeout)
     }
 
     /// Half of what the link carries instead of all of it, and in larger steps: QEMU takes one in two to three seconds, and each of them is
@@ -96,11 +99,12 @@ struct QEMUTransfer: Sendable {
         try await monitor.execute(
             .migrateSetParameters(
                 QMPMigrationParameters(
-                    cpuThrottleInitialPercent: 40, cpuThrottleIncrementPercent: 20, throttleTriggerThresholdPercent: 50)))
+                    cpuThrottleInitialPercent: 40, cpuThrottleIncrementPercent: 20, throttleTriggerThresholdPercent: 50)),
+            within: busyTimeout)
     }
 
-    func startPostCopy() async throws { try await monitor.execute(.migrateStartPostcopy) }
-    func continueSwitchover() async throws { try await monitor.execute(.migrateContinue()) }
+    func startPostCopy() async throws { try await monitor.execute(.migrateStartPostcopy, within: busyTimeout) }
+    func continueSwitchover() async throws { try await monitor.execute(.migrateContinue(), within: busyTimeout) }
 
     /// Cancels, and tears down a connection that hangs.
     ///
@@ -179,10 +183,10 @@ struct QEMUTransfer: Sendable {
     /// - Returns: How it ended.
     /// - Throws: ``GoesOn`` after that time, or what the monitor says.
     @discardableResult
-    func settle(within limit: Duration = .seconds(5)) async throws -> QMPMigrationStatus {
-        let end = ContinuousClock.now + limit
+    func settle(within limit: Duration? = nil) async throws -> QMPMigrationStatus {
+        let end = ContinuousClock.now + (limit ?? timeouts.command)
         while true {
-            let status = try await monitor.execute(.queryMigrate).status
+            let status = try await monitor.execute(.queryMigrate, within: timeouts.command).status
             if status.isFinal || status == .notStarted { return status }
             guard ContinuousClock.now < end else { throw GoesOn(status: status) }
             try await Task.sleep(for: .milliseconds(5))

@@ -44,7 +44,7 @@ extension SourceRunner {
 
     /// - Returns: nil when the destination has no answer; then that is told.
     private func ask(_ loan: ResumeRequest.Loan, _ epoch: UInt64) async -> ResumeReply? {
-        let end = ContinuousClock.now + SourceTools.resumePatience
+        let end = ContinuousClock.now + timeouts.resuming
         var reason = "It does not answer."
         while !Task.isCancelled, ContinuousClock.now < end {
             do {

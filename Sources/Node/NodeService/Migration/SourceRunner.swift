@@ -17,23 +17,30 @@ package actor SourceRunner {
     private var rules: SourceMigration
     private nonisolated let facts = Inbox<SourceFact>()
     private(set) var transfer: QEMUTransfer
-    private var switchover = Switchover()
+    private var switchover: Switchover
     private var machine = StayingMachine()
     private var account = MigrationAccount()
+    private var lastStatistics = ContinuousClock.now
 
     package init(id: UUID, order: MigrationOrder, epoch: UInt64, local: LocalMachine, tools: SourceTools) {
         self.id = id
         self.order = order
         self.local = local
         self.tools = tools
-        rules = SourceMigration(order: order, source: tools.node, epoch: epoch, hasThinDisks: local.machine.definition.hasThinDisks)
-        transfer = QEMUTransfer(monitor: local.monitor, streams: tools.streams, migration: id)
+        let definition = local.machine.definition
+        let rules = SourceMigration(
+            order: order, source: tools.node, epoch: epoch, hasThinDisks: definition.hasThinDisks,
+            memoryBytes: UInt64(definition.memoryMiB) << 20)
+        self.rules = rules
+        transfer = QEMUTransfer(monitor: local.monitor, streams: tools.streams, migration: id, timeouts: rules.timeouts)
+        switchover = Switchover(frames: FrameForwarder(local: local, migration: id, peer: tools.peer, logger: tools.logger))
     }
 
     package nonisolated func tell(_ fact: SourceFact) { facts.put(fact) }
 
     var canBeCancelled: Bool { rules.canBeCancelled }
     var isCancelled: Bool { rules.isCancelled }
+    var timeouts: MigrationTimeouts { rules.timeouts }
     var keptUnder: UInt64? { machine.keptUnder }
     package var record: MigrationRecord? { account.record }
 
@@ -68,8 +75,15 @@ package actor SourceRunner {
                 await self.look()
                 return nil
             }
+            group.addTask {
+                await self.watchProgress()
+                return nil
+            }
             for await fact in facts {
                 let effects = rules.handle(fact, at: account.elapsed)
+                transfer.timeouts = rules.timeouts
+                // Before the effects, which may stop the guest.
+                await updateRecording()
                 publish()
                 if rules.phase == .preSwitchover { tools.noteSent() }
                 if effects.isEmpty { continue }
@@ -87,6 +101,7 @@ package actor SourceRunner {
             return nil
         }
         guard let ending else {
+            await switchover.frames.close(hasMoved: false)
             account.end()
             return nil
         }
@@ -97,6 +112,33 @@ package actor SourceRunner {
     /// The last effects are carried out before the group is left, so that they are not cancelled half-way.
     private func perform(_ effects: ArraySlice<SourceEffect>, after group: inout TaskGroup<SourceEnding?>) async {
         await perform(Array(effects))
+    }
+
+    /// Records frames only while the switchover is near, and from the guest's stop on.
+    private func updateRecording() async {
+        guard ![.completed, .failed, .cancelled].contains(rules.phase) else { return }
+        let isWanted = rules.isSwitchoverNear || switchover.cut != nil
+        guard isWanted != switchover.isRecording else { return }
+        switchover.isRecording = isWanted
+        if isWanted { await switchover.frames.startRecording() } else { await switchover.frames.stopRecording() }
+    }
+
+    /// Reports once a second whether a step that moves no memory is still being worked on.
+    private func watchProgress() async {
+        var activity = ProcessActivity(of: local.process.processID)
+        while await pause(for: .seconds(1)) {
+            let isBusy = activity.hasWorked()
+            switch rules.phase {
+            case .preparing:
+                let machines = try? await tools.peer.ownMachines()
+                if machines?.contains(where: { $0.machine.name == order.vm && $0.state == .incoming }) == true { tell(.working) }
+            case .transferring:
+                // A running guest always uses CPU time. QEMU is working on the dirty log only if that also blocks its monitor.
+                if isBusy, ContinuousClock.now - lastStatistics > .seconds(1) { tell(.working) }
+            case .preSwitchover, .deviceState: if isBusy { tell(.working) }
+            default: break
+            }
+        }
     }
 
     private func pump(_ events: AsyncStream<QMPEvent>) async {
@@ -138,6 +180,7 @@ package actor SourceRunner {
     private func look() async {
         while !Task.isCancelled {
             if rules.phase == .transferring || rules.phase == .postCopy, let statistics = await transfer.statistics() {
+                lastStatistics = .now
                 tell(.statistics(statistics))
                 await shareBandwidth()
             }
@@ -174,7 +217,7 @@ package actor SourceRunner {
             await local.set(.migrating)
             await attempt {
                 try await self.leaveLastTransfer()
-                try await self.local.monitor.execute(.stop)
+                try await self.local.monitor.execute(.stop, within: self.timeouts.stalled)
             }
         case .writeMaps: await writeMaps()
         case .borrowDisks(let epoch): await untilSucceeded(after: epoch) { await self.borrowDisks(epoch) }
@@ -234,16 +277,11 @@ package actor SourceRunner {
         // It may have ended meanwhile; the destination has been told so.
         guard rules.phase == .preparing else { return }
         do {
-            // Before anything else: a quick migration stops the guest as soon as the destination is ready, and until then the recorder must have
-            // learned what the tap's count means.
-            if switchover.frames == nil {
-                switchover.frames = try FrameForwarder(
-                    machine: local.machine.definition, migration: id, peer: tools.peer, logger: tools.logger)
-            }
+            try await tools.growDisks()
             // These take no time, because the destination builds the machine meanwhile.
             async let isReached: Void = reachDestination()
             async let setup = setUpTransfer(allowedBlackout: allowedBlackout)
-            let ready = try await tools.peer.prepareIncoming(
+            let ready = try await tools.peerWithLongTimeout.prepareIncoming(
                 IncomingOffer(
                     migration: id, machine: local.machine, source: tools.node, epoch: rules.epoch, acceleration: tools.acceleration,
                     qemuVersion: tools.qemuVersion, postCopy: order.postCopy, layout: local.process.layout.rawValue, hasRelay: true))
@@ -301,7 +339,7 @@ package actor SourceRunner {
     }
 
     private func confirmReceived() async {
-        let end = ContinuousClock.now + .seconds(10)
+        let end = ContinuousClock.now + timeouts.stalled
         while ContinuousClock.now < end, !Task.isCancelled {
             if let state = try? await tools.peer.incomingState(id), state.phase == .received { return }
             await pause(for: .milliseconds(5))
@@ -344,22 +382,23 @@ package actor SourceRunner {
     /// Repeats the order until the destination answers: it owns the machine, and what to do with ours is its to say.
     private func orderToRun(_ epoch: UInt64) async {
         await tools.pausePoint.wait(at: "resuming")
-        let end = ContinuousClock.now + SourceTools.resumePatience
-        var first: [CapturedFrame] = []
+        let end = ContinuousClock.now + timeouts.resuming
         while !Task.isCancelled {
-            first += await switchover.frames?.take(from: switchover.cut) ?? []
+            let first = await switchover.frames.firstBatch(cut: switchover.cut)
             do {
                 let reply = try await tools.peer.resumeIncoming(ResumeRequest(migration: id, epoch: epoch, frames: first))
                 if let returned = reply.returnedEpoch {
                     return tell(.destinationGone(returnedEpoch: returned, "its QEMU ended before the machine ran there."))
                 }
-                await switchover.frames?.noteDelivered(first.count)
-                await switchover.frames?.begin(cut: switchover.cut)
                 switchover.noteResumed()
+                await switchover.frames.begin(cut: switchover.cut, sent: first.count, reply: reply)
                 return tell(.destinationRuns)
             } catch  where error.code == .refused {
                 // It may have read the log, or the record, and gone on by itself.
-                if await destinationRuns(epoch) { return tell(.destinationRuns) }
+                if await destinationRuns(epoch) {
+                    await switchover.frames.begin(cut: switchover.cut, sent: first.count, reply: nil)
+                    return tell(.destinationRuns)
+                }
                 return tell(.destinationGone(returnedEpoch: nil, error.message))
             } catch {
                 publish("\(order.destination) owns \(order.vm) and does not answer; trying again. (\(error.message))")
@@ -439,14 +478,17 @@ package actor SourceRunner {
 
     /// After a machine has moved, frames keep arriving at its old port until the switches have learned the new one.
     package func forwardLateFrames() async {
-        await switchover.frames?.close(after: record?.outcome == .completed ? FrameForwarder.afterglow : .zero)
+        await switchover.frames.close(hasMoved: record?.outcome == .completed)
     }
 
     // MARK: The record
 
     private func conclude(_ ending: SourceEnding) async {
         var visibleGap: Duration?
-        if case .moved = ending { visibleGap = await switchover.visibleGap }
+        if case .moved = ending {
+            await switchover.frames.awaitDelivery(cut: switchover.cut)
+            visibleGap = await switchover.visibleGap
+        }
         if transfer.isRelayed {
             let words = MemoryStreams.words(in: local.process.folder) ?? "nothing yet"
             tools.logger.info("memory stream", metadata: ["id": "\(id)", "relay": "\(words)"])
@@ -459,7 +501,7 @@ package actor SourceRunner {
             hasShutDown: await local.hasShutDown, hasCrashed: await local.breakdown != nil)
         account.close(
             id, rules, made, last: last, blackout: switchover.blackout, visibleGap: visibleGap,
-            forwardedFrames: await switchover.frames?.forwarded ?? 0)
+            forwardedFrames: await switchover.frames.delivered)
         publish()
         account.end()
     }
@@ -467,12 +509,14 @@ package actor SourceRunner {
 
 /// What a source needs of its node.
 package struct SourceTools: Sendable {
-    /// How long the order to resume is repeated before the operator is told that the destination does not answer.
-    static let resumePatience = Duration.seconds(60)
     var node: NodeName
     var peer: any PeerOperations
     /// The same, for what need not be waited for long.
     var peerWithShortTimeout: any PeerOperations
+    /// The same, for the preparation, whose timeout depends on its progress.
+    var peerWithLongTimeout: any PeerOperations
+    /// Grows the thin disks before the destination opens them.
+    var growDisks: @Sendable () async throws -> Void = {}
     var ownership: any OwnershipLog
     /// Whether machines may run on this node at all now.
     var mayRun: @Sendable () async -> Bool
@@ -494,6 +538,7 @@ package struct SourceTools: Sendable {
         self.node = node
         self.peer = peer
         self.peerWithShortTimeout = peerWithShortTimeout
+        peerWithLongTimeout = peer
         self.ownership = ownership
         self.mayRun = mayRun
         self.noteSent = noteSent

@@ -6,6 +6,7 @@ import MachineRules
 import MigrationRules
 import QEMU
 import QMP
+import SwitchoverFrames
 import Synchronization
 
 /// One machine whose QEMU is on this node: its process, its monitor, and what it is doing.
@@ -25,6 +26,7 @@ package actor LocalMachine {
     /// A transfer was given up here, and QEMU has been silent since: its main loop may wait for the dead connection.
     private(set) var isHeldByTransfer = false
     private var watcher: Task<Void, Never>?
+    private let clock: GuestClock
     /// Copies are begun and cleared away by one at a time.
     let copyGate = SerialGate()
 
@@ -36,6 +38,8 @@ package actor LocalMachine {
         case settledTPM
         /// That copies of its disks end, and what is left of them in QEMU goes.
         case endOfCopies
+        /// Its multiqueue taps may still steer all frames to one queue after a migration.
+        case steeringByFlow
     }
 
     private init(machine: VirtualMachine, process: MachineProcess, monitor: QMPClient, state: VMRunState, logger: Logger) {
@@ -45,6 +49,9 @@ package actor LocalMachine {
         channels = OpenChannels(machine: machine.name, folder: process.folder)
         guest = ObservedGuest(machine.name, state: state)
         self.logger = logger
+        var clockLogger = logger
+        clockLogger[metadataKey: "vm"] = "\(machine.name)"
+        clock = GuestClock(monitor: monitor, agentSocket: process.folder.agentSocket, isBooting: state == .starting, logger: clockLogger)
         needs = state == .unknown ? Set(Need.allCases) : [.room, .settledTPM]
     }
 
@@ -52,7 +59,9 @@ package actor LocalMachine {
     package static func attach(
         to process: MachineProcess, machine: VirtualMachine, state: VMRunState, logger: Logger
     ) async throws -> LocalMachine {
-        let monitor = try await QMPClient.connect(to: process.folder.controlSocket, within: .seconds(5), logger: logger)
+        // A QEMU that was just started has answered once, so it is at most slow. One that was found may hang.
+        let timeout = Duration.seconds(state == .unknown ? 5 : 30)
+        let monitor = try await QMPClient.connect(to: process.folder.controlSocket, within: timeout, logger: logger)
         let local = LocalMachine(machine: machine, process: process, monitor: monitor, state: state, logger: logger)
         await local.watch()
         return local
@@ -74,8 +83,12 @@ package actor LocalMachine {
 
     private func watch() async {
         let events = await monitor.events()
-        watcher = Task { [weak self] in
-            for await event in events { await self?.follow(event.kind) }
+        watcher = Task { [weak self, clock] in
+            for await event in events {
+                await self?.follow(event.kind)
+                await clock.follow(event.kind)
+            }
+            await clock.cancel()
         }
     }
 
@@ -91,6 +104,18 @@ package actor LocalMachine {
     func noteSilenceAfterTransfer(_ error: QMPError) {
         isHeldByTransfer = true
         set(.unknown, note: "A migration failed, and QEMU has not answered since. The guest goes on as soon as it does. \(error)")
+    }
+
+    /// Sets the steering of its multiqueue taps. A failure is only logged: it can cost frames or throughput, but must not stop a migration.
+    func steerFrames(_ steering: TapSteering) {
+        guard steering == .firstQueue || mayNeed(.steeringByFlow), !process.hasEnded else { return }
+        note(.steeringByFlow, isMet: steering == .byFlow)
+        let definition = machine.definition
+        for (index, interface) in definition.interfaces.enumerated() where (interface.queues ?? 1) > 1 {
+            do { try steering.apply(to: definition.tap(index).name, openIn: process.processID) } catch {
+                logger.warning("failed to set queue steering", metadata: ["vm": "\(machine.name)", "error": "\(error)"])
+            }
+        }
     }
 
     /// Lets the guest run, and waits until it does.
@@ -191,13 +216,14 @@ package actor LocalMachine {
     /// How fast the guest changes memory, sampled for a second (migration.json, `calc-dirty-rate`).
     func dirtyBytesPerSecond() async throws -> UInt64 {
         try await monitor.execute(.calcDirtyRate(seconds: 1))
-        let end = ContinuousClock.now + .seconds(5)
+        let timeout = MigrationTimeouts(memoryBytes: UInt64(machine.definition.memoryMiB) << 20).stalled
+        let end = ContinuousClock.now + timeout
         while ContinuousClock.now < end {
-            let rate = try await monitor.execute(.queryDirtyRate)
+            let rate = try await monitor.execute(.queryDirtyRate, within: timeout)
             if rate.status == .measured, let mebibytes = rate.mebibytesPerSecond { return UInt64(max(mebibytes, 0)) << 20 }
             try await Task.sleep(for: .milliseconds(20))
         }
-        throw QMPError.timeout(command: "query-dirty-rate", deadline: .seconds(5))
+        throw QMPError.timeout(command: "query-dirty-rate", deadline: timeout)
     }
 
     /// By its agent where there is one, because many guests ignore the power button.

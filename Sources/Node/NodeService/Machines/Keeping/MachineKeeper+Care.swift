@@ -6,6 +6,7 @@ import Logging
 import MachineRules
 import MigrationRules
 import QEMU
+import SwitchoverFrames
 
 /// Looking after the machine: gathering what ``MachineLife`` needs to know.
 extension MachineKeeper {
@@ -20,7 +21,8 @@ extension MachineKeeper {
 
     /// Looks at the machine, and does what is to be done about it. Not while somebody else does something to it, or a migration takes it away.
     func look() async {
-        guard !isMigrating, stored.machine.isIncomplete != true else { return }
+        if isMigrating { return await growDisksWhileQueued() }
+        guard stored.machine.isIncomplete != true else { return }
         await ifFree(for: .look) { await lookAfter() }
     }
 
@@ -229,6 +231,8 @@ extension MachineKeeper {
         await finishChange(local)
         await filterSenders(of: local.machine)
         await followNetworks(local)
+        if arrival == nil { await local.steerFrames(.byFlow) }
+        await applyScope(to: local)
         _ = await giveRoom(local)
         await bringOverOrigin(local)
         await endRestoring()
