@@ -17,9 +17,10 @@ export function complaints(cluster) {
   const said = (status?.warnings ?? []).map(what => ({ tone: 'warning', what }))
   if (status?.witness?.condition === 'lost') said.unshift({ tone: 'warning', what: 'The witness is lost.', why: status.witness.problem })
   /** @type {Complaint[]} */
-  const room = (status?.shortages ?? []).map(({ node, machines, count }) => ({
-    tone: 'warning', what: `No node has room for ${some(machines, count)} if ${node} is lost.`,
-    why: roomCure(status?.nodes ?? []),
+  const room = (status?.shortages ?? []).map(({ node, machines, count, reason }) => ({
+    tone: 'warning',
+    what: reason ? `No other node can run ${some(machines, count)} if ${node} fails.` : `No node has room for ${some(machines, count)} if ${node} is lost.`,
+    why: reason ?? roomCure(status?.nodes ?? []),
   }))
   return [...aboutMachines(cluster), ...[...cluster.nodes.values()].flatMap(node => aboutNode(node, cluster)), ...said, ...room, ...aboutKeys(cluster)]
 }

@@ -21,6 +21,7 @@ export function outlook({ status, events }) {
 /** @param {NodeShortage[]} shortages */
 function shortageOf(shortages) {
   const worst = [...shortages].sort((a, b) => b.count - a.count)[0]
+  if (worst?.reason) return `If ${worst.node} fails, no other node can run ${some(worst.machines, worst.count)}.`
   return worst && `If ${worst.node} is lost, no other node has room for ${some(worst.machines, worst.count)}.`
 }
 
@@ -48,7 +49,7 @@ export function lossOf(cluster, voter) {
   }
   if (!('name' in voter)) return { may: true, tone: 'good', word: 'May fail', then: 'No machine notices' }
   const short = status.shortages?.find(shortage => shortage.node === voter.name)
-  if (short) return { may: false, tone: 'warning', word: 'Should not fail', then: `No room for ${counted(short.count, 'machine')}` }
+  if (short) return { may: false, tone: 'warning', word: 'Should not fail', then: short.reason ? `No other node can run ${counted(short.count, 'VM')}` : `No room for ${counted(short.count, 'machine')}` }
   const machines = (machinesByOwner(cluster).get(voter.name) ?? []).filter(isOn).length
   return { may: true, tone: 'good', word: 'May fail', then: machines ? `${machines} restart elsewhere` : 'No machine runs there' }
 }

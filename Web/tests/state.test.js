@@ -35,6 +35,8 @@ test('The outlook is the smaller of votes and room', () => {
   const sentence = (more, events = []) => outlook({ ...emptyCluster, status: status(more), events }).sentence
   assert.equal(sentence(), 'One more node may fail.')
   assert.equal(sentence({ shortages: [{ node: 'n2', count: 1, machines: ['db1'] }] }), 'If n2 is lost, no other node has room for db1.')
+  const incompatible = { node: 'n2', count: 1, machines: ['db1'], reason: 'n1 lacks the CPU feature avx2.' }
+  assert.equal(sentence({ shortages: [incompatible] }), 'If n2 fails, no other node can run db1.')
   const away = status().nodes.map(node => ({ ...node, isPresent: node.name !== 'n3' }))
   assert.match(sentence({ nodes: away }, [event(5, 'node-lost', 3)]), /^n3 is lost\. /)
   assert.equal(sentence({ nodes: away }, [event(5, 'node-stopped', 3)]), 'One more node may fail.')

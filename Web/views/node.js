@@ -92,4 +92,4 @@ const Versions = ({ facts }) => together(
   h('h2.subhead', 'Versions'),
   h('dl.facts',
     h('dt', 'Apus'), h('dd', facts.apusVersion),
-    h('dt', 'QEMU'), h('dd', `${facts.qemuVersion}, ${facts.acceleration === 'kvm' ? 'with KVM' : 'emulated'}`)))
+    h('dt', 'QEMU'), h('dd', `${facts.qemuVersion}, ${facts.accelerationProblem ? 'KVM failed' : facts.acceleration === 'kvm' ? 'with KVM' : 'emulated'}`)))

@@ -65,7 +65,7 @@ function NodeRow({ node, cluster, isChosen, choose }) {
 const installed = {
   Apus: facts => facts.apusVersion,
   QEMU: facts => facts.qemuVersion,
-  Acceleration: facts => facts.acceleration === 'kvm' ? 'KVM' : 'None: emulated',
+  Acceleration: facts => facts.accelerationProblem ? 'KVM failed' : facts.acceleration === 'kvm' ? 'KVM' : 'None: emulated',
   Memory: facts => mebibytes(facts.memoryTotalMiB),
   'Post-copy': facts => facts.acceptsPostCopy ? 'Possible' : 'Not possible',
 }

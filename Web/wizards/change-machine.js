@@ -105,7 +105,7 @@ function Fields({ machine, known, form, set }) {
       }),
       h(TextField, {
         label: 'vCPUs', hint: times.hardware, value: form.vcpus, set: vcpus => set({ vcpus: Number(vcpus) }),
-        attributes: { type: 'number', min: 1, max: 64 },
+        attributes: { type: 'number', min: 1, max: 240 },
       })),
     h(Part, { title: 'Disks', time: times.disks }),
     h(ChangedDisks, { disks: form.disks, known, set: disks => set({ disks }), inUse }),

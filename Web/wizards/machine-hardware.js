@@ -29,7 +29,7 @@ export function Hardware({ wish, set, machineTypes }) {
         attributes: { type: 'number', min: .25, step: .25 },
       }),
       h(TextField, {
-        label: 'vCPUs', value: wish.vcpus, set: vcpus => set({ vcpus: Number(vcpus) }), attributes: { type: 'number', min: 1, max: 64 },
+        label: 'vCPUs', value: wish.vcpus, set: vcpus => set({ vcpus: Number(vcpus) }), attributes: { type: 'number', min: 1, max: 240 },
       }),
       h(ChoiceField, {
         label: 'Firmware', value: wish.firmware, set: firmware => set({ firmware }), options: [['bios', 'BIOS'], ['uefi', 'UEFI']],

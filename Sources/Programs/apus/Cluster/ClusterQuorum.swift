@@ -165,7 +165,7 @@ enum ClusterText {
     /// - Parameter nodes: nil when not all answered in time.
     static func status(_ report: ClusterStatusReport, _ nodes: [NodeFacts?]? = nil) -> String {
         let processor = nodes.flatMap { $0.contains { $0 == nil } ? nil : CommonProcessor(of: $0) }
-        let features = processor.map { $0.features.isEmpty ? "" : " with " + $0.features.joined(separator: ", ") } ?? ""
+        let features = processor.map { $0.features.isEmpty ? "" : " with " + abbreviatedList($0.features) } ?? ""
         return
             [
                 Table.list([
@@ -206,6 +206,7 @@ enum ClusterText {
         let others = shortages.filter { $0.node != worst.node }.map(\.node.rawValue)
         let list = others.prefix(3).joined(separator: ", ") + (others.count > 3 ? ", ..." : "")
         let also = others.isEmpty ? "" : " The loss of \(list) costs machines, too."
+        if let reason = worst.reason { return "If \(worst.node) fails, no other node can run \(names)\(more): \(reason)\(also)" }
         return "If \(worst.node) is lost, no other node has room for \(names)\(more).\(also)"
     }
 

@@ -20,11 +20,12 @@ struct SetMachine: RemoteCommand {
               vlans.NAME=20,30-39   what a guest that is a router gets there with tags; or none
               macFilter.NAME=yes|no whether its guest sends from the machine's own MAC addresses alone
               addresses.NAME=IP,IP  the only IP addresses that its guest sends from; any for all
+              queues.NAME=4         number of queue pairs of a network adapter (multiqueue), 1 to 16
               cdrom=IMAGE|empty     what is in the CD-ROM drives, separated by commas; none for no drive
               boot=cdrom,root       where it looks for a system first
 
               start=auto|manual     started elsewhere when its node is lost, or left off
-              priority=high|normal|low
+              priority=high|normal|low      start order after a failover, and share of CPU time on a busy host
               owners=n1,n2|any      the only nodes it may be placed on
               prefer=n1,n2|none     the best first
               apart=WORD|none       machines with the same word run on different nodes, as far as there are enough

@@ -109,7 +109,10 @@ struct VMCommand: AsyncParsableCommand {
                 ("Ownership", status.epoch == 1 ? "changed once" : "changed \(status.epoch) times"),
                 ("UUID", definition.id.uuidString.lowercased()),
                 ("Memory", Units.mebibytes(definition.memoryMiB)),
-                ("VCPUs", "\(definition.vcpus), " + ([definition.cpuModel] + (definition.cpuFeatures ?? [])).joined(separator: " +")),
+                (
+                    "VCPUs",
+                    "\(definition.vcpus), \(definition.cpuModel)" + (definition.cpuFeatures.map { " with " + abbreviatedList($0) } ?? "")
+                ),
                 ("Machine type", definition.machineType),
                 (
                     "Firmware",
@@ -135,7 +138,11 @@ struct VMCommand: AsyncParsableCommand {
             for disk in status.machine.detached ?? [] { pairs.append(("Disk \(disk.name)", Units.bytes(disk.byteCount) + ", taken out")) }
             for drive in definition.cdroms ?? [] { pairs.append(("CD-ROM", drive.image?.rawValue ?? "empty")) }
             for interface in definition.interfaces {
-                pairs.append(("Interface \(interface.name)", "\(interface.mac) on \(interface.place), sends from \(interface.senders)"))
+                pairs.append(
+                    (
+                        "Interface \(interface.name)",
+                        "\(interface.mac) on \(interface.place)\(interface.queuesSuffix), sends from \(interface.senders)"
+                    ))
             }
             for difference in status.planned?.differences(from: definition) ?? [] { pairs.append(("At the next start", difference)) }
             return Table.list(pairs)

@@ -47,13 +47,18 @@ struct NodeCommand: AsyncParsableCommand {
                     node.name.rawValue, node.address, facts == nil ? "no answer" : node.state?.rawValue ?? "up",
                     facts.map { Units.mebibytes($0.memoryTotalMiB) }, facts.map { Units.mebibytes($0.memoryAvailableMiB) },
                     facts?.memoryPromisedMiB.map { Units.mebibytes($0) },
-                    facts.map { String($0.machinesRunning) }, facts?.acceleration.rawValue, facts?.qemuVersion,
+                    facts.map { String($0.machinesRunning) },
+                    facts.map { $0.acceleration.rawValue + ($0.accelerationProblem == nil ? "" : " (failed)") }, facts?.qemuVersion,
                     node.isCoordinator ? "coordinator" : nil)
             }
             let problems = nodes.compactMap { node in node.problem.map { "\(node.name): \($0)" } }
             // TCG is slow; why it is used is the first thing an administrator asks.
             let slow = nodes.compactMap { node in
-                node.facts.flatMap { $0.acceleration == .tcg ? "\(node.name): \($0.accelerationEvidence)" : nil }
+                node.facts.flatMap { facts in
+                    facts.acceleration == .tcg || facts.accelerationProblem != nil
+                        ? "\(node.name): \(facts.accelerationEvidence)"
+                        : facts.vhostNetProblem.map { "\(node.name): vhost-net is not used: \($0)." }
+                }
             }
             let quarantined = nodes.filter { $0.state == .quarantined }.map {
                 "\($0.name): It was lost three times within an hour, and gets no machines until you agree: apus node resume \($0.name)"

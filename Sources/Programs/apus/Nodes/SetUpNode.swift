@@ -24,6 +24,13 @@ struct SetUpNode: AsyncParsableCommand {
     @Option(help: "The user that the target asks for (CHAP).") var user: String?
     @Option(help: ArgumentHelp("A file with that user's secret, which only root may read.", valueName: "file"), completion: .file())
     var secretFile: String?
+    @Option(
+        help: ArgumentHelp("How to run VMs. (default: kvm if the CPU supports it, otherwise auto)", valueName: "kvm|tcg|auto"),
+        transform: { text in
+            guard let setting = AccelerationSetting(text) else { throw ValidationError("\"\(text)\" \(AccelerationSetting.mistake)") }
+            return setting
+        })
+    var acceleration: AccelerationSetting?
     @Option(help: "Where it is written.", completion: .file()) var file = "/etc/apus/node.yaml"
     @Flag(help: "Replace the file that is there.") var force = false
     @Flag(help: "Write the file only.") var noStart = false
@@ -80,7 +87,12 @@ struct SetUpNode: AsyncParsableCommand {
             ]
             if let user, let secretFile { lines += ["  user: \"\(user)\"", "  secretFile: \"\(secretFile)\""] }
         }
+        lines.append("acceleration: \(try acceleration ?? defaultAcceleration())")
         return lines.joined(separator: "\n") + "\n"
+    }
+
+    private func defaultAcceleration() throws -> AccelerationSetting {
+        HostCPU(cpuinfo: try String(contentsOfFile: "/proc/cpuinfo", encoding: .utf8)).kvmModule == nil ? .auto : .kvm
     }
 
     private func ownName() throws -> String {
