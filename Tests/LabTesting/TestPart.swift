@@ -16,7 +16,4 @@ public enum TestPart {
         precondition(!standard.isEmpty, "None of these cases is in the standard set: \(cases)")
         return isAll ? cases : standard
     }
-
-    /// The same as ``isAll``. The argument is ignored.
-    public static func isTurn(_ turn: Int) -> Bool { isAll }
 }
