@@ -3,8 +3,8 @@
 # shellcheck source=Lab/hosts/common.sh
 . "$(dirname "$(realpath "$0")")/common.sh"
 client=$share/apus-lab-client
-# Process IDs of the running UDP probes, and of the captures on this machine.
-probes=() sniffers=()
+# Process IDs of the running UDP probes, and of the captures and backup servers on this machine.
+probes=() servers=()
 
 # on HOST SECONDS COMMAND - runs a command on a host, with a timeout.
 on() { timeout "$2" "$hosts" run "$1" "$3" </dev/null; }
@@ -80,7 +80,7 @@ start_captures() {
   local host dump="tcpdump -i any -l -nn -tt -x udp and net 10.77.0.0/16"
   rm -rf "$1"; mkdir -p "$1"
   # shellcheck disable=SC2086
-  ip netns exec apus-hosts timeout 1500 $dump >"$1/switch.txt" 2>"$1/switch.log" & sniffers+=($!)
+  ip netns exec apus-hosts timeout 1500 $dump >"$1/switch.txt" 2>"$1/switch.log" & servers+=($!)
   for host in "${nodes[@]}"; do
     on "$host" 60 "systemctl stop apus-capture 2>/dev/null; rm -f /run/capture.*
       systemd-run --quiet --collect --unit apus-capture -p RuntimeMaxSec=1500 -p StandardOutput=file:/run/capture.txt \
@@ -96,18 +96,18 @@ stop_captures() {
     on "$host" 120 "systemctl stop apus-capture; cat /run/capture.txt" >"$1/$host.txt" || echo "cannot fetch the capture of $host" >&2
     on "$host" 120 "cat /run/capture.log; journalctl --no-pager -o short-unix -u apusd -n 200" >"$1/$host.log" || echo "cannot fetch the log of $host" >&2
   done
-  stop_sniffers
+  stop_servers
 }
-stop_sniffers() {
-  [ ${#sniffers[@]} != 0 ] || return 0
-  kill "${sniffers[@]}" 2>/dev/null || :
-  wait "${sniffers[@]}" || :
-  sniffers=()
+stop_servers() {
+  [ ${#servers[@]} != 0 ] || return 0
+  kill "${servers[@]}" 2>/dev/null || :
+  wait "${servers[@]}" || :
+  servers=()
 }
 
 # clean_up - ends the background processes, and removes the hosts unless KEEP is set.
 clean_up() {
-  stop_sniffers
+  stop_servers
   stop_probes
   [ -n "${KEEP:-}" ] || "$hosts" down
 }

@@ -156,12 +156,15 @@ step_restart() {
 step_backup() {
   local host
   host=$(owner linux)
-  # The repository is a local directory, which is enough while the VM stays on this node.
-  on "$host" 400 "apus backup add kvm linux --to /var/backups/apus --no-verify >/dev/null" || die "cannot add a backup plan"
+  # Both nodes need the repository: the leader stores the configuration in it.
+  rm -rf "$share/../backups"
+  ip netns exec apus-hosts timeout 1800 rclone serve restic --quiet --addr 10.90.0.254:8000 "$share/../backups" & servers+=($!)
+  on "$host" 400 "apus backup add kvm linux --to rest:http://10.90.0.254:8000/apus --no-verify >/dev/null" || die "cannot add a backup plan"
   on "$host" 900 "apus backup run kvm" || die "the backup failed"
   on "$host" 300 "apus backup list linux" || die "cannot list the backups"
   [ -n "$(vm_field linux backedUpAt "$host")" ] || die "the cluster has no record of the backup"
   on "$host" 120 "apus backup remove kvm" || die "cannot remove the backup plan"
+  stop_servers
   expect_writing "$host" linux
 }
 
