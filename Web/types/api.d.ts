@@ -331,10 +331,13 @@ interface NetworkStatus {
 interface NodeFacts {
   acceleration: Acceleration  // found by starting a tiny guest
   accelerationEvidence: string  // why this acceleration is used
+  accelerationProblem?: string  // why KVM does not work on a node that requires it; such a node accepts no VMs
+  accelerations?: Acceleration[]  // accelerators with which the node can receive a running VM
   acceptsPostCopy: boolean  // whether its kernel lets QEMU receive by post-copy
   apusVersion: string
   bridgeDelays?: Record<string, number>  // seconds until a machine that moves here is heard on a bridge, where spanning tree is on
   bridges: string[]
+  cpuAddressBits?: number  // width of the host's physical addresses
   cpuFeatures?: string[]  // what a guest's processor can have here, as QEMU calls it
   cpuModels: string[]
   cpuVendor?: string  // GenuineIntel or AuthenticAMD
@@ -351,6 +354,7 @@ interface NodeFacts {
   node: string
   qemuVersion: string
   unlinkedBridges?: string[]  // bridges whose way out of the node has no link
+  vhostNetProblem?: string  // why VMs under KVM get no vhost-net
 }
 
 interface NodeLoad {
@@ -366,6 +370,7 @@ interface NodeShortage {
   count: number  // how many there are
   machines: string[]  // at most 10
   node: string
+  reason?: string  // why no other node can run the first of these VMs; absent if only memory is missing
 }
 
 type NodeState = 'up' | 'down' | 'paused' | 'draining' | 'quarantined' | 'evicted'
@@ -479,6 +484,7 @@ interface VMInterface {
   name: string
   network?: string  // of the cluster
   port?: number  // which place for such devices it has, where that is not its position in the list
+  queues?: number  // number of queue pairs (multiqueue); absent for one
   vlans?: string[]  // what its guest gets beside that network, with tags: 20, 30-39
 }
 
