@@ -314,7 +314,7 @@ let package = Package(
 )
 
 // An optimised program can fail where the same one without optimisation does not. So what carries the guests' data is optimised also in a debug
-// build. All else is not: that takes a third of the time, and `make test-all` starts the programs of a release build.
+// build. All else is not, which takes a third of the time.
 let dataPath = ["DataPath", "DataPathServer", "ISCSI", "NBD", "SCSI", "SharedDisks", "apus-diskd"]
 for target in package.targets where dataPath.contains(target.name) {
     target.swiftSettings?.append(.unsafeFlags(["-O"], .when(configuration: .debug)))
