@@ -71,7 +71,7 @@ measure_apus() {
 
 start_libvirt() {
   local host offset
-  on n1 300 "apus vm stop bench --force" || die "cannot stop the VM"
+  [ "$(vm_field bench state)" = stopped ] || on n1 300 "apus vm stop bench --force" || die "cannot stop the VM"
   offset=$(vm_field bench byteOffset) || die "cannot find the VM's disk"
   openssl req -x509 -newkey rsa:2048 -nodes -days 30 -subj /CN=bench -keyout "$share/ca-key.pem" -out "$share/ca-cert.pem" 2>/dev/null
   cp "$here/../../Bench/libvirt-node.sh" "$share/"
