@@ -97,16 +97,20 @@ struct WitnessFaultTests {
         try await stage.settle()
     }
 
-    @Test("The target is started anew and knows no reservation: the holder takes it again before anybody else can")
+    @Test("After a restart of the target, which forgets the reservation, one node holds the witness again")
     func targetRestarts() async throws {
         let stage = try ClusterStage.get()
         try await stage.settle()
-        let holder = try await stage.holder()
         try await PartitionWatch.during(stage) {
             try await stage.lab.restartSAN()
             try await Task.sleep(for: .seconds(3))
             try await stage.settle()
-            #expect(try await stage.holder() == holder)
+            // With both nodes in the ring, the previous holder and the first node may both reserve it. Either result is safe.
+            let reports = try await stage.wait(until: "both name the same holder") { reports in
+                let holders = Set(reports.values.map { $0.witness?.holder })
+                return reports.count == 2 && holders.count == 1 && !holders.contains(nil)
+            }
+            let holder = try #require(reports.values.first?.witness?.holder)
             // And it is worth something: the other node dies, and the holder goes on with it.
             try await stage.node(other(holder)).powerOff()
             _ = try await stage.wait(holder, until: "open alone") { $0.isOpen && $0.nodes.filter(\.isPresent).count == 1 }
