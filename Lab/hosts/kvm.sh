@@ -222,12 +222,12 @@ step_queues() {
 
 step_lab() {
   local host guest pid
-  # The lab's two nodes need both cores of a small machine.
+  # The lab's host needs a core to itself. It has one CPU: with two, the emulator hung while the nested guest booted.
   for host in $("$hosts" status 2>/dev/null | sed -n 's/^\(n[12]\|san\): on.*/\1/p'); do
     on "$host" 60 sync || echo "$host does not answer" >&2
     "$hosts" power-off "$host"
   done
-  APUS_HOSTS_CPUS=2 APUS_HOSTS_MEMORY=4096 "$hosts" up --kvm n3
+  APUS_HOSTS_MEMORY=4096 "$hosts" up --kvm n3
   "$hosts" install "${node_packages[@]}" "$lab_package" -- n3
   # The host has no network to download the guest's kernel from, so it gets this machine's cached guest.
   guest=$("$here/../guest/build.sh")
