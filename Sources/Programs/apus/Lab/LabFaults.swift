@@ -35,6 +35,10 @@ struct LabExec: AsyncParsableCommand {
         var pointers: [UnsafeMutablePointer<CChar>?] = words.map { strdup($0) } + [nil]
         // Become the program, so that its terminal, signals and exit code are its own. Returns only when that fails.
         signal(SIGPIPE, SIG_DFL)
+        // Swift's worker threads block most signals, and the program would inherit that mask.
+        var noSignals = sigset_t()
+        sigemptyset(&noSignals)
+        pthread_sigmask(SIG_SETMASK, &noSignals, nil)
         execvp(words[0], &pointers)
         throw LabError.command(words: command, output: String(cString: strerror(errno)))
     }
