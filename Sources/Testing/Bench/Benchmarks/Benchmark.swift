@@ -120,7 +120,7 @@ struct Bench: Sendable {
         case .liveBusy:
             // What is rewritten meanwhile is all of the 200 MB, and TLS carries about 250 MB/s.
             try await liveMigration(
-                benchmark, GuestShape(memoryMiB: 1_024, dirty: (200, 400)), ratio: 0.4, allowances: ["--max-blackout", "1s"])
+                benchmark, GuestShape(memoryMiB: 1_024, dirty: (200, 400), maxDowntimeMilliseconds: 1_500), ratio: 0.4)
         case .liveQueues: try await multiqueueMigration(benchmark)
         case .guestLoad: try await guestLoad(benchmark)
         case .quick: try await quickMigration(benchmark)

@@ -1,14 +1,8 @@
 extension Bench {
     /// Moves the same guest with Apus, with virsh encrypted as ours is, and with plain virsh in turn, so that whatever else the machine does
     /// meets all.
-    ///
-    /// - Parameter allowances: Options of `apus vm migrate` that let a guest through which the defaults would leave where it is.
-    func liveMigration(
-        _ benchmark: Benchmark, _ guest: GuestShape, ratio: Double, allowances: [String] = []
-    ) async throws -> [Row] {
+    func liveMigration(_ benchmark: Benchmark, _ guest: GuestShape, ratio: Double) async throws -> [Row] {
         guard let virsh else { throw BenchError("\(benchmark.rawValue) needs libvirt.") }
-        var apus = apus
-        apus.allowances = allowances
         var (ours, theirs, plain): ([Trial], [Trial], [Trial]) = ([], [], [])
         let encrypted = virsh.encrypted
         for run in 1...runs {

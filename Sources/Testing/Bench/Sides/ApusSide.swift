@@ -11,8 +11,6 @@ struct ApusSide: Side {
     let guest: LabGuest
     /// The command line tool that is measured.
     let command: String
-    /// What the operator allows a live migration besides.
-    var allowances: [String] = []
     var name: String { "apus \(ApusVersion.current)" }
 
     /// Builds the lab and makes the first volume.
@@ -53,7 +51,19 @@ struct ApusSide: Side {
         try await console.wait(for: shape.readySign)
     }
 
-    func move() async throws -> Move { try await move(from: "n1", to: "n2", allowances) }
+    func scanMemory() async throws {
+        let (client, name) = (try client("n1"), try VMName(GuestShape.name))
+        let order = MigrationOrder(vm: name, destination: try NodeName("n2"), kind: .live, bandwidthBitsPerSecond: 8_000_000)
+        let id = try await client.startMigration(order).id
+        var progress: MigrationProgress? { get async throws { try await client.migrations().first { $0.id == id }?.progress } }
+        try await poll("the warm-up migration of Apus sends memory") { try await progress?.transferredBytes ?? 0 > 0 }
+        _ = try await client.cancelMigration(of: name)
+        try await poll("the warm-up migration of Apus is cancelled") { try await progress?.phase == .cancelled }
+    }
+
+    func move(_ guest: GuestShape) async throws -> Move {
+        try await move(from: "n1", to: "n2", ["--max-blackout", "\(guest.maxDowntimeMilliseconds)ms"])
+    }
 
     func move(from source: String, to destination: String, _ options: [String]) async throws -> Move {
         let words = [command, "vm", "migrate", GuestShape.name, "--to", destination, "--json"] + options

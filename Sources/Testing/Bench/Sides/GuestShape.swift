@@ -9,6 +9,8 @@ struct GuestShape: Sendable {
     var queues = 1
     /// Whether the guest serves `apus-lab-client load`.
     var servesLoad = false
+    /// The downtime that both tools may cause. The default is QEMU's and Apus's.
+    var maxDowntimeMilliseconds = 300
 
     /// Words for the guest on its kernel's command line (Docs/lab.md).
     var options: [String] {
@@ -52,8 +54,10 @@ protocol Side: Sendable {
     var lab: Lab { get }
     /// Starts the guest on the first node and waits until it is ready.
     func boot(_ guest: GuestShape) async throws
+    /// Starts a slow migration, and cancels it after QEMU has scanned the guest's memory.
+    func scanMemory() async throws
     /// Moves it to the second node.
-    func move() async throws -> Move
+    func move(_ guest: GuestShape) async throws -> Move
     /// Ends the guest wherever it is.
     func remove() async throws
 }
@@ -62,11 +66,13 @@ extension Side {
     /// Boots, moves and removes a guest. Bounded: every step has a deadline.
     func trial(of guest: GuestShape) async throws -> Trial {
         try await withGuest(guest) {
+            // Under TCG the first scan stalls the guest for longer than a switchover (decision 0016). KVM has no such stall.
+            try await scanMemory()
             // The guest's start has side effects of its own, on the machine and on its clock.
             try await Task.sleep(for: .seconds(1))
             let traffic = try Traffic(from: lab, ports: guest.echoPorts)
             try await Task.sleep(for: .seconds(1))
-            let move = try await self.move()
+            let move = try await self.move(guest)
             // A late retransmission belongs to the move that caused it.
             try await Task.sleep(for: .seconds(1.5))
             let seen = try await traffic.end()
@@ -86,5 +92,14 @@ extension Side {
             try? await remove()
             throw error
         }
+    }
+}
+
+/// Waits up to 30 s until a condition holds.
+func poll(_ description: String, until condition: () async throws -> Bool) async throws {
+    let deadline = ContinuousClock.now + .seconds(30)
+    while try await !condition() {
+        guard ContinuousClock.now < deadline else { throw BenchError("Timed out waiting until \(description).") }
+        try await Task.sleep(for: .milliseconds(100))
     }
 }

@@ -118,14 +118,29 @@ struct VirshSide: Side {
         try await GuestConsole(console).wait(for: shape.readySign)
     }
 
-    func move() async throws -> Move {
-        let destination = try lab.node("n2")
-        let address = destination.address(on: .migration) ?? ""
+    private func migrateArguments() throws -> [String] {
+        let address = try lab.node("n2").address(on: .migration) ?? ""
+        return ["migrate", "--live", GuestShape.name, "qemu+tcp://n2/system", "--migrateuri", "tcp://\(address)"]
+            + (usesTLS ? ["--tls"] : [])
+    }
+
+    func scanMemory() async throws {
+        let source = try lab.node("n1")
+        // In MiB per second.
+        let migration = try source.start(["virsh", "-q"] + migrateArguments() + ["--bandwidth", "1"], seconds: 60)
+        try await poll("the warm-up migration of libvirt sends memory") {
+            let statistics = try await Self.virsh(source, ["domjobinfo", GuestShape.name, "--rawstats"])
+            return statistics.contains(#/memory_processed: *[1-9]/#)
+        }
+        try await Self.virsh(source, ["domjobabort", GuestShape.name])
+        guard try await !migration.result().isSuccess else { throw BenchError("The warm-up migration of libvirt was not cancelled.") }
+    }
+
+    func move(_ guest: GuestShape) async throws -> Move {
+        let source = try lab.node("n1")
+        try await Self.virsh(source, ["migrate-setmaxdowntime", GuestShape.name, "\(guest.maxDowntimeMilliseconds)"])
         let start = ContinuousClock.now
-        try await Self.virsh(
-            lab.node("n1"),
-            ["migrate", "--live", GuestShape.name, "qemu+tcp://n2/system", "--migrateuri", "tcp://\(address)"] + (usesTLS ? ["--tls"] : []),
-            seconds: 120)
+        try await Self.virsh(source, migrateArguments(), seconds: 120)
         let took = ContinuousClock.now - start
         return Move(seconds: took / .seconds(1))
     }
