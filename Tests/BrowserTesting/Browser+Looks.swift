@@ -22,8 +22,13 @@ extension Browser {
         try await devTools("Emulation.setEmulatedMedia", ["features": .list([preference])])
     }
 
-    /// So nobody is signed in any more, whatever a page that is open believes.
-    public func forgetCookies() async throws { try await devTools("Network.clearBrowserCookies") }
+    /// Signs out by deleting the cookies.
+    ///
+    /// - Parameter keepingPage: Leaves the page open. Its next request then fails with status 401.
+    public func forgetCookies(keepingPage: Bool = false) async throws {
+        if !keepingPage { try await open("about:blank") }
+        try await devTools("Network.clearBrowserCookies")
+    }
 
     /// Chromium's own protocol.
     func devTools(_ command: String, _ parameters: [String: JSONValue] = [:]) async throws {

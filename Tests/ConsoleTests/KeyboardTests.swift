@@ -10,7 +10,6 @@ extension ConsoleTests {
                 try await stage.machine("web2")
                 try await stage.stop("web2")
                 try await browser.forgetCookies()
-                try await browser.open("about:blank")
                 try await stage.open("")
                 try await browser.wait(until: "the first field has the focus", "document.activeElement.name === 'user'")
                 try await browser.type(ConsoleStage.user.rawValue)

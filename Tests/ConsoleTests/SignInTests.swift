@@ -10,7 +10,6 @@ extension ConsoleTests {
         func signIn() async throws {
             try await story(expecting: ["/v1/session"]) { stage, browser in
                 try await browser.forgetCookies()
-                try await browser.open("about:blank")
                 try await stage.open("nodes")
                 try await browser.see("Failover Cluster Manager")
                 try await stage.signIn(password: "wrong")
@@ -42,7 +41,7 @@ extension ConsoleTests {
                 try await stage.visit("events")
                 try await browser.click(.button, "Write a note into the events…")
                 try await browser.write("The air conditioning is repaired.", into: "One line")
-                try await browser.forgetCookies()
+                try await browser.forgetCookies(keepingPage: true)
                 try await browser.click(.button, "Write")
                 try await browser.see("Sign in again")
                 try await stage.signIn()
