@@ -30,6 +30,20 @@ struct NodeTests {
         return try await body(path)
     }
 
+    @Test("`apus lab exec` starts a program with no blocked signals", .timeLimit(.minutes(1)))
+    func signalMask() async throws {
+        try await withLab(try LabDescription(prefix: "nts", nodeCount: 1)) { lab in
+            let (process, output) = (Process(), Pipe())
+            process.executableURL = URL(filePath: lab.tools.client).deletingLastPathComponent().appending(path: "apus")
+            process.arguments = ["lab", "exec", "--prefix", "nts", "n1", "--", "grep", "SigBlk", "/proc/self/status"]
+            process.standardOutput = output
+            try process.run()
+            let text = String(decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
+            process.waitUntilExit()
+            #expect(text == "SigBlk:\t0000000000000000\n")
+        }
+    }
+
     @Test("The service is started again when it dies, and after a power cut", .timeLimit(.minutes(2)))
     func power() async throws {
         try await Self.withStandIn { apusd in
