@@ -2,10 +2,11 @@
 # demo.sh - a machine boots from the SAN, moves between two nodes while a client talks to it, leaves one that is drained, and comes back when
 # the other loses power.
 #
-#   [KEEP=1] [INTERVAL_MS=2] [BIN=.build/debug] Lab/demo.sh    in the sources; the package apus-lab has it as /usr/share/apus/lab/demo.sh
+#   [KEEP=1] [BIN=.build/debug] Lab/demo.sh    in the sources; the package apus-lab has it as /usr/share/apus/lab/demo.sh
 #
 # KEEP=1 leaves the lab up at the end. Prints a story for people; everything is measured in this run.
-# INTERVAL_MS is the time between two requests of the client. Raise it on a very slow host.
+# On a very slow host, raise INTERVAL_MS (2), the time between two requests of the client, and MAX_BLACKOUT (300ms), the longest pause of
+# the live migration. Lower MEMORY_MIB (512), the memory of the VM.
 set -euo pipefail
 lab=$(dirname "$(realpath "$0")")
 [ "$lab" != /usr/share/apus/lab ] || BIN=${BIN:-/usr/bin}
@@ -65,7 +66,7 @@ say "2. A machine on the Cluster Shared Volume"
 cat >"$work/$vm.yaml" <<YAML
 name: $vm
 uuid: 6f1b6c6a-3a0e-4a55-9c1e-2f7d1c0e8a10
-memory: 512 MiB
+memory: ${MEMORY_MIB:-512} MiB
 vcpus: 1
 cpu: Nehalem
 machine: pc-q35-7.2
@@ -100,10 +101,10 @@ say "4. What would a live migration cost?"
 timeout 60 "$apus" vm migrate $vm --to n1 --plan
 
 say "5. Live migration back to n1, while the client talks to it"
-move live --to n1
+move live --to n1 --max-blackout "${MAX_BLACKOUT:-300ms}"
 
 say "6. Work on n1: its machines leave it first"
-timeout 300 "$apus" node pause n1 --drain
+timeout 600 "$apus" node pause n1 --drain
 "$apus" node resume n1
 
 say "7. n2 loses power, with the machine on it"

@@ -234,7 +234,7 @@ step_lab() {
   cp -r "$guest" "$share/"
   on n3 300 "apus lab down --prefix demo >/dev/null; mkdir -p /var/cache/apus-lab && cp -r /srv/share/${guest##*/} /var/cache/apus-lab/" \
     || die "cannot copy the guest to n3"
-  on n3 1800 "KEEP=1 INTERVAL_MS=50 /usr/share/apus/lab/demo.sh" || die "the demo failed"
+  on n3 1800 "KEEP=1 INTERVAL_MS=50 MAX_BLACKOUT=3s MEMORY_MIB=128 /usr/share/apus/lab/demo.sh" || die "the demo failed"
   pid=$(on n3 300 "apus vm start web1 --json --socket \$(apus lab path --prefix demo n1)") || die "the demo's VM does not start again"
   expect_kvm n3 "$(field processID <<<"$pid")" 1
   on n3 300 "apus lab down --prefix demo" || die "cannot remove the lab"
