@@ -100,14 +100,20 @@ extension ClusterMember {
             if Task.isCancelled { return }
             do throws(CorosyncError) {
                 if !isRegistered {
-                    guard configuration.witness.witness != .none, standing.isRingDecided,
-                        ContinuousClock.now - echo.decidedAt >= Self.registrationWait
-                    else { continue }
-                    try await votequorum.registerDevice(CorosyncConfiguration.deviceModel)
-                    isRegistered = true
+                    guard configuration.witness.witness != .none else { continue }
+                    if standing.isRingDecided, ContinuousClock.now - echo.decidedAt >= Self.registrationWait {
+                        try await votequorum.registerDevice(CorosyncConfiguration.deviceModel)
+                        isRegistered = true
+                    }
                 }
                 guard let ring = currentRing, let vote = voteToCast(for: ring) else { continue }
-                try await votequorum.poll(device: CorosyncConfiguration.deviceModel, castsVote: vote, for: ring)
+                // Also before this connection has registered: Corosync keeps an earlier registration, and holds up a new ring on all nodes
+                // until that device has polled.
+                do throws(CorosyncError) {
+                    try await votequorum.poll(device: CorosyncConfiguration.deviceModel, castsVote: vote, for: ring)
+                } catch {
+                    guard !isRegistered, error.isOfUnregisteredDevice else { throw error }
+                }
             } catch .staleRing {
                 // The next ring is on its way.
                 continue
@@ -134,5 +140,15 @@ extension NodeID {
     init?(_ id: CorosyncNodeID) {
         guard let number = UInt16(exactly: id.rawValue) else { return nil }
         self.init(rawValue: number)
+    }
+}
+
+extension CorosyncError {
+    /// Whether a poll fails like this because no device is registered.
+    fileprivate var isOfUnregisteredDevice: Bool {
+        switch self {
+        case .refused(_, .doesNotExist), .deviceDisabled: true
+        default: false
+        }
     }
 }
