@@ -19,6 +19,10 @@ struct FailoverTests {
     func powerCut() async throws {
         let machine = try MachinesTrait.get()
         try await machine.bring(to: ClusterStage.n1)
+        // Its datagrams reach the source again once the destination is off, which must not keep the source forwarding them.
+        let probe = try machine.stage.lab.client.start(
+            [machine.stage.lab.tools.client, "udp", "10.77.0.1", "--interval-ms", "20"], seconds: 200)
+        defer { probe.terminate() }
         #expect(try await machine.record(of: machine.start(to: ClusterStage.n2), on: ClusterStage.n1).outcome == .completed)
         // The QEMU that it has left may still be there for a moment.
         let left = Set(try machine.processes(on: ClusterStage.n1))
@@ -32,6 +36,8 @@ struct FailoverTests {
         #expect(try await machine.settle().node == ClusterStage.n1)
         let sentences = try await machine.client(ClusterStage.n1).events(after: 0).map(\.sentence)
         #expect(sentences.contains("web1 failed over from n2 to n1."))
+        let log = try String(contentsOfFile: machine.stage.node(ClusterStage.n1).serviceLog, encoding: .utf8)
+        #expect(!log.contains("frame forwarding timed out"))
         try await checkJournal(machine)
     }
 

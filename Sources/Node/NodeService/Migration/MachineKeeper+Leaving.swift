@@ -72,7 +72,7 @@ extension MachineKeeper {
             record?.owner = runner.order.destination
             record?.epoch += 1
             await runner.local.channels.end(.moved)
-            await runner.forwardLateFrames()
+            await forwardLateFrames(of: runner)
             // What cannot be ended or removed now the next look finds: a machine whose record names another node.
             do {
                 try await endQEMU()
@@ -103,6 +103,20 @@ extension MachineKeeper {
         tools.departures.end(runner)
         // It may have been given back meanwhile, because its new node was lost.
         tools.gate.ownerChanges.put(())
+    }
+
+    /// Stops early if the destination is lost: the VM may fail over to this node, and must not wait for frames that nobody receives.
+    private func forwardLateFrames(of runner: SourceRunner) async {
+        await withTaskGroup(of: Void.self) { [registry] group in
+            group.addTask { await runner.forwardLateFrames() }
+            group.addTask {
+                while await registry.state?.node(named: runner.order.destination)?.presence ?? .up == .up,
+                    await pause(for: .milliseconds(100))
+                {}
+            }
+            await group.next()
+            group.cancelAll()
+        }
     }
 
     /// The memory is gone. What remains of QEMU here never runs again; the owner may start the machine from its disk.
