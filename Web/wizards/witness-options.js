@@ -12,7 +12,7 @@ export function WitnessOptions({ witness, setWitness, disks }) {
   const choices = [
     {
       choice: 'auto', title: 'As the number of nodes asks for (recommended)',
-      note: 'The first shared disk when it is even, none when it is odd.',
+      note: 'For an even number, the first shared disk. For an odd number, an empty disk of at most 1 GiB, if there is one.',
     },
     ...disks.filter(isEmpty).map(({ id, lun, byteCount }) =>
       ({ choice: `disk:${id}`, title: `Disk LUN ${lun}`, note: `${bytes(byteCount)}, carries nothing. ${id}` })),
@@ -20,7 +20,7 @@ export function WitnessOptions({ witness, setWitness, disks }) {
       choice: `share:${path}`, title: 'File share',
       note: 'A folder that every node has mounted at the same place, from a server that is none of them.',
     },
-    { choice: 'none', title: 'None', note: 'Right for an odd number of nodes.' },
+    { choice: 'none', title: 'None', note: 'The cluster may not survive a second failure.' },
   ]
   const write = (/** @type {string} */ path) => {
     setPath(path)

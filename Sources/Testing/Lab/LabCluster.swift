@@ -11,7 +11,7 @@ extension Lab {
     ///
     /// - Parameters:
     ///   - members: All nodes of the lab, unless some are named.
-    ///   - witness: ``WitnessChoice/auto`` takes LUN 1 when the number of nodes is even.
+    ///   - witness: ``WitnessChoice/auto`` takes LUN 1 for two or more nodes.
     ///   - progress: Told each step, as `apus cluster create` shows it.
     public func formCluster(
         of members: [LabNode]? = nil, witness: WitnessChoice = .auto, progress: (String) -> Void = { _ in }

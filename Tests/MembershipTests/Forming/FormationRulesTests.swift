@@ -20,13 +20,28 @@ struct FormationRulesTests {
         return FormationRules.Answer(offer: offer, clockAhead: clockAhead)
     }
 
-    @Test("An even number takes the lowest disk that all see, an odd one none")
+    @Test("An even number takes the lowest disk that all see")
     func automatic() throws {
         #expect(try FormationRules.witness(for: [Self.answer(1)], choice: .auto, force: false) == .none)
         #expect(try FormationRules.witness(for: [Self.answer(1), Self.answer(2)], choice: .auto, force: false) == .disk(id: DiskID("a")))
-        #expect(try FormationRules.witness(for: (1...3).map { Self.answer($0) }, choice: .auto, force: false) == .none)
         let half = Self.answer(2) { $0.disks.removeAll { $0.id == DiskID("a") } }
         #expect(try FormationRules.witness(for: [Self.answer(1), half], choice: .auto, force: false) == .disk(id: DiskID("b")))
+    }
+
+    @Test("An odd number takes the smallest empty disk, but never one that may be meant for VMs")
+    func spareDisk() throws {
+        func witness(mebibytes: [UInt64]) throws -> Witness {
+            let disks = mebibytes.enumerated().map { index, size in
+                var disk = TestNode.disk("d\(index)", lun: index + 1)
+                disk.byteCount = size << 20
+                return disk
+            }
+            return try FormationRules.witness(for: (1...3).map { Self.answer($0) { $0.disks = disks } }, choice: .auto, force: false)
+        }
+        #expect(try witness(mebibytes: [8_192, 512, 64]) == .disk(id: DiskID("d2")))
+        #expect(try witness(mebibytes: [8_192, 4_096]) == .none)
+        #expect(try witness(mebibytes: [8_192, 16]) == .none)
+        #expect(try witness(mebibytes: [64]) == .none)
     }
 
     struct Case: Sendable {

@@ -150,13 +150,13 @@ public enum FormationRules {
             try check(disk, isNamed: true, force)
             return .disk(id: id)
         case .auto:
-            // An odd number decides by itself; a witness would make it even.
-            guard offers.count % 2 == 0, let first = offers.first else { return .none }
+            guard offers.count > 1, let first = offers.first else { return .none }
             if case .disk = current { return current }
-            let common = first.disks.sorted { ($0.lun, $0.id) < ($1.lun, $1.id) }.first { disk in
+            let shared = first.disks.sorted { ($0.lun, $0.id) < ($1.lun, $1.id) }.filter { disk in
                 offers.allSatisfy { offer in offer.disks.contains { $0.id == disk.id } }
             }
-            guard let common else {
+            guard offers.count.isMultiple(of: 2) else { return spareDisk(among: shared).map { .disk(id: $0.id) } ?? .none }
+            guard let common = shared.first else {
                 let problems = offers.compactMap { offer in offer.problem.map { "\(offer.node): \($0)" } }
                 throw Refused([
                     "\(offers.count) nodes need a witness to break a tie, and there is no shared disk that all of them see. "
@@ -168,6 +168,12 @@ public enum FormationRules {
             try check(common, isNamed: false, force)
             return .disk(id: common.id)
         }
+    }
+
+    /// An odd number of nodes needs its witness only while a node is down, so it never takes a disk that may be meant for VMs.
+    private static func spareDisk(among shared: [SharedDiskStatus]) -> SharedDiskStatus? {
+        guard shared.count > 1 else { return nil }
+        return shared.filter { $0.content == .empty && ((64 << 20)...(1 << 30)).contains($0.byteCount) }.min { $0.byteCount < $1.byteCount }
     }
 
     private static func seenByAll(_ id: DiskID, _ offers: [DiskView]) throws(Refused) -> SharedDiskStatus {

@@ -34,7 +34,7 @@ struct CreateCluster: RemoteCommand {
             nothing failed; if they are not suitable you are asked whether to go on. If anything fails, every node is left as it was.
 
             WITNESS: an even number of nodes needs one to break a tie. `auto` takes the first shared disk that all nodes see, which must \
-            be empty; an odd number does without.
+            be empty. For an odd number it takes an empty disk of at most 1 GiB, if there is one.
 
             WHEN A CLUSTER WAS LOST: --from-backup gives the new one the machines that `apus cluster backup` has written down. Their disks are \
             found again on their volumes, whatever the nodes are called and whichever LUNs the volumes have now. The machines are off \

@@ -36,11 +36,11 @@ struct LabUp: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "up", abstract: "Build a lab whose nodes form a cluster, with a witness disk and a volume for machines.",
         discussion: """
-            LUN 1 becomes the witness when the number of nodes is even, as with `apus cluster create`; LUN 2 becomes the volume csv1.
+            LUN 1 becomes the witness of two or more nodes, as with `apus cluster create`; LUN 2 becomes the volume csv1.
 
             EXAMPLES
               apus lab up --nodes 2                   a running cluster called lab
-              apus lab up --nodes 3 --witness disk    a witness for an odd number, too
+              apus lab up --nodes 3 --witness none    three nodes without a witness
               apus lab up --nodes 2 --links 2         two networks for Corosync
               apus lab up --nodes 3 --unjoined        leave forming a cluster to you
               apus lab up --nodes 2 --static --migration-limit 1Gbit
@@ -70,7 +70,7 @@ struct LabUp: AsyncParsableCommand {
     @Option(name: .customLong("csv-gib"), help: "Size of each of the two disks for Cluster Shared Volumes, in GiB.") var csvGiB = 8
     @Option(help: ArgumentHelp("The node service; without it the one beside this program.", valueName: "path")) var apusd: String?
     @Flag(exclusivity: .exclusive) var kind = Kind.cluster
-    @Option(help: "auto: LUN 1 when the number of nodes is even. disk: LUN 1. none.") var witness: WitnessKind?
+    @Option(help: "auto: LUN 1 for two or more nodes. disk: LUN 1. none.") var witness: WitnessKind?
     @Flag(help: "Print the finished lab as JSON.") var json = false
     @Option(help: ArgumentHelp("The process that it is for: tests end a lab whose process is gone.", visibility: .hidden)) var owner: Int32?
 
