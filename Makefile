@@ -56,6 +56,7 @@ test-all:
 test-hosts: setup
 	Lab/hosts/test.sh
 	Lab/hosts/networks.sh
+	Lab/hosts/isolation.sh
 	Lab/hosts/kvm.sh
 
 storm: setup
@@ -68,7 +69,7 @@ simulate:
 
 demo: setup
 	@[ -x $(BUILD)/debug/apusd ] || echo "The first build takes about half an hour on two slow cores, and minutes on a fast machine; later ones take seconds."
-	@for product in apus apusd apus-diskd apus-relay apus-lab-client; do $(SWIFT) build --product $$product || exit 1; done
+	@for product in apus apusd apus-diskd apus-heartbeat apus-relay apus-lab-client; do $(SWIFT) build --product $$product || exit 1; done
 	KEEP=$(KEEP) BIN=$(or $(BIN),$(BUILD)/debug) Lab/demo.sh
 
 lab: build
@@ -94,7 +95,7 @@ else
 	@Lab/setup.sh package
 ifndef BIN
 	@mkdir -p $(PACKAGES); options=$$(Packaging/language-data $(PACKAGES)/language-data.o) || exit 1; \
-	for product in apus apusd apus-diskd apus-relay apus-watchdog apus-lab-client; do \
+	for product in apus apusd apus-diskd apus-heartbeat apus-relay apus-watchdog apus-lab-client; do \
 	  env -u SWIFTPM_BUILD_DIR $(SWIFT) build --scratch-path $(BUILD_FOLDER) $(RELEASE) $(LINKER) $$options --product $$product || exit 1; \
 	done
 endif

@@ -46,6 +46,7 @@ let package = Package(
         .executable(name: "apus", targets: ["apus"]),
         .executable(name: "apusd", targets: ["apusd"]),
         .executable(name: "apus-diskd", targets: ["apus-diskd"]),
+        .executable(name: "apus-heartbeat", targets: ["apus-heartbeat"]),
         .executable(name: "apus-relay", targets: ["apus-relay"]),
         .executable(name: "apus-watchdog", targets: ["apus-watchdog"]),
         .executable(name: "apus-lab-client", targets: ["LabClient"]),
@@ -127,7 +128,7 @@ let package = Package(
         library("Clients/Restic", ["ClusterModel", "DiskImages", "Executors", "NBD", crypto, subprocess, systemPackage]),
         // Whether the host takes a user's password for right.
         library("Clients/PAM", ["CPAM"]),
-        // The host's watchdog, fed while Corosync says that there is quorum.
+        // The host's watchdog, and the quorum and leases by which it is fed.
         library("Clients/Watchdog", ["Corosync"]),
         // What the node service and apus-diskd say to each other.
         library("Clients/DataPath", ["ClusterModel", "DurableFiles", "Executors", "SCSI", "UnixSockets"]),
@@ -172,6 +173,14 @@ let package = Package(
         // The process that carries a machine's memory to another node. It decides nothing, and outlives the node service.
         library("Node/MemoryRelay", ["COpenSSL", "UnixSockets"]),
 
+        // The process that writes the storage heartbeat, and suspends guests if the node service cannot. It outlives the node service.
+        library(
+            "Node/Heartbeat",
+            [
+                "ClusterModel", "ClusterRules", "DataPath", "Executors", "KernelDisks", "MachineRules", "QEMU", "SCSI", "SharedDisks",
+                "Watchdog",
+            ]),
+
         // Actors: facts become decisions, decisions become calls.
         library(
             "Node/Membership",
@@ -184,7 +193,8 @@ let package = Package(
             [
                 "Checksums", "CloudInitSeed", "ClusterAPI", "ClusterModel", "ClusterRules", "Corosync", "DataPath", "DiskImages",
                 "DurableFiles",
-                "Executors", "FenceAgents", "ISCSI", "KernelDisks", "MachineRules", "Membership", "MigrationRules", "NodeClient",
+                "Executors", "FenceAgents", "Heartbeat", "ISCSI", "KernelDisks", "MachineRules", "Membership", "MigrationRules",
+                "NodeClient",
                 "NBD", "NodeIdentity",
                 "Notifications", "OpenIDConnect", "PAM",
                 "QEMU", "QMP", "Restic", "SCSI",
@@ -220,6 +230,7 @@ let package = Package(
                 .product(name: "UnixSignals", package: "swift-service-lifecycle"),
             ]),
         program("Sources/Programs/apus-diskd", ["ClusterModel", "DataPath", "DataPathServer", "ISCSI", argumentParser]),
+        program("Sources/Programs/apus-heartbeat", ["ClusterModel", "Heartbeat", argumentParser]),
         program("Sources/Programs/apus-relay", ["ClusterModel", "MemoryRelay", argumentParser]),
         program("Sources/Programs/apus-watchdog", ["ClusterModel", "Watchdog", argumentParser]),
 

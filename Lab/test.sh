@@ -36,6 +36,7 @@ with_lab=(
   'ClusterTests\.(Windows|Restore)Tests'
   'MigrationTests\.MixedRelease'
   'ClusterTests\.FailoverTests'
+  'ClusterTests\.IsolationTests'
   'ClusterTests\.(Three|Four|Five|Many|TwoLink)'
   'ClusterTests\.ChangeTests'
   'ClusterTests\.FirstCluster'

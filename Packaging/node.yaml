@@ -18,7 +18,8 @@ addresses:
   # A second network for Corosync. All nodes of a cluster have one, or
   # none has.
 #  cluster2: 10.72.0.1
-  # The memory of machines that move. May be the same as cluster.
+  # Migration traffic, and a fallback for the cluster networks. May be the
+  # same as cluster.
   migration: 10.73.0.1
 
 # Without this the shared disks are those that the host's kernel has, by
@@ -41,8 +42,8 @@ addresses:
 # is faster, and exposes more of the host's kernel to guests.
 #vhostNet: true
 
-# The host's watchdog. A host that is without quorum for so long, 10 to
-# 300 seconds, is reset with all its machines.
+# The host's watchdog. A host that has neither quorum nor its volumes for
+# this long, 10 to 300 seconds, is reset with all its VMs.
 #watchdog:
 #  device: /dev/watchdog
 #  seconds: 15

@@ -38,6 +38,21 @@ tests:
       - { eval_time: 6m, alertname: ApusNoQuorum }
       - { eval_time: 6m, alertname: ApusNodeWithoutQuorum }
 
+  # n3 is isolated, and Prometheus does not reach it.
+  - interval: 15s
+    input_series:
+      - { series: 'apus_node_up{job="apus",instance="n1",node="n3"}', values: '0x20' }
+      - { series: 'apus_node_state{job="apus",instance="n1",node="n3",state="isolated"}', values: '1x20' }
+    alert_rule_test:
+      - { eval_time: 3m, alertname: ApusNodeDown }
+      - eval_time: 3m
+        alertname: ApusNodeIsolated
+        exp_alerts:
+          - exp_labels: { severity: critical, job: apus, node: n3 }
+            exp_annotations:
+              summary: n3 is isolated. Its VMs keep running, but cannot be managed.
+              description: Repair the cluster network, or restart its VMs on other nodes with `apus node fence n3`.
+
   # One node of three is cut off; then nobody has a majority.
   - interval: 15s
     input_series:
@@ -57,6 +72,6 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: apus }
             exp_annotations:
-              summary: No part of the cluster has quorum; its machines are paused or stopped.
+              summary: No part of the cluster has quorum. No VM can start, migrate or fail over.
               description: Start nodes until they are a majority. `apus cluster status` on each node says what it sees.
       - { eval_time: 7m, alertname: ApusNodeWithoutQuorum }

@@ -17,7 +17,7 @@ groups:
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: No part of the cluster has quorum; its machines are paused or stopped.
+          summary: No part of the cluster has quorum. No VM can start, migrate or fail over.
           description: Start nodes until they are a majority. `apus cluster status` on each node says what it sees.
 
       - alert: ApusNodeWithoutQuorum
@@ -28,8 +28,16 @@ groups:
           summary: '{{ $labels.node }} is cut off from the part of the cluster that goes on.'
           description: Run `apus cluster status` on {{ $labels.node }}, and check its networks.
 
+      - alert: ApusNodeIsolated
+        expr: max by (job, node) (apus_node_state{state="isolated"} == 1 or apus_node_isolated == 1)
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.node }} is isolated. Its VMs keep running, but cannot be managed.'
+          description: Repair the cluster network, or restart its VMs on other nodes with `apus node fence {{ $labels.node }}`.
+
       - alert: ApusNodeDown
-        expr: max by (job, node) (apus_node_up) == 0
+        expr: max by (job, node) (apus_node_up) == 0 unless on (job, node) apus_node_state{state="isolated"}
         for: 1m
         labels: { severity: critical }
         annotations:

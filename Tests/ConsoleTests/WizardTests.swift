@@ -157,9 +157,9 @@ extension ConsoleTests {
             try await story { stage, browser in
                 try await stage.visit("quorum")
                 try await browser.click(.button, "Next")
-                try await browser.write("90", into: "Seconds until machines stop")
+                try await browser.write("90", into: "Pause limit (seconds)")
                 try await browser.click(.button, "Next")
-                try await browser.see("Machines stop after 90 s")
+                try await browser.see("Stopped after 90 s")
                 try await browser.click(.button, "Change it")
                 try await browser.click(.link, "Close")
                 try await browser.see("What may fail next")

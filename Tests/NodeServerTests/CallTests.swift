@@ -25,6 +25,7 @@ struct CallTests {
         #expect(try await client.pauseNode(Samples.n2, PauseNodeRequest(drain: true)) == Samples.change)
         #expect(try await client.resumeNode(Samples.n2, ResumeNodeRequest(failback: true)) == Samples.change)
         #expect(try await client.confirmNodeOff(Samples.n2) == Samples.change)
+        #expect(try await client.fenceNode(Samples.n2) == Samples.change)
         let (update, work) = (UpdateClusterRequest(packages: nil), HostWork(update: Samples.id, action: .look, packages: nil))
         #expect(try await client.shutDownCluster() == Samples.change)
         #expect(try await client.updateCluster(update) == Samples.updateStatus)
@@ -76,7 +77,7 @@ struct CallTests {
         #expect(try await client.probeFree(free) == Samples.probeReply)
         return [
             token, Samples.createCluster, AddNodeRequest(token: "apus1abc"), force, force, Samples.n2, PauseNodeRequest(drain: true),
-            ResumeNodeRequest(failback: true), Samples.n2, update, work, destroy, leave, preparation,
+            ResumeNodeRequest(failback: true), Samples.n2, Samples.n2, update, work, destroy, leave, preparation,
             delivery,
             order, order, order, quorum, SetMemoryRequest(percent: 150), forced, Samples.backupNote, Samples.restoreCluster, witness,
             UInt64(6), Samples.note,

@@ -183,6 +183,7 @@ actor FakeNode: NodeOperations, ValidationOperations {
     func resumeNode(_ node: NodeName, _ request: ResumeNodeRequest) async throws(APIError) -> ClusterChange {
         try await answer(Samples.change, request)
     }
+    func fenceNode(_ node: NodeName) async throws(APIError) -> ClusterChange { try await answer(Samples.change, node) }
     func confirmNodeOff(_ node: NodeName) async throws(APIError) -> ClusterChange { try await answer(Samples.change, node) }
     func shutDownCluster() async throws(APIError) -> ClusterChange { try await answer(Samples.change) }
     func updateCluster(_ request: UpdateClusterRequest) async throws(APIError) -> ClusterUpdateStatus {

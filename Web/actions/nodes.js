@@ -53,6 +53,10 @@ export function nodeActions({ name, state: lastState }, cluster, session) {
     ],
     [
       {
+        label: 'Fence…', run: () => fence(name), isDangerous: true,
+        reason: mayNot ?? (state !== 'isolated' ? 'It is not isolated.' : isHere ? 'Use a node that has quorum.' : undefined),
+      },
+      {
         label: 'Confirm that it is off…', run: () => confirmOff(name), isDangerous: true,
         reason: mayNot ?? (isHere ? 'It is up.' : undefined),
       },
@@ -71,6 +75,15 @@ async function stop(name) {
     text: 'It takes no part in the cluster until it is started again, and stays a member. The host goes on running.',
   })
   if (yes !== undefined) order(`Stopping ${name}`, 'POST', route('nodes', name, 'stop'), { force: false })
+}
+
+/** @param {string} name */
+async function fence(name) {
+  const yes = await ask({
+    title: `Fence ${name}?`, yes: `Fence ${name}`, isDangerous: true,
+    text: 'Its VMs are still running. Fencing stops them like a power cut, and restarts them on other nodes.',
+  })
+  if (yes !== undefined) order(`Fencing ${name}`, 'POST', route('nodes', name, 'fence'))
 }
 
 /** @param {string} name */

@@ -59,6 +59,8 @@ function aboutNode(node, { status, events }) {
   const member = status?.nodes.find(member => member.name === node.name)
   /** @param {string} what @param {string} why @param {Tone} [tone] @returns {Complaint} */
   const complaint = (what, why, tone = 'warning') => ({ tone, what, why, to: pageOf('nodes', node.name), open: node.name })
+  // The cluster's own warning explains it.
+  if (member?.state === 'isolated') return []
   if (member && !member.isPresent) {
     return wasStopped(member, events) ? [] : [complaint(`${node.name} is lost.`, 'Look whether it has power and its network.', 'bad')]
   }

@@ -10,8 +10,12 @@ import { isOn, machinesByOwner, memoryOf } from './machines.js'
 export function outlook({ status, events }) {
   if (!status) return { tone: 'unknown', sentence: '' }
   if (!status.isOpen) return { tone: 'bad', sentence: status.tolerance || status.configuration }
-  const away = status.nodes.filter(node => !node.isPresent && !wasStopped(node, events)).map(node => node.name)
-  const lost = away.length ? `${listed(away)} ${away.length === 1 ? 'is' : 'are'} lost. ` : ''
+  const away = status.nodes.filter(node => !node.isPresent && !wasStopped(node, events))
+  /** @param {ClusterMemberLine[]} nodes @param {string} word */
+  const sentenceAbout = (nodes, word) =>
+    nodes.length ? `${listed(nodes.map(node => node.name))} ${nodes.length === 1 ? 'is' : 'are'} ${word}. ` : ''
+  const lost = sentenceAbout(away.filter(node => node.state !== 'isolated'), 'lost')
+    + sentenceAbout(away.filter(node => node.state === 'isolated'), 'isolated')
   const [votes] = status.tolerance.split(/(?<=\.) /)
   const shortage = shortageOf(status.shortages ?? [])
   const isTight = fatalVoters(status).length > 0
@@ -43,7 +47,7 @@ function fatalVoters({ votesPresent, votesNeeded, nodes, witness }) {
  */
 export function lossOf(cluster, voter) {
   const { status } = cluster
-  if (!status?.isOpen) return { may: false, tone: 'unknown', word: 'No quorum', then: 'Nothing runs without it' }
+  if (!status?.isOpen) return { may: false, tone: 'unknown', word: 'No quorum', then: status?.isIsolated ? 'VMs keep running' : 'Nothing runs without it' }
   if (fatalVoters(status).includes(voter)) {
     return { may: false, tone: 'bad', word: 'Must not fail', then: 'The cluster would stop' }
   }

@@ -39,6 +39,8 @@ test('The outlook is the smaller of votes and room', () => {
   assert.equal(sentence({ shortages: [incompatible] }), 'If n2 fails, no other node can run db1.')
   const away = status().nodes.map(node => ({ ...node, isPresent: node.name !== 'n3' }))
   assert.match(sentence({ nodes: away }, [event(5, 'node-lost', 3)]), /^n3 is lost\. /)
+  const isolated = away.map(node => node.isPresent ? node : { ...node, state: 'isolated' })
+  assert.match(sentence({ nodes: isolated }, [event(5, 'node-lost', 3)]), /^n3 is isolated\. /)
   assert.equal(sentence({ nodes: away }, [event(5, 'node-stopped', 3)]), 'One more node may fail.')
 })
 

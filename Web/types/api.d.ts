@@ -57,7 +57,7 @@ interface CapacityWarning {
 
 interface ClusterChange {
   id: string
-  kind: 'create-cluster' | 'add-node' | 'evict-node' | 'stop-node' | 'start-node' | 'pause-node' | 'drain-node' | 'resume-node' | 'confirm-node-off' | 'destroy-cluster' | 'set-witness' | 'shut-down-cluster' | 'restore-cluster'
+  kind: 'create-cluster' | 'add-node' | 'evict-node' | 'stop-node' | 'start-node' | 'pause-node' | 'drain-node' | 'resume-node' | 'confirm-node-off' | 'fence-node' | 'destroy-cluster' | 'set-witness' | 'shut-down-cluster' | 'restore-cluster'
   message?: string  // what was done, or why not and what to do
   outcome?: 'done' | 'failed'  // absent while it goes on
   steps: { at: string, text: string }[]
@@ -67,7 +67,7 @@ interface ClusterChange {
 interface ClusterEvent {
   cause?: string
   id: number
-  kind: 'cluster-created' | 'cluster-destroyed' | 'node-added' | 'node-evicted' | 'node-up' | 'node-stopped' | 'node-lost' | 'node-fenced' | 'node-confirmed-off' | 'fencing-changed' | 'node-paused' | 'node-draining' | 'node-resumed' | 'node-quarantined' | 'networks-changed' | 'memory-changed' | 'disk-added' | 'disk-removed' | 'quorum-changed' | 'votes-changed' | 'quorum-forced' | 'witness-set' | 'witness-lost' | 'witness-returned' | 'witness-maintenance' | 'machine-added' | 'machine-changed' | 'machine-removed' | 'machine-started' | 'machine-stopped' | 'machine-moved' | 'machine-reconciled' | 'image-added' | 'image-removed' | 'certificate-issued' | 'user-changed' | 'notifications-changed' | 'receiver-lost' | 'receiver-returned' | 'operation-began' | 'operation-ended' | 'noted'
+  kind: 'cluster-created' | 'cluster-destroyed' | 'node-added' | 'node-evicted' | 'node-up' | 'node-stopped' | 'node-lost' | 'node-isolated' | 'node-fence-requested' | 'node-fenced' | 'node-confirmed-off' | 'fencing-changed' | 'node-paused' | 'node-draining' | 'node-resumed' | 'node-quarantined' | 'networks-changed' | 'memory-changed' | 'disk-added' | 'disk-removed' | 'quorum-changed' | 'votes-changed' | 'quorum-forced' | 'witness-set' | 'witness-lost' | 'witness-returned' | 'witness-maintenance' | 'machine-added' | 'machine-changed' | 'machine-removed' | 'machine-started' | 'machine-stopped' | 'machine-moved' | 'machine-reconciled' | 'image-added' | 'image-removed' | 'certificate-issued' | 'user-changed' | 'notifications-changed' | 'receiver-lost' | 'receiver-returned' | 'operation-began' | 'operation-ended' | 'noted'
   machine?: string
   node?: number
   sentence: string
@@ -101,16 +101,21 @@ interface ClusterStatusReport {
   configuration: string
   index: number  // the last change that this node knows
   isDynamic: boolean
+  isIsolated?: boolean  // whether the node that was asked has no quorum and keeps its VMs running
   isModelAutomatic: boolean
   isOpen: boolean  // whether its partition may run machines and change things
+  isolationLimitSeconds?: number  // how long a node may stay isolated before it is fenced; absent for no limit
   leader?: string  // the node that gives changes their order
   memoryPercent?: number  // how much of its memory each host may promise to guests
   model: QuorumModel
   node: string  // the one that was asked
   nodes: ClusterMemberLine[]
-  secondsUntilStop: number  // how long machines without quorum stay paused before they are stopped
+  secondsUntilStop: number  // how long VMs stay paused without quorum before they are stopped, unless stopsPausedVMs is false
   shortages?: NodeShortage[]  // machines that would stay down if a node were lost
+  stopsPausedVMs?: boolean
+  tokenMilliseconds?: number  // Corosync's token timeout for two nodes
   tolerance: string  // what may fail next
+  usesMigrationNetwork?: boolean  // whether the cluster may fall back to the migration network
   votesNeeded: number
   votesPresent: number
   votesTotal: number
@@ -373,7 +378,7 @@ interface NodeShortage {
   reason?: string  // why no other node can run the first of these VMs; absent if only memory is missing
 }
 
-type NodeState = 'up' | 'down' | 'paused' | 'draining' | 'quarantined' | 'evicted'
+type NodeState = 'up' | 'down' | 'paused' | 'draining' | 'quarantined' | 'evicted' | 'isolated'
 
 interface NodeStatus {
   address: string

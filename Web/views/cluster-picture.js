@@ -38,7 +38,8 @@ function NodeColumn({ member, cluster }) {
       h('p', h('b', total ? outOf(used, mebibytes(total)) : used), `${machines.length} ${isPresent ? 'run' : 'were there'}`),
       load && h(Spark, { values: load.history, top: 1, label: `Processor load of ${name} in the last hour` }),
       load && h('p', h('b', `CPU ${percent(load.cpu)}`), 'last hour')),
-    h('div.then', isPresent ? h(Loss, { loss: lossOf(cluster, member) }) : together(
+    h('div.then', isPresent ? h(Loss, { loss: lossOf(cluster, member) }) : member.state === 'isolated' ? together(
+      h('b', h(ConditionSign, { is }), 'Is isolated'), h('small', 'Its VMs keep running')) : together(
       h('b', h(ConditionSign, { is }), is.word === 'Lost' ? 'Has failed' : 'Is stopped'),
       h('small', machines.length ? `${counted(machines.length, 'machine')} to start elsewhere` : 'Its machines run elsewhere'))))
 }

@@ -38,3 +38,15 @@ export const WhatToDo = ({ name }) => together(
     h('li', `Look whether ${name} has power and its network.`),
     h('li', 'When it is back it joins by itself, and takes machines again.'),
     h('li', 'If it will not come back, evict it: its vote and its certificate go.')))
+
+/**
+ * What isolation means, and the two ways to end it.
+ * @param {{ name: string }} props
+ */
+export const Isolation = ({ name }) => together(
+  h('h2.subhead', 'What to do'),
+  h('p', `${name} reaches the volumes, but not the cluster. Its VMs keep running. They cannot be started, migrated, changed or backed up, `
+    + 'and their thin disks cannot grow.'),
+  h('ol.steps-to-do',
+    h('li', `Repair the cluster network. ${name} then rejoins automatically, and its VMs are not interrupted.`),
+    h('li', `Or fence ${name} from a node with quorum. Its VMs then restart on other nodes.`)))

@@ -17,7 +17,7 @@ import { duration } from '../words/times.js'
 import { History } from './load-history.js'
 import { Missing } from './missing.js'
 import { Draining } from './node-draining.js'
-import { Loss, WhatToDo } from './node-lost.js'
+import { Isolation, Loss, WhatToDo } from './node-lost.js'
 
 /** @param {{ name: string }} props */
 export function Node({ name }) {
@@ -41,7 +41,7 @@ export function Node({ name }) {
         h('h2.subhead', 'Events', h('a', { href: eventsAbout(name) }, `All about ${name}`)),
         h(EventList, { events: events.slice(0, 8) })),
       h('section',
-        isAway ? h(WhatToDo, { name }) : h(Load, { name, load: cluster.load.get(name) }),
+        member?.state === 'isolated' ? h(Isolation, { name }) : isAway ? h(WhatToDo, { name }) : h(Load, { name, load: cluster.load.get(name) }),
         node.facts && h(Bridges, { facts: node.facts }),
         node.facts && h(Versions, { facts: node.facts }))))
 }

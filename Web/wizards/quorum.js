@@ -8,7 +8,8 @@ import { ChangeProgress, useChange } from './change.js'
 import { WitnessOptions, isWitnessComplete } from './witness-options.js'
 import { Close, Wizard, useStep } from './wizard.js'
 
-const longestWait = 86400
+const longestPause = 86400
+const longestIsolation = 604800
 
 /** @type {{ model: 'auto', label: string, note?: string }} */
 const automatic = { model: 'auto', label: 'As nodes and witness ask for (recommended)' }
@@ -25,7 +26,10 @@ const models = [
  * @typedef {object} Counting
  * @property {QuorumModel | 'auto'} model
  * @property {boolean} isDynamic
- * @property {number} secondsUntilStop
+ * @property {string} pauseLimit seconds; empty for no limit
+ * @property {string} isolationLimit seconds; empty for no limit
+ * @property {string} token milliseconds
+ * @property {boolean} usesMigrationNetwork
  */
 
 export function Quorum() {
@@ -40,9 +44,7 @@ function QuorumWizard({ status }) {
   const { disks } = useCluster()
   const { work, goTo } = useStep()
   const [witness, setWitness] = useState(/** @type {string | undefined} */ (undefined))
-  const [counting, setCounting] = useState(/** @type {Counting} */ ({
-    model: status.isModelAutomatic ? 'auto' : status.model, isDynamic: status.isDynamic, secondsUntilStop: status.secondsUntilStop,
-  }))
+  const [counting, setCounting] = useState(countingOf(status))
   const { value: change, problem } = useChange(work === 'counting' ? undefined : work)
   const changes = changesTo(status, counting)
   const hasChanges = Object.keys(changes).length > 0
@@ -60,7 +62,7 @@ function QuorumWizard({ status }) {
         }, 'Leave it as it is'),
         h(WitnessOptions, { witness: witness ?? '', setWitness, disks: [...disks.values()] })) },
       {
-        title: 'Counting', isReady: counting.secondsUntilStop >= 0 && counting.secondsUntilStop <= longestWait,
+        title: 'Counting', isReady: isValid(counting),
         show: () => h(CountingOptions, { counting, setCounting }),
       },
       { title: 'Confirmation', word: 'Change it', next: apply, isReady: Boolean(witness) || hasChanges, show: () => together(
@@ -69,7 +71,10 @@ function QuorumWizard({ status }) {
           h('dt', 'Witness'), h('dd', witness ?? 'As it is'),
           h('dt', 'Votes'), h('dd', models.find(option => option.model === counting.model)?.label ?? 'As nodes and witness ask for'),
           h('dt', 'After a loss'), h('dd', counting.isDynamic ? 'Counted anew' : 'Stay as they are'),
-          h('dt', 'Without quorum'), h('dd', `Machines stop after ${counting.secondsUntilStop} s`))) },
+          h('dt', 'Isolated nodes'), h('dd', counting.isolationLimit ? `Fenced after ${counting.isolationLimit} s` : 'Keep their VMs running'),
+          h('dt', 'Paused VMs'), h('dd', counting.pauseLimit ? `Stopped after ${counting.pauseLimit} s` : 'Never stopped'),
+          h('dt', 'Token timeout'), h('dd', `${counting.token} ms`),
+          h('dt', 'Fallback network'), h('dd', counting.usesMigrationNetwork ? 'Migration network' : 'None'))) },
       {
         title: 'Changing', buttons: () => h(Close, { to: pageOf() }),
         show: () => work === 'counting' ? h('p', status.tolerance) : h(ChangeProgress, { change, problem }),
@@ -88,20 +93,55 @@ const CountingOptions = ({ counting, setCounting }) => together(
     label: 'Count the votes anew after each loss, so that more may follow one after another',
     isOn: counting.isDynamic, set: isDynamic => setCounting({ ...counting, isDynamic }),
   }),
-  h('div.fields', h(TextField, {
-    label: 'Seconds until machines stop', hint: 'How long machines stay paused at a node without quorum.', value: counting.secondsUntilStop,
-    set: seconds => setCounting({ ...counting, secondsUntilStop: Number(seconds) }),
-    attributes: { type: 'number', min: 0, max: longestWait },
-  })))
+  h(CheckField, {
+    label: 'Use the migration network while the cluster network is down',
+    isOn: counting.usesMigrationNetwork, set: usesMigrationNetwork => setCounting({ ...counting, usesMigrationNetwork }),
+  }),
+  h('div.fields',
+    h(TextField, {
+      label: 'Isolation limit (seconds)', hint: 'An isolated node is fenced after this time. Leave it empty for no limit.',
+      value: counting.isolationLimit, set: isolationLimit => setCounting({ ...counting, isolationLimit }),
+      attributes: { type: 'number', min: 0, max: longestIsolation },
+    }),
+    h(TextField, {
+      label: 'Pause limit (seconds)', hint: 'VMs that are paused without quorum are stopped after this time. Leave it empty for no limit.',
+      value: counting.pauseLimit, set: pauseLimit => setCounting({ ...counting, pauseLimit }),
+      attributes: { type: 'number', min: 0, max: longestPause },
+    }),
+    h(TextField, {
+      label: 'Token timeout (ms)', hint: 'Detecting a failed node takes about twice as long.',
+      value: counting.token, set: token => setCounting({ ...counting, token }), attributes: { type: 'number', min: 1000, max: 5000 },
+    })))
+
+/** @param {ClusterStatusReport} status @returns {Counting} */
+const countingOf = status => ({
+  model: status.isModelAutomatic ? 'auto' : status.model, isDynamic: status.isDynamic,
+  pauseLimit: status.stopsPausedVMs === false ? '' : String(status.secondsUntilStop),
+  isolationLimit: String(status.isolationLimitSeconds ?? ''), token: String(status.tokenMilliseconds ?? 1000),
+  usesMigrationNetwork: status.usesMigrationNetwork ?? false,
+})
+
+/** @param {string} text @param {number} min @param {number} max */
+const isWithin = (text, min, max) => Number.isInteger(Number(text)) && Number(text) >= min && Number(text) <= max
+
+/** @param {Counting} counting */
+const isValid = ({ pauseLimit, isolationLimit, token }) =>
+  isWithin(pauseLimit, 0, longestPause) && isWithin(isolationLimit, 0, longestIsolation) && isWithin(token, 1000, 5000)
 
 /**
  * Only what is to be different.
  * @param {ClusterStatusReport} status
  * @param {Counting} counting
  */
-const changesTo = (status, { model, isDynamic, secondsUntilStop }) => ({
-  ...model !== (status.isModelAutomatic ? 'auto' : status.model)
-    && (model === 'auto' ? { isModelAutomatic: true } : { model, isModelAutomatic: false }),
-  ...isDynamic !== status.isDynamic && { isDynamic },
-  ...secondsUntilStop !== status.secondsUntilStop && { secondsUntilStop },
-})
+function changesTo(status, { model, isDynamic, pauseLimit, isolationLimit, token, usesMigrationNetwork }) {
+  const before = countingOf(status)
+  return {
+    ...model !== before.model && (model === 'auto' ? { isModelAutomatic: true } : { model, isModelAutomatic: false }),
+    ...isDynamic !== before.isDynamic && { isDynamic },
+    ...pauseLimit !== before.pauseLimit && (pauseLimit ? { secondsUntilStop: Number(pauseLimit) } : { stopsPausedVMs: false }),
+    ...isolationLimit !== before.isolationLimit
+      && (isolationLimit ? { isolationLimitSeconds: Number(isolationLimit) } : { hasIsolationLimit: false }),
+    ...token !== before.token && { tokenMilliseconds: Number(token) },
+    ...usesMigrationNetwork !== before.usesMigrationNetwork && { usesMigrationNetwork },
+  }
+}

@@ -41,12 +41,13 @@ export const machineCondition = (machine, order) =>
 /** @type {Record<NodeState, Condition>} */
 const nodeStates = {
   up: good('Up'), down: bad('Down'), paused: paused('Paused'), draining: moving('Draining'),
-  quarantined: warning('Quarantined'), evicted: stopped('Evicted'),
+  isolated: warning('Isolated'), quarantined: warning('Quarantined'), evicted: stopped('Evicted'),
 }
 
 /** @param {NodeStatus} node @param {Cluster} cluster */
 export function nodeCondition(node, { status, events }) {
   const member = status?.nodes.find(member => member.name === node.name)
+  if (member?.state === 'isolated') return nodeStates.isolated
   if (member && isAway(member)) return wasStopped(member, events) ? stopped('Stopped') : bad('Lost')
   if (!node.facts) return warning('Does not answer')
   const is = nodeStates[member?.state ?? node.state ?? 'up']

@@ -231,6 +231,7 @@ extension EndpointCaller {
     public func resumeNode(_ node: NodeName, _ request: ResumeNodeRequest) async throws(APIError) -> ClusterChange {
         try await call(Endpoints.resumeNode, node.rawValue, body: request)
     }
+    public func fenceNode(_ node: NodeName) async throws(APIError) -> ClusterChange { try await call(Endpoints.fenceNode, node.rawValue) }
     public func confirmNodeOff(_ node: NodeName) async throws(APIError) -> ClusterChange {
         try await call(Endpoints.confirmNodeOff, node.rawValue)
     }

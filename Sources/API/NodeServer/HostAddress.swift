@@ -16,10 +16,15 @@ enum HostAddress {
             This host has no address \(address), so no other node reaches it. Correct the address in node.yaml and restart apusd, or give it to \
             the host: apusd waits for it.
             """, metadata: ["addresses": "\(all.joined(separator: " "))"])
+        try await awaitPresence(of: address)
+        logger.notice("this host has its address now", metadata: ["address": "\(address)"])
+    }
+
+    /// Waits without logging.
+    static func awaitPresence(of address: String) async throws {
         try await cancelWhenGracefulShutdown {
             while !isPresent(address) { try await Task.sleep(for: .seconds(1)) }
         }
-        logger.notice("this host has its address now", metadata: ["address": "\(address)"])
     }
 
     /// Asks the kernel by binding to it, which also counts what no interface lists, such as 127.0.0.2. What is no address is left to the

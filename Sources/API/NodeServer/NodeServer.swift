@@ -17,6 +17,8 @@ public struct NodeServer: Service {
     public struct ClusterListener: Sendable {
         /// IP address on the cluster network.
         public var address: String
+        /// Addresses on other networks, which nodes use while the cluster network is down.
+        public var fallbackAddresses: [String] = []
         /// 0 lets the system choose; ``NodeServer/Listening/port`` tells which.
         public var port: Int
         /// What it shows there.
@@ -30,7 +32,8 @@ public struct NodeServer: Service {
         }
 
         /// - Parameter identity: Something must have been given to it to show before the server runs.
-        public init(address: String, port: Int, identity: ListenerIdentity) {
+        public init(address: String, fallbackAddresses: [String] = [], port: Int, identity: ListenerIdentity) {
+            self.fallbackAddresses = fallbackAddresses
             self.address = address
             self.port = port
             self.identity = identity
@@ -93,7 +96,12 @@ public struct NodeServer: Service {
             group.addTask {
                 try await withThrowingTaskGroup(of: Void.self) { listeners in
                     listeners.addTask { try await serveLocally(at: socket, opened) }
-                    if let cluster { listeners.addTask { try await serve(cluster, opened) } }
+                    if let cluster {
+                        listeners.addTask { try await serve(cluster, opened) }
+                        for address in Set(cluster.fallbackAddresses).subtracting([cluster.address]) {
+                            listeners.addTask { await serve(cluster, fallback: address) }
+                        }
+                    }
                     // One that fails takes the other with it: half a node service would be mistaken for a whole one.
                     for try await _ in listeners {}
                 }
@@ -120,9 +128,22 @@ public struct NodeServer: Service {
 
     private func serve(_ listener: ClusterListener, _ opened: Opened) async throws {
         do { try await HostAddress.wait(for: listener.address, logger) } catch is CancellationError { return }
+        try await serve(listener, on: listener.address, opened)
+    }
+
+    /// The node works without this listener, so a failure is only logged.
+    private func serve(_ listener: ClusterListener, fallback address: String) async {
+        do {
+            try await HostAddress.awaitPresence(of: address)
+            try await serve(listener, on: address, Opened(expecting: 1) { _ in })
+        } catch is CancellationError {
+        } catch { logger.warning("the API has no fallback on this address", metadata: ["address": "\(address)", "error": "\(error)"]) }
+    }
+
+    private func serve(_ listener: ClusterListener, on address: String, _ opened: Opened) async throws {
         let roster = ConnectionRoster(places: limits.connections)
         try await serve(
-            on: .hostname(listener.address, port: listener.port), called: "\(listener.address):\(listener.port)", roster: roster,
+            on: .hostname(address, port: listener.port), called: "\(address):\(listener.port)", roster: roster,
             server: .init { responder in
                 ConnectionGuard(
                     ChangingTLSChannel(

@@ -17,6 +17,7 @@ extension Routes {
         on(Endpoints.startNode, router) { _, path in try await operations.startNode(path.name()) }
         on(Endpoints.pauseNode, router) { request, path in try await operations.pauseNode(path.name(), request) }
         on(Endpoints.resumeNode, router) { body, path in try await operations.resumeNode(path.name(), body) }
+        on(Endpoints.fenceNode, router) { _, path in try await operations.fenceNode(path.name()) }
         on(Endpoints.confirmNodeOff, router) { _, path in try await operations.confirmNodeOff(path.name()) }
         on(Endpoints.shutDownCluster, router) { _, _ in try await operations.shutDownCluster() }
         on(Endpoints.updateCluster, router) { request, _ in try await operations.updateCluster(request) }

@@ -19,25 +19,27 @@ public struct WatchdogFolder: Hashable, Sendable {
     }
 
     /// The device counts: after so long without being fed it resets the host.
-    public func noteArmed(seconds: Int) throws(WatchdogError) { try write("\(seconds)", to: armed) }
+    public func noteArmed(seconds: Int) throws(WatchdogError) { try replaceFile(armed, with: "\(seconds)") }
     /// - Returns: Nil while it does not count. Says nothing of a process that has ended since.
-    public var armedSeconds: Int? {
-        guard let file = fopen(armed, "r") else { return nil }
-        defer { fclose(file) }
-        var text = [CChar](repeating: 0, count: 16)
-        let count = fread(&text, 1, 15, file)
-        return Int(String(decoding: text[..<count].map { UInt8(bitPattern: $0) }, as: UTF8.self))
-    }
+    public var armedSeconds: Int? { readNumber(from: armed) }
 
-    public func orderDisarming() throws(WatchdogError) { try write("", to: disarm) }
+    public func orderDisarming() throws(WatchdogError) { try replaceFile(disarm, with: "") }
     public var isToDisarm: Bool { access(disarm, F_OK) == 0 }
+}
 
-    private func write(_ text: String, to path: String) throws(WatchdogError) {
-        guard let file = fopen(path + ".new", "w") else { throw WatchdogError("\(path) cannot be written: \(problem())") }
-        let isWritten = fputs(text, file) >= 0
-        guard fclose(file) == 0, isWritten, rename(path + ".new", path) == 0 else {
-            throw WatchdogError("\(path) cannot be written: \(problem())")
-        }
+func readNumber(from path: String) -> Int? {
+    guard let file = fopen(path, "re") else { return nil }
+    defer { fclose(file) }
+    var text = [CChar](repeating: 0, count: 20)
+    let count = fread(&text, 1, text.count, file)
+    return Int(String(decoding: text[..<count].map { UInt8(bitPattern: $0) }, as: UTF8.self))
+}
+
+func replaceFile(_ path: String, with text: String) throws(WatchdogError) {
+    guard let file = fopen(path + ".new", "we") else { throw WatchdogError("\(path) cannot be written: \(problem())") }
+    let isWritten = fputs(text, file) >= 0
+    guard fclose(file) == 0, isWritten, rename(path + ".new", path) == 0 else {
+        throw WatchdogError("\(path) cannot be written: \(problem())")
     }
 }
 

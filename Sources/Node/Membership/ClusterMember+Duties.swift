@@ -17,10 +17,12 @@ extension ClusterMember {
                 var commands = duties(
                     of: settings.node, isLeaving: isLeaving, isLeader: leader == settings.node, ring: standing.ring,
                     newcomers: isNewcomer ? newcomers : [],
-                    hasWaited: .now - since >= .milliseconds(ClusterNode.longestAbsence), voters: votersPresent, levels: levels,
+                    hasWaited: .now - since >= .milliseconds(ClusterNode.longestAbsence), hadLostQuorum: quorumOutage.hasJustEnded,
+                    voters: votersPresent, levels: levels,
                     in: configuration)
                 // Its host was off for too short a time to be missed.
                 if isNewcomer, isPausedUntilUp { commands.append(endOfPause) }
+                if !isNodeMissing { quorumOutage.settle() }
                 settleIn()
                 if leader == settings.node {
                     let command = witnessWatch.due(
@@ -47,6 +49,9 @@ extension ClusterMember {
         }
     }
 
+    /// Whether a node that counts as up is not in the ring.
+    private var isNodeMissing: Bool { configuration.nodes.values.contains { $0.presence == .up && !standing.ring.contains($0.id) } }
+
     private var isPausedUntilUp: Bool {
         configuration.nodes[settings.node].map { $0.presence == .up && $0.isRestarting == true } ?? false
     }
@@ -60,8 +65,7 @@ extension ClusterMember {
 
     /// Once it is decided what became of those that are missing this node is no newcomer any more, however often its service starts.
     private func settleIn() {
-        guard isNewcomer, !isPausedUntilUp, configuration.nodes.values.allSatisfy({ $0.presence != .up || standing.ring.contains($0.id) })
-        else { return }
+        guard isNewcomer, !isPausedUntilUp, !isNodeMissing else { return }
         isNewcomer = false
         guard let file = settings.bootMark else { return }
         do { try DurableFile.replace(file, with: []) } catch {
@@ -84,15 +88,16 @@ extension ClusterMember {
 ///   - ring: Nodes of Corosync's ring, which has quorum.
 ///   - newcomers: Those of them that have not been part of an open cluster since they booted.
 ///   - hasWaited: Whether the cluster has been open for so long that after a power cut of all nobody else is to be expected.
+///   - hadLostQuorum: Whether this node has just regained quorum.
 ///   - voters: The replicas that count in the open epoch.
 func duties(
     of node: NodeID, isLeaving: Bool = false, isLeader: Bool, ring: [NodeID], newcomers: Set<NodeID> = [], hasWaited: Bool = false,
-    voters: VotersPresent, levels: [NodeID: Int] = [:], in state: ClusterState
+    hadLostQuorum: Bool = false, voters: VotersPresent, levels: [NodeID: Int] = [:], in state: ClusterState
 ) -> [ClusterCommand] {
     var commands: [ClusterCommand] = []
     if !isLeaving, let own = state.nodes[node], own.presence != .up { commands.append(.nodeUp(node: node)) }
     guard isLeader else { return commands }
-    commands += state.absences(ring: ring, newcomers: newcomers, hasWaited: hasWaited)
+    commands += state.absences(ring: ring, newcomers: newcomers, hasWaited: hasWaited, hadLostQuorum: hadLostQuorum)
     // Whoever replaced the witness is gone: the one that is there may vote again.
     for operation in state.operations.values where operation.kind == .replaceWitness && !ring.contains(operation.driver) {
         commands.append(.endOperation(id: operation.id, problem: "\(state.name(of: operation.driver)) was lost meanwhile."))

@@ -1,6 +1,5 @@
 import ClusterModel
 import ClusterRules
-import Corosync
 import Logging
 
 /// Whether Corosync on this node is alive, told by messages that this node sends to itself through the group.
@@ -9,7 +8,7 @@ import Logging
 /// said last must not be believed for longer than they need for that.
 extension ClusterMember {
     /// How long this ring waits for its token. More nodes are given more time, and ask less often: each message turns the token for all.
-    private var token: Duration { CorosyncConfiguration.Timing().token(nodes: configuration.nodes.count) }
+    private var token: Duration { configuration.ringToken }
     private var echoInterval: Duration { token / 2 }
     /// Less than what ends the old ring everywhere: the token's time and 1.2 times as much for consensus, counted from the last message that
     /// came through.

@@ -13,7 +13,11 @@ extension ClusterMember {
     /// And Corosync is left alone while rings change: a question that reaches it just then is not taken until the ring is done, and until
     /// then it does not sleep, with real-time priority (decision 0007).
     private var areLinksOfInterest: Bool {
-        standing.isRingDecided && configuration.nodes.values.contains { $0.addresses.rings.count > 1 }
+        standing.isRingDecided && hasSeveralLinks
+    }
+
+    private var hasSeveralLinks: Bool {
+        configuration.hasMigrationLink || configuration.nodes.values.contains { $0.addresses.rings.count > 1 }
     }
 
     func followLinks() async {
@@ -27,6 +31,8 @@ extension ClusterMember {
                     // Corosync is gone or hangs, which is told elsewhere; nothing is known of its links.
                     noted([])
                 }
+            } else if !hasSeveralLinks {
+                noted([])
             }
             // Ends early when cancelled, which the loop's condition sees.
             await pause(about: Self.linkInterval)

@@ -66,6 +66,7 @@ extension ClusterMember {
         witnessPort = port
         witnessWork = Inbox()
         port.newVotes(witnessVotes)
+        port.newTokenTimeout(configuration.tokenTimeout)
         port.newMode(witnessMode)
         if let arbitrationRing, !echo.isRingGone { port.newRing(arbitrationRing) } else { port.ringGone() }
     }
@@ -115,6 +116,7 @@ extension ClusterMember {
     /// Returns when the configuration wants another witness, or none; tells the one that is used what has changed.
     private func awaitOther(than witness: WitnessStatus) async {
         var (votes, mode) = (witnessVotes, witnessMode)
+        var token: Duration?
         var maintainedSince: ContinuousClock.Instant?
         var nextPeek = ContinuousClock.now
         var kept: KeptKey?
@@ -131,6 +133,10 @@ extension ClusterMember {
             if !standing.log.isOpen, nextPeek <= .now {
                 nextPeek = .now + .seconds(2)
                 if let table = await witnessPort?.peek(known: knownIfSealed), table.version > votes.version { witnessPort?.newVotes(table) }
+            }
+            if configuration.tokenTimeout != token {
+                token = configuration.tokenTimeout
+                witnessPort?.newTokenTimeout(configuration.tokenTimeout)
             }
             if witnessMode != mode {
                 mode = witnessMode

@@ -54,6 +54,9 @@ public actor ClusterMember {
         public var standing = MembershipStanding()
         /// Until when Corosync's last sign of life counts.
         fileprivate var provenUntil = ContinuousClock.now
+
+        /// Whether Corosync is late with its sign of life. That is the first hint of a failed node, well before a new ring forms.
+        public var isCorosyncLate: Bool { provenUntil - .now < state.ringToken * 5 / 4 }
     }
 
     /// While this node is in one.
@@ -87,6 +90,7 @@ public actor ClusterMember {
     var newcomers: Set<NodeID> = []
     /// Whether this node is one.
     var isNewcomer: Bool
+    var quorumOutage = QuorumOutage()
     /// For the history, as soon as it can be written.
     var notes: [EventNote] = []
     enum WitnessWork: Sendable {
@@ -190,6 +194,9 @@ public actor ClusterMember {
     func publish() {
         hasNews = true
         standing.hasQuorum = RingQuorum.holds(votequorum: standing.isQuorate, ring: standing.ring, tables: log.tables)
+        if standing.isRingDecided {
+            quorumOutage.note(hasQuorum: standing.hasQuorum, at: MonotonicClock.now, minimum: configuration.tokenTimeout)
+        }
         let standing = standing
         let state = view.withLock {
             $0.standing = standing

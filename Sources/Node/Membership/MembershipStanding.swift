@@ -1,5 +1,6 @@
 import ClusterModel
 import ClusterRules
+import Corosync
 
 /// Where a node stands in its cluster, all in one value: what `apus cluster status` shows and what machines are gated by.
 public struct MembershipStanding: Hashable, Sendable {
@@ -32,8 +33,11 @@ public struct MembershipStanding: Hashable, Sendable {
     public struct BrokenLink: Hashable, Sendable {
         /// The node at the other end.
         public var node: NodeID
-        /// 0 for the first cluster network, 1 for the second.
+        /// 0 for the first cluster network, 1 for the second, or the fallback link.
         public var link: Int
+
+        /// Whether it is the link on the migration network.
+        public var isOnMigrationNetwork: Bool { link == CorosyncConfiguration.fallbackLink }
     }
 
     public init() {}
@@ -49,6 +53,21 @@ public struct MembershipStanding: Hashable, Sendable {
     /// Either alone is not enough. Votequorum counts by a file that a node which was away may have in an old version; the log does not
     /// see at once that nodes of its epoch have left the ring.
     public var mayAct: Bool { isRingCertain && hasQuorum && log.isOpen }
+
+    /// The nodes that the first cluster network does not reach, each with its address on the best network that does.
+    public func fallbackAddresses(in state: ClusterState) -> [NodeName: String] {
+        // Older versions listen on the first cluster network only.
+        guard state.hasLevel(ClusterState.isolationLevel) else { return [:] }
+        return Dictionary(grouping: brokenLinks, by: \.node).reduce(into: [:]) { addresses, entry in
+            let broken = Set(entry.value.map(\.link))
+            guard broken.contains(0), let node = state.nodes[entry.key] else { return }
+            if node.addresses.rings.count > 1, !broken.contains(1) {
+                addresses[node.name] = node.addresses.rings[1]
+            } else if state.hasMigrationLink, !broken.contains(CorosyncConfiguration.fallbackLink) {
+                addresses[node.name] = node.addresses.migration
+            }
+        }
+    }
 
     /// The votes of a configuration that are present.
     ///
@@ -71,7 +90,7 @@ public struct MembershipStanding: Hashable, Sendable {
             return "Corosync on this node delivers nothing: it hangs, or the node is overloaded. Nothing starts until it does."
         }
         if log.isOpen, !isRingDecided { return "A new ring of Corosync formed, and quorum is not decided yet: nothing starts." }
-        if log.isOpen, !hasQuorum { return "Corosync says that this partition has no quorum: machines here are paused." }
+        if log.isOpen, !hasQuorum { return "Corosync says that this partition has no quorum." }
         return log.sentence(names: names)
     }
 }

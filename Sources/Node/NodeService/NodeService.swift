@@ -27,6 +27,7 @@ public struct NodeService: NodePart, Service {
     let disksSeen = Outlook<[SharedDiskStatus]>()
     private let membershipService: MembershipService?
     private let failover: FailoverCoordinator?
+    private let heartbeat: HeartbeatSupervisor?
     private let notifier: Notifier?
     private let backups: BackupCoordinator?
     private let hypervisorMonitor: HypervisorMonitor
@@ -70,6 +71,7 @@ public struct NodeService: NodePart, Service {
             cluster = FixedNodes(configuration: configuration)
             membershipService = nil
             failover = nil
+            heartbeat = nil
             notifier = nil
             backups = nil
             return
@@ -80,6 +82,7 @@ public struct NodeService: NodePart, Service {
         cluster = membership
         membershipService = membership
         self.failover = failover
+        heartbeat = HeartbeatSupervisor(tools: machineService.tools, context: context, volumes: volumes)
         notifier = Notifier(context: context, logger: logger)
         backups = BackupCoordinator(context: context, machines: machineService)
         try await context.open(for: membership, machineGroup: host.machineUser.groupID, now: Date(), logger: logger)
@@ -103,6 +106,7 @@ public struct NodeService: NodePart, Service {
                     group.addTask { await (storage.dataPath as? KernelDiskPath)?.run() }
                     group.addTask { await membershipService?.run() }
                     group.addTask { await failover?.run() }
+                    group.addTask { await heartbeat?.run() }
                     group.addTask { await notifier?.run() }
                     group.addTask { await backups?.run() }
                     group.addTask { await hypervisorMonitor.run() }

@@ -7,16 +7,17 @@ import Watchdog
 struct WatchdogCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "apus-watchdog",
-        abstract: "Feeds the watchdog of an Apus node while that has quorum.",
+        abstract: "Feeds the watchdog of an Apus node while the node has quorum or is isolated.",
         discussion: """
-            apusd starts it where node.yaml names a watchdog. It goes on when apusd ends. A host that is without quorum for as long as its \
-            watchdog waits is reset, and the other nodes count on that.
+            apusd starts it if node.yaml names a watchdog, and it keeps running when apusd exits. Without quorum it feeds the watchdog \
+            only while apus-heartbeat reaches the volumes and finds no reset request there. The other nodes rely on the reset.
             """, version: ApusVersion.current)
 
     @Option(help: "Where it tells that the watchdog counts, and is told to stop that.") var folder: String
     @Option(help: "The watchdog.") var device: String
     @Option(help: "How long the watchdog waits for food.") var seconds: Int
     @Option(help: "This node's number in Corosync.") var node: UInt16
+    @Option(help: "The file in which apus-heartbeat permits feeding without quorum.") var lease: String?
 
     func run() async throws {
         // A host that shuts down asks every process to end. Machines may run for longer than this one then.
@@ -26,12 +27,15 @@ struct WatchdogCommand: AsyncParsableCommand {
         try folder.noteArmed(seconds: device.seconds)
         print("the watchdog \(self.device) counts \(device.seconds) s")
         let quorum = QuorumWatch(node: node)
-        var hadQuorum: Bool?
+        let lease = lease.map(LeaseFile.init)
+        var wasFed: Bool?
         while !folder.isToDisarm {
-            let hasQuorum = await quorum.hasQuorum()
-            if hasQuorum { try device.feed() }
-            if hasQuorum != hadQuorum { print(hasQuorum ? "it is fed" : "it is not fed: this node has no quorum") }
-            hadQuorum = hasQuorum
+            let isFed = await quorum.hasQuorum() || lease?.isValid == true
+            if isFed { try device.feed() }
+            if isFed != wasFed {
+                print(isFed ? "feeding the watchdog" : "not feeding the watchdog: this node has neither quorum nor a lease")
+            }
+            wasFed = isFed
             fflush(nil)
             try await Task.sleep(for: .milliseconds(500))
         }

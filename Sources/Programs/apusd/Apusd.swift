@@ -74,9 +74,14 @@ struct Apusd: AsyncParsableCommand {
         let validation = await ValidationService(of: node, logger: logger)
         let orders = OrderBook(of: configuration.node)
         node.otherWork.add { await orders.tasks }
+        var fallbacks: [String] = []
+        if case .local(let settings) = content {
+            fallbacks = [settings.addresses.cluster2, configuration.ownAddress.migration].compactMap(\.self)
+        }
         let server = NodeServer(
             node: node.parts, validation: validation, socketPath: configuration.directories.apiSocket,
-            cluster: .init(address: configuration.ownAddress.cluster, port: configuration.apiPort, identity: identity),
+            cluster: .init(
+                address: configuration.ownAddress.cluster, fallbackAddresses: fallbacks, port: configuration.apiPort, identity: identity),
             version: ApusVersion.current, logger: logger, orders: orders, refusal: { [context] holder in context?.refusal(of: holder) },
             onListening: { [logger] _ in logger.notice("ready", metadata: ["socket": "\(configuration.directories.apiSocket)"]) })
         var services: [ServiceGroupConfiguration.ServiceConfiguration] = [

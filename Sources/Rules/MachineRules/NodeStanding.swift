@@ -10,6 +10,8 @@ public struct PartitionFacts: Hashable, Sendable {
     public var isEpochOpen: Bool
     /// Another node has taken this one's right to write: it has quorum, whatever is known here, and may run the machines by now.
     public var isFenced = false
+    /// Whether the storage heartbeat lets VMs run without quorum.
+    public var lease = HeartbeatLease.State.unused
     public init(isQuorate: Bool, isRingDecided: Bool, isEpochOpen: Bool) {
         self.isQuorate = isQuorate
         self.isRingDecided = isRingDecided
@@ -38,6 +40,8 @@ public struct NodeStanding: Hashable, Sendable {
         case open
         /// A new ring, or no epoch yet. Nothing starts; what runs goes on.
         case undecided(since: Duration)
+        /// Quorum is lost, but the storage heartbeat keeps the other nodes from fencing this one. Nothing starts; what runs goes on.
+        case isolated
         /// Quorum is lost: processors stand, memory is kept.
         case lost(since: Duration)
         /// It has been lost for so long, in seconds, that machines end.
@@ -49,19 +53,32 @@ public struct NodeStanding: Hashable, Sendable {
     /// A node begins without knowing anything.
     public init(now: Duration) { phase = .undecided(since: now) }
 
-    /// - Parameter secondsUntilStop: How long machines are held without quorum before they end.
-    public mutating func step(_ facts: PartitionFacts, now: Duration, secondsUntilStop: Int) {
+    /// Whether the service has just started and is still looking for its cluster.
+    public var isStarting: Bool { if case .undecided = phase { !hasBeenOpen } else { false } }
+
+    /// - Parameter secondsUntilStop: How long VMs stay paused without quorum before they are stopped; nil for no limit.
+    public mutating func step(_ facts: PartitionFacts, now: Duration, secondsUntilStop: Int?) {
         if facts.isOpen {
             (phase, hasBeenOpen) = (.open, true)
             return
         }
+        let hasLease = facts.lease == .valid && !facts.isFenced
         if phase == .open { phase = .undecided(since: now) }
-        if case .undecided(let since) = phase, now - since >= patience(facts) { phase = .lost(since: now) }
-        if case .lost(let since) = phase, now - since >= .seconds(secondsUntilStop) { phase = .givenUp(after: secondsUntilStop) }
+        switch phase {
+        case .undecided(let since) where now - since >= patience(facts): phase = hasLease ? .isolated : .lost(since: now)
+        case .isolated where !hasLease: phase = .lost(since: now)
+        case .lost where hasLease: phase = .isolated
+        default: break
+        }
+        if case .lost(let since) = phase, let secondsUntilStop, now - since >= .seconds(secondsUntilStop) {
+            phase = .givenUp(after: secondsUntilStop)
+        }
     }
 
     private func patience(_ facts: PartitionFacts) -> Duration {
         if facts.isLost { return .zero }
-        return hasBeenOpen ? Self.undecidedLimit : Self.startLimit
+        guard hasBeenOpen else { return Self.startLimit }
+        // A majority that this node is not part of starts its VMs as soon as the lease has expired.
+        return facts.lease == .expired && !facts.isRingDecided ? .zero : Self.undecidedLimit
     }
 }

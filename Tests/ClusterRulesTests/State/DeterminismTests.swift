@@ -92,7 +92,7 @@ struct DeterminismTests {
         let number = Int.random(in: 1...4, using: &generator)
         let name = VMName(unchecked: "vm\(number)")
         let receiver = ReceiverName(unchecked: "ops\(number % 3)")
-        switch Int.random(in: 0..<36, using: &generator) {
+        switch Int.random(in: 0..<40, using: &generator) {
         case 0: return .addNode(node: StateFixture.newNode(node.rawValue))
         case 1: return .evictNode(node: node, reason: "r")
         case 2, 3: return .nodeUp(node: node)
@@ -147,6 +147,13 @@ struct DeterminismTests {
             return .beginUpdate(
                 update: ClusterUpdate(id: StateFixture.uuid(number), nodes: nodes, packages: nil, beganAt: WallTime(milliseconds: 1)))
         case 32: return number == 1 ? .endUpdate(problem: "p") : .nodeUpdated(node: node)
+        case 36: return .nodeLate(node: node)
+        case 37: return .setIsolated(node: node, loss: nil, isIsolated: number > 1)
+        case 38: return .requestFence(node: node)
+        case 39:
+            var settings = ResilienceSettings()
+            settings.tokenMilliseconds = number * 1_500
+            return .setResilience(settings: settings)
         case 33: return .setMemoryPromise(percent: number * 50 - 50)
         case 34:
             let plan = BackupPlanName(unchecked: "plan\(number % 2)")

@@ -19,14 +19,16 @@ struct FailureStormTests {
     private static let seed = environment["APUS_SEED"].flatMap(UInt64.init) ?? 1
     private static let length = Duration.seconds((environment["APUS_MINUTES"].flatMap(Double.init) ?? 0.5) * 60)
 
-    @Test("whatever fails, in whatever order: the journals are whole, and have one writer at a time", .timeLimit(.minutes(60)))
+    @Test("whatever fails, in whatever order: the journals are whole, and have one writer at a time", .timeLimit(.minutes(240)))
     func storm() async throws {
         print("    Seed \(Self.seed), \(Self.length); to replay: make storm SEED=\(Self.seed) MINUTES=\(Self.length / .seconds(60))")
         try await labPrefix.takeDownOrphans()
         let prefix = labPrefix.own
         do {
             let array = BadArray()
-            let stage = try await ClusterStage.build(prefix: prefix, nodes: 2, hasWitness: true) { try await array.stand(before: $0) }
+            let stage = try await ClusterStage.build(prefix: prefix, nodes: 2, hasWitness: true, usesMigrationNetwork: true) {
+                try await array.stand(before: $0)
+            }
             try await stage.settle()
             try await GuestMachine.prepare(stage)
             let machines = [GuestMachine(stage, number: 1), GuestMachine(stage, number: 2, isThin: true)]
@@ -122,10 +124,11 @@ struct FaultPlan: Sendable {
 enum Fault: CaseIterable, Sendable {
     case power, freeze, cluster, storage, silentStorage, allNetworks, target, dataPath, service, corosync
     case slowWrites, lateAnswers, lostAnswers, doubledAnswers, stall, drop, reset
+    case isolation, hungService, heartbeat
 
     var pullsPlug: Bool {
         switch self {
-        case .power, .cluster, .storage, .silentStorage, .allNetworks: true
+        case .power, .cluster, .storage, .silentStorage, .allNetworks, .isolation: true
         default: false
         }
     }
@@ -150,6 +153,11 @@ enum Fault: CaseIterable, Sendable {
         case .storage: return try await cut([.storage])
         case .silentStorage: return try await cut([.storage], isSilent: true)
         case .allNetworks: return try await cut(LabNetwork.ofNode)
+        case .isolation: return try await cut([.cluster, .migration], isSilent: true)
+        case .hungService:
+            node.signal(SIGSTOP, processesNamed: "apusd")
+            return { node.signal(SIGCONT, processesNamed: "apusd") }
+        case .heartbeat: _ = node.signal(SIGKILL, processesNamed: "apus-heartbeat")
         case .target: try await lab.restartSAN()
         case .dataPath: _ = node.signal(SIGKILL, processesNamed: "apus-diskd")
         case .service: _ = node.signal(SIGKILL, processesNamed: "apusd")

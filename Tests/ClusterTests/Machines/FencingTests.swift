@@ -48,6 +48,8 @@ struct FencingTests {
         #expect(refused.allSatisfy { $0.isOn == nil && $0.problem?.contains("mistaken") == false }, "\(refused)")
 
         try await victim.cut(.cluster)
+        try await stage.wait(untilIsolated: Self.n2, seenFrom: Self.n1)
+        _ = try await client.fenceNode(Self.n2)
         let start = ContinuousClock.now
         var events: [ClusterEvent] = []
         let isTold = try await eventually(within: 60, every: 200) {
@@ -72,7 +74,7 @@ struct FencingTests {
         if !runs { throw Unexpected("It is not started: \(events.suffix(5))") }
         Timetable.note("switched off, and its machine started elsewhere", after: ContinuousClock.now - corrected)
         let fence = events.last { $0.kind == .nodeFenced }
-        #expect(fence?.cause?.hasPrefix("fence_ipmilan on n") == true, "\(String(describing: fence))")
+        #expect(fence?.cause?.contains("fence_ipmilan on n") == true, "\(String(describing: fence))")
     }
 
     /// Its machine runs on one of the two nodes that are left; the third returns, so that there is quorum without that one.
@@ -95,6 +97,11 @@ struct FencingTests {
             #expect(victim.isRunning)
 
             try await victim.cut(.cluster)
+            try await stage.wait(untilIsolated: name, seenFrom: Self.n2)
+            // Longer than the watchdog waits.
+            try await Task.sleep(for: .seconds(12))
+            try #require(victim.isRunning, "An isolated host was reset.")
+            _ = try await client.fenceNode(name)
             let start = ContinuousClock.now
             let runs = try await eventually(within: 90) {
                 try [Self.n1, Self.n2, Self.n3].contains { try $0 != name && !machine.processes(on: $0).isEmpty }

@@ -14,10 +14,6 @@ import Testing
 struct MachineTests {
     /// A node's ring has to break, votequorum and the witness to decide, and a slow machine takes its time.
     private static let untilPaused = 120.0
-    /// A node that is cut off has lost its disks before its machine is started elsewhere, and learns that within half a second.
-    private static let noticing = Duration.seconds(2)
-    /// One that is cut off from its disks, too, learns it from the silence of its ring: after 4 s, and later where others use the processors.
-    private static let noticingAlone = Duration.seconds(10)
 
     @Test("a machine moves live and quick; log, disk and both nodes agree", .timeLimit(.minutes(3)))
     func moves() async throws {
@@ -39,41 +35,6 @@ struct MachineTests {
         let events = try await machine.client(ClusterStage.n2).events(after: 0)
         #expect(events.filter { $0.kind == .machineMoved }.count >= 2)
         try await checkJournal(machine)
-    }
-
-    @Test("the cluster is cut: the side with quorum fences the other one and starts its machine, once", .timeLimit(.minutes(5)))
-    func cutOff() async throws {
-        let machine = try MachinesTrait.get()
-        let winner = GuestMachine(machine.stage, number: 2)
-        // The holder of the witness goes on; the guest on the other node is the one that is started anew there.
-        let holder = try await holder(machine)
-        let loser = other(holder)
-        try await machine.bring(to: loser)
-        try await winner.create(on: holder)
-        _ = try await winner.client(holder).startMachine(winner.name)
-        try await winner.waitForGuest()
-        let process = try winner.processes(on: holder)
-        try await RunWatcher.during(winner) { winning in
-            try await RunWatcher.during(machine, overlapping: Self.noticing) { watch in
-                try await machine.stage.node(ClusterStage.n2).cut(.cluster)
-                let isStarted = try await eventually(within: Self.untilPaused) {
-                    watch.isRunning(on: holder) && !watch.isRunning(on: loser)
-                }
-                if !isStarted { throw Unexpected("\(await machine.story()); seen running: \(watch.runs)") }
-                #expect(winning.isRunning(on: holder))
-                try await machine.stage.node(ClusterStage.n2).restore(.cluster)
-                try await machine.stage.settle()
-                #expect(try await machine.settle().node == holder)
-            }
-        }
-        #expect(try winner.processes(on: holder) == process, "it was started anew")
-        let told = try await eventually(within: 60) {
-            try await machine.client(holder).events(after: 0).contains { $0.sentence == "web1 failed over from \(loser) to \(holder)." }
-        }
-        #expect(told)
-        try await checkJournal(machine)
-        try await checkJournal(winner)
-        try await winner.delete()
     }
 
     @Test(
@@ -136,17 +97,18 @@ struct MachineTests {
         let holder = try await holder(machine)
         let source = who.hasPrefix("the source") ? holder : other(holder)
         try await machine.bring(to: source)
-        try await RunWatcher.during(machine, overlapping: Self.noticing) { watch in
+        try await RunWatcher.during(machine) { watch in
             let (_, held) = try await machine.hold(moment, movingTo: other(source))
             try await machine.stage.node(ClusterStage.n2).cut(.cluster)
             // Within the second in which nobody has noticed yet.
             try held.release()
-            // Moved, or started anew from its disk: the side with quorum has it.
-            let runs = try await eventually(within: Self.untilPaused) { watch.isRunning(on: holder) && !watch.isRunning(on: other(holder)) }
+            try await machine.stage.wait(open: [holder], closed: [other(holder)])
+            // It has moved, stayed on its isolated source, or was paused there and has failed over.
+            let runs = try await eventually(within: Self.untilPaused) { watch.isRunning }
             if !runs { throw Unexpected("\(await machine.story()); seen running: \(watch.runs)") }
             try await machine.stage.node(ClusterStage.n2).restore(.cluster)
             try await machine.stage.settle()
-            #expect(try await machine.settle().node == holder)
+            _ = try await machine.settle()
         }
         try await checkJournal(machine)
     }
@@ -227,7 +189,7 @@ struct MachineTests {
         let source = other(holder)
         try await machine.bring(to: source)
         let node = try machine.stage.node(source)
-        try await RunWatcher.during(machine, overlapping: Self.noticingAlone) { watch in
+        try await RunWatcher.during(machine) { watch in
             let migration = try await machine.start(to: holder, bandwidth: 8_000_000)
             try await Task.sleep(for: .seconds(1))
             for network in LabNetwork.ofNode { try await node.cut(network) }

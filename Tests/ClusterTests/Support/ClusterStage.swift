@@ -19,16 +19,36 @@ final class ClusterStage: Sendable {
 
     static func get() throws -> ClusterStage { try #require(current, "This test runs without its lab.") }
 
-    /// - Parameter prepare: What is done to the lab before its nodes form the cluster.
+    /// - Parameters:
+    ///   - usesMigrationNetwork: Keeps the default fallback. Without it, a cut of the cluster network partitions the cluster.
+    ///   - prepare: What is done to the lab before its nodes form the cluster.
     static func build(
-        prefix: String, nodes: Int, hasWitness: Bool, links: Int = 1, tools: LabTools? = nil,
+        prefix: String, nodes: Int, hasWitness: Bool, links: Int = 1, usesMigrationNetwork: Bool = false, tools: LabTools? = nil,
         _ prepare: (Lab) async throws -> Void = { _ in }
     ) async throws -> ClusterStage {
         let description = try LabDescription(prefix: prefix, nodeCount: nodes, clusterLinks: links, owner: getpid())
         let lab = try await LabBuilder(description, tools: tools ?? .find(), nodes: .unjoined, serviceSeconds: 90).up()
         try await prepare(lab)
         try await lab.formCluster(witness: hasWitness ? .disk(try await lab.diskID(lun: 1)) : .none)
-        return ClusterStage(lab, hasWitness: hasWitness)
+        let stage = ClusterStage(lab, hasWitness: hasWitness)
+        // The setting is accepted once all nodes have reported their level.
+        try await stage.wait(until: "the level is raised", of: [stage.nodes[0]]) { $0.values.first?.usesMigrationNetwork == true }
+        if !usesMigrationNetwork { try await stage.setQuorum { $0.usesMigrationNetwork = false } }
+        return stage
+    }
+
+    /// Changes quorum settings through the first node.
+    func setQuorum(_ change: (inout SetQuorumRequest) -> Void) async throws {
+        var request = SetQuorumRequest()
+        change(&request)
+        _ = try await client(of: nodes[0]).waiting(.seconds(30)).setQuorum(request)
+    }
+
+    /// Waits until one node reports another one, or itself, as isolated.
+    func wait(untilIsolated node: NodeName, seenFrom observer: NodeName) async throws {
+        try await wait(until: "\(observer) reports \(node) as isolated", of: [observer]) { seen in
+            seen[observer]?.nodes.first { $0.name == node }?.state == .isolated
+        }
     }
 
     private init(_ lab: Lab, hasWitness: Bool) {

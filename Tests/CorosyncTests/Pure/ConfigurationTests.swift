@@ -102,6 +102,17 @@ struct ConfigurationTests {
         #expect(CorosyncConfiguration.isOurs(try configuration.text()))
     }
 
+    @Test("The fallback link has the lowest priority, reads back the same, and is on all nodes or none", arguments: [1, 2])
+    func fallbackLink(links: Int) throws {
+        var configuration = sample(links: links)
+        for index in configuration.nodes.indices { configuration.nodes[index].fallbackAddress = "10.99.0.\(index + 1)" }
+        let text = try configuration.text()
+        #expect(text.contains("ring3_addr: 10.99.0.2\n") && text.ranges(of: "knet_link_priority: 0").count == 1)
+        #expect(try CorosyncConfiguration(parsing: text) == configuration)
+        configuration.nodes[1].fallbackAddress = nil
+        #expect(configuration.problems().count == 1)
+    }
+
     @Test("IPv6 addresses read back the same")
     func roundTripIPv6() throws {
         var configuration = sample(nodes: 2)

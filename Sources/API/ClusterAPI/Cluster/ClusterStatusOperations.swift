@@ -39,6 +39,16 @@ public struct ClusterStatusReport: Hashable, Sendable, Codable {
     public var isModelAutomatic: Bool
     public var isDynamic: Bool
     public var secondsUntilStop: Int
+    /// Whether ``secondsUntilStop`` applies; nil from an older version, where it does.
+    public var stopsPausedVMs: Bool?
+    /// Whether the node that was asked has no quorum and keeps its VMs running; nil from an older version.
+    public var isIsolated: Bool?
+    /// How long a node may stay isolated before it is fenced; nil for no limit.
+    public var isolationLimitSeconds: Int?
+    /// Corosync's token timeout for two nodes; nil from an older version.
+    public var tokenMilliseconds: Int?
+    /// Whether the cluster may fall back to the migration network; nil from an older version.
+    public var usesMigrationNetwork: Bool?
     public var votesPresent: Int
     public var votesNeeded: Int
     public var votesTotal: Int
@@ -130,6 +140,16 @@ public struct SetQuorumRequest: Hashable, Sendable, Codable {
     public var secondsUntilStop: Int?
     /// Take the witness out of the count, for work on the array, or back into it.
     public var isWitnessInMaintenance: Bool?
+    /// false removes the limit of ``secondsUntilStop``.
+    public var stopsPausedVMs: Bool?
+    /// Sets the time after which an isolated node is fenced.
+    public var isolationLimitSeconds: Int?
+    /// false removes the isolation limit.
+    public var hasIsolationLimit: Bool?
+    /// Sets Corosync's token timeout.
+    public var tokenMilliseconds: Int?
+    /// Enables or disables the fallback to the migration network.
+    public var usesMigrationNetwork: Bool?
     public init(
         model: QuorumModel? = nil, isModelAutomatic: Bool? = nil, isDynamic: Bool? = nil, secondsUntilStop: Int? = nil,
         isWitnessInMaintenance: Bool? = nil
@@ -139,6 +159,28 @@ public struct SetQuorumRequest: Hashable, Sendable, Codable {
         self.isDynamic = isDynamic
         self.secondsUntilStop = secondsUntilStop
         self.isWitnessInMaintenance = isWitnessInMaintenance
+    }
+
+    /// Why the fields contradict each other; nil if they do not.
+    public var problem: String? {
+        if let hasIsolationLimit, hasIsolationLimit != (isolationLimitSeconds != nil) {
+            return "Set an isolation limit with isolationLimitSeconds, or remove it with hasIsolationLimit: false, but not both."
+        }
+        return stopsPausedVMs == false && secondsUntilStop != nil
+            ? "Set a pause limit with secondsUntilStop, or remove it with stopsPausedVMs: false, but not both." : nil
+    }
+
+    /// The resilience settings after this request; nil if they do not change.
+    public func resilience(changing state: ClusterState) -> ResilienceSettings? {
+        let before = state.quorum.resilience ?? ResilienceSettings()
+        var settings = before
+        // Below that level the pause limit always applies.
+        let setsPauseLimit = secondsUntilStop != nil && state.hasLevel(ClusterState.isolationLevel)
+        settings.stopsPausedVMs = stopsPausedVMs ?? (setsPauseLimit ? true : before.stopsPausedVMs)
+        settings.isolationLimitSeconds = hasIsolationLimit == false ? nil : isolationLimitSeconds ?? before.isolationLimitSeconds
+        settings.tokenMilliseconds = tokenMilliseconds ?? before.tokenMilliseconds
+        settings.usesMigrationNetwork = usesMigrationNetwork ?? before.usesMigrationNetwork
+        return settings == before ? nil : settings
     }
 
     /// Why it cannot be so: where the witness alone decides, nobody would without it.

@@ -21,6 +21,8 @@ public protocol FormingOperations: Sendable {
     func resumeNode(_ node: NodeName, _ request: ResumeNodeRequest) async throws(APIError) -> ClusterChange
     /// An operator vouches that a lost node is off: its machines are started elsewhere.
     func confirmNodeOff(_ node: NodeName) async throws(APIError) -> ClusterChange
+    /// Fences a node that is cut off from the cluster, even if it is isolated. Its VMs restart on other nodes.
+    func fenceNode(_ node: NodeName) async throws(APIError) -> ClusterChange
     func destroyCluster(_ request: DestroyClusterRequest) async throws(APIError) -> ClusterChange
     /// The same change again and again while it goes on, ending with one that has an outcome.
     func followChange(_ id: UUID) async throws(APIError) -> AsyncThrowingStream<ClusterChange, any Error>

@@ -185,6 +185,10 @@ public enum Endpoints {
         .post, "/v1/nodes/{name}/confirm-off", "Vouch that a lost node is off, so that its machines start elsewhere", for: .operators,
         role: .administrator,
         deadline: .seconds(30))
+    /// `apus node fence`.
+    public static let fenceNode = Endpoint<NoContent, ClusterChange>(
+        .post, "/v1/nodes/{name}/fence", "Fence an isolated node, so that its VMs restart on other nodes", for: .operators,
+        role: .administrator, deadline: .seconds(30))
     public static let balance = Endpoint<NoContent, [BalanceMove]>(
         .get, "/v1/cluster/balance", "Moves that would use the nodes more evenly; nothing is moved", for: .operators, deadline: .seconds(10)
     )
@@ -427,6 +431,7 @@ public enum Endpoints {
             recoverIncoming.description, discardIncoming.description, fence.description, openLinkTest.description,
             membership.description, makeToken.description, createCluster.description, addNode.description, evictNode.description,
             stopNode.description, startNode.description, pauseNode.description, resumeNode.description, confirmNodeOff.description,
+            fenceNode.description,
             balance.description,
             shutDownCluster.description, updateCluster.description, updateStatus.description, cancelUpdate.description,
             hostUpdate.description, workOnHost.description,

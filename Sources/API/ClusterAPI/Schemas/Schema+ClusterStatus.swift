@@ -27,7 +27,11 @@ extension ClusterStatusReport: Described {
             "node": "the one that was asked",
             "isOpen": "whether its partition may run machines and change things",
             "leader": "the node that gives changes their order",
-            "secondsUntilStop": "how long machines without quorum stay paused before they are stopped",
+            "secondsUntilStop": "how long VMs stay paused without quorum before they are stopped, unless stopsPausedVMs is false",
+            "isIsolated": "whether the node that was asked has no quorum and keeps its VMs running",
+            "isolationLimitSeconds": "how long a node may stay isolated before it is fenced; absent for no limit",
+            "tokenMilliseconds": "Corosync's token timeout for two nodes",
+            "usesMigrationNetwork": "whether the cluster may fall back to the migration network",
             "tolerance": "what may fail next",
             "shortages": "machines that would stay down if a node were lost",
             "memoryPercent": "how much of its memory each host may promise to guests",
@@ -39,6 +43,10 @@ extension SetQuorumRequest: Described {
     public static var notes: [String: Note] {
         [
             "secondsUntilStop": "at most 86400",
+            "stopsPausedVMs": "false removes the limit of secondsUntilStop",
+            "isolationLimitSeconds": "0 to 604800; with 0, a node without quorum pauses its VMs at once",
+            "hasIsolationLimit": "false removes the isolation limit",
+            "tokenMilliseconds": "1000 to 5000",
             "isWitnessInMaintenance": "out of the count, for work on the array",
         ]
     }

@@ -62,6 +62,7 @@ extension CorosyncConfiguration {
         if let second = reader.section.value("ring1_addr") { addresses.append(second) }
         return Node(
             id: CorosyncNodeID(rawValue: try reader.number("nodeid")), name: name, addresses: addresses,
+            fallbackAddress: reader.section.value("ring\(fallbackLink)_addr"),
             votes: try reader.number("quorum_votes"))
     }
 

@@ -26,13 +26,13 @@ extension CorosyncConfiguration {
             "token: \(timing.token.milliseconds)", "token_coefficient: \(timing.tokenCoefficient.milliseconds)",
         ]
         if let rounds = timing.roundsBeforeRest { lines.append("seqno_unchanged_const: \(rounds)") }
-        for link in 0..<linkCount {
+        for link in Array(0..<linkCount) + (hasFallbackLink ? [Self.fallbackLink] : []) {
             lines += Self.inner(
                 "interface",
                 [
                     "linknumber: \(link)", "knet_ping_interval: \(timing.pingInterval.milliseconds)",
                     "knet_ping_timeout: \(timing.pingTimeout.milliseconds)",
-                ])
+                ] + (link == Self.fallbackLink ? ["knet_link_priority: 0"] : []))
         }
         return lines
     }
@@ -51,8 +51,9 @@ extension CorosyncConfiguration {
     }
 
     private func nodeLines(_ node: Node) -> [String] {
-        ["nodeid: \(node.id)", "name: \(node.name)", "quorum_votes: \(node.votes)"]
-            + node.addresses.enumerated().map { "ring\($0.offset)_addr: \($0.element)" }
+        let fallback = node.fallbackAddress.map { ["ring\(Self.fallbackLink)_addr: \($0)"] } ?? []
+        return ["nodeid: \(node.id)", "name: \(node.name)", "quorum_votes: \(node.votes)"]
+            + node.addresses.enumerated().map { "ring\($0.offset)_addr: \($0.element)" } + fallback
     }
 
     private static func section(_ name: String, _ lines: [String]) -> String {

@@ -53,11 +53,14 @@ extension CorosyncConfiguration {
         for node in nodes where !(1...2).contains(node.addresses.count) || node.addresses.count != linkCount {
             problems.append("Node \(node.name) has \(node.addresses.count) addresses; all nodes have one, or all have two.")
         }
+        if nodes.contains(where: { ($0.fallbackAddress != nil) != hasFallbackLink }) {
+            problems.append("All nodes must have an address on the fallback link, or none.")
+        }
         var users: [IPAddress: NodeName] = [:]
-        for link in 0..<min(2, linkCount) {
+        for link in Array(0..<min(2, linkCount)) + [Self.fallbackLink] {
             var families: Set<Int32> = []
-            for node in nodes where node.addresses.indices.contains(link) {
-                let text = node.addresses[link]
+            for node in nodes {
+                guard let text = link == Self.fallbackLink ? node.fallbackAddress : node.addresses.dropFirst(link).first else { continue }
                 guard let address = IPAddress(text) else {
                     problems.append(
                         "\"\(text)\" of node \(node.name) is no IP address. Names are not used: they need a name server at boot.")
@@ -110,7 +113,7 @@ extension CorosyncConfiguration {
             problems.append("The links' ping timeout must be between 0.6 s and 60 s: knet looks every 0.2 s, and with less links flap.")
         } else if timing.pingTimeout < timing.pingInterval * 2 {
             problems.append("The links' ping timeout must be at least twice the interval.")
-        } else if linkCount > 1, timing.pingTimeout >= timing.token {
+        } else if linkCount > 1 || hasFallbackLink, timing.pingTimeout >= timing.token {
             // Measured with a token of 0.3 s and a ping timeout of 0.8 s: the node was lost before knet changed to the other link.
             problems.append("With two links their ping timeout must be below the token timeout, or one lost link costs the membership.")
         }

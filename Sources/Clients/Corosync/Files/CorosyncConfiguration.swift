@@ -12,9 +12,12 @@ public struct CorosyncConfiguration: Hashable, Sendable {
         public var name: NodeName
         /// One IP address for each link: one or two, in the same order on all nodes.
         public var addresses: [String]
+        /// The address of ``CorosyncConfiguration/fallbackLink``. All nodes have one, or none has.
+        public var fallbackAddress: String?
         public var votes: UInt32
 
-        public init(id: CorosyncNodeID, name: NodeName, addresses: [String], votes: UInt32 = 1) {
+        public init(id: CorosyncNodeID, name: NodeName, addresses: [String], fallbackAddress: String? = nil, votes: UInt32 = 1) {
+            self.fallbackAddress = fallbackAddress
             self.id = id
             self.name = name
             self.addresses = addresses
@@ -75,6 +78,10 @@ public struct CorosyncConfiguration: Hashable, Sendable {
     public static let deviceModel = "apus-disk"
 
     public var linkCount: Int { nodes.first?.addresses.count ?? 0 }
+
+    /// The link that Corosync uses only while all others are down. Its UDP port is 5408; Apus itself uses that of link 2.
+    public static let fallbackLink = 3
+    var hasFallbackLink: Bool { nodes.first?.fallbackAddress != nil }
 
     /// Whether this is the other one as version 0.2.0 wrote it, without ``Timing/roundsBeforeRest``. It is replaced without a new version:
     /// Corosync need not read it before it is started again.

@@ -3,7 +3,7 @@ import CCorosync
 /// One cluster link from this node to another, as knet sees it.
 public struct LinkStatus: Hashable, Sendable, Codable {
     public var node: CorosyncNodeID
-    /// 0 or 1.
+    /// 0, 1 or ``CorosyncConfiguration/fallbackLink``.
     public var link: Int
     /// Turns false about 1 s after a link went dead with Apus's settings; up to 2.6 s when it had come up only seconds before.
     public var isConnected: Bool

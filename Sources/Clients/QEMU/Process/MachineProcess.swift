@@ -62,6 +62,9 @@ public struct MachineProcess: Sendable {
 
     public var hasEnded: Bool { handle.hasEnded }
 
+    /// Stops or continues the whole process with a signal. That needs no monitor, and a suspended QEMU does not answer its monitor.
+    public func setSuspended(_ isSuspended: Bool) { handle.send(isSuspended ? SIGSTOP : SIGCONT) }
+
     /// Returns when the process has ended, or when the task is cancelled.
     public func waitForEnd() async { await handle.waitForEnd() }
 

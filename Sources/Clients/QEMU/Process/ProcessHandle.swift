@@ -78,6 +78,9 @@ final class ProcessHandle: Sendable {
     /// SIGKILL; nothing happens when it has ended.
     func kill() { _ = cprocess_pidfd_signal(descriptor, SIGKILL) }
 
+    /// Does nothing if the process has exited.
+    func send(_ signal: Int32) { _ = cprocess_pidfd_signal(descriptor, signal) }
+
     func end() async {
         kill()
         await waitForEnd()

@@ -1,3 +1,4 @@
+import ClusterModel
 import Foundation
 
 /// Where things are on a Cluster Shared Volume.
@@ -6,6 +7,8 @@ import Foundation
 ///     1 MiB                partition "apus-metadata", 16 MiB:
 ///       + 0, + 4 KiB         two slots of the volume header
 ///       + 1 MiB              ownership records: 1,024 slots, two copies each, 4 KiB apart
+///       + 9 MiB              storage heartbeats: 896 slots, 4 KiB apart
+///       + 12.5 MiB           reset requests: 896 slots, 4 KiB apart
 ///     17 MiB...            extents, one partition each, on whole MiB
 ///     last MiB             backup GPT entries and header
 ///
@@ -29,6 +32,8 @@ enum VolumeLayout {
 
     static func headerOffset(slot: Int) -> UInt64 { metadataOffset + UInt64(slot) * stride }
     static func ownershipOffset(slot: Int, copy: Int) -> UInt64 { ownershipOffset + UInt64(slot * 2 + copy) * stride }
+    static func heartbeatOffset(slot: Int) -> UInt64 { ownershipOffset + ownershipByteCount + UInt64(slot) * stride }
+    static func resetRequestOffset(slot: Int) -> UInt64 { heartbeatOffset(slot: StorageHeartbeat.slotCount + slot) }
 
     /// The table of a new volume.
     static func newTable(blockByteCount: Int, blockCount: UInt64) -> PartitionTable {

@@ -23,6 +23,25 @@ extension CorosyncConfiguration {
                 Node(
                     id: CorosyncNodeID(rawValue: UInt32(node.id.rawValue)), name: node.name, addresses: node.addresses.rings,
                     votes: UInt32(clamping: target.nodeVotes[node.id, default: 0]))
-            }, witness: witness)
+            }, witness: witness, timing: Timing(of: state))
+        guard state.hasMigrationLink else { return }
+        var withFallback = self
+        for (index, node) in nodes.enumerated() {
+            withFallback.nodes[index].fallbackAddress = state.node(named: node.name)?.addresses.migration
+        }
+        // An address that Corosync cannot use must not block every later change of the file.
+        if withFallback.problems().isEmpty { self = withFallback }
     }
+}
+
+extension CorosyncConfiguration.Timing {
+    init(of state: ClusterState) {
+        self.init()
+        token = state.tokenTimeout
+    }
+}
+
+extension ClusterState {
+    /// Corosync's token timeout for the current number of nodes.
+    var ringToken: Duration { CorosyncConfiguration.Timing(of: self).token(nodes: nodes.count) }
 }

@@ -89,6 +89,7 @@ public actor WitnessArbiter {
     /// Corosync of this node is gone, or hangs.
     public func ringIsGone() { feed(.ringGone) }
     public func votesChanged(_ votes: VoteTable) { feed(.votes(votes)) }
+    func tokenTimeoutChanged(_ token: Duration) { feed(.tokenTimeout(token)) }
     public func modeChanged(_ mode: ArbitrationMode) { feed(.mode(mode)) }
     /// The operator forces quorum on this partition.
     public func forceTakeover() { feed(.force) }

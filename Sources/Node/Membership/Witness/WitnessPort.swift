@@ -39,6 +39,7 @@ public final class WitnessPort: Sendable {
     /// Corosync of this node is gone, or hangs.
     public func ringGone() { order { await $0.ringIsGone() } }
     public func newVotes(_ votes: VoteTable) { order { await $0.votesChanged(votes) } }
+    func newTokenTimeout(_ token: Duration) { order { await $0.tokenTimeoutChanged(token) } }
     public func newMode(_ mode: ArbitrationMode) { order { await $0.modeChanged(mode) } }
     public func force() { order { await $0.forceTakeover() } }
 

@@ -3,7 +3,6 @@ import ClusterModel
 import ClusterRules
 import Executors
 import FenceAgents
-import Foundation
 import Logging
 import Membership
 
@@ -22,6 +21,9 @@ extension FailoverCoordinator {
         /// The device is not asked again before; management boards shut those out who try too often.
         var nextOrder = ContinuousClock.now
         var deviceProblem = ""
+        var assessment: LostNodeAssessment?
+        /// Since when the volumes have carried the request to stop feeding its watchdog.
+        var resetRequest: (loss: UInt64, writtenAt: ContinuousClock.Instant)?
     }
     /// A session that has just been lost is back sooner: nobody need know of it, and no host is switched off for it.
     private static let telling = Duration.seconds(5)
@@ -32,7 +34,7 @@ extension FailoverCoordinator {
     ///
     /// - Parameter ring: Who is in Corosync's ring now.
     func takeLostNodes(_ state: ClusterState, ring: [NodeID]) -> [NodeID] {
-        let lost = FailoverDuties(in: state, at: WallTime(Date())).toFence
+        let lost = state.nodes.values.filter { $0.presence == .lost }.map(\.id).sorted()
         fences = fences.filter { $0.value.isUnderWay || lost.contains($0.key) }
         for node in lost {
             let loss = state.nodes[node]?.lossIndex
@@ -47,10 +49,12 @@ extension FailoverCoordinator {
 
     func fence(_ node: NodeID) async {
         defer { fences[node]?.isUnderWay = false }
-        guard let state = await context.stateToLead(), state.nodes[node]?.presence == .lost else { return }
+        guard let reason = await awaitReasonToFence(node), let state = await context.stateToLead(), state.nodes[node]?.presence == .lost,
+            state.nodes[node]?.lossIndex == fences[node]?.assessment?.loss
+        else { return }
         let (name, began) = (state.name(of: node), ContinuousClock.now)
         do {
-            let proof = try await prove(node, state)
+            let proof = [reason.explanation, try await prove(node, state)].compactMap(\.self).joined(separator: " ")
             let command = ClusterCommand.nodeDown(node: node, presence: .fenced, reason: proof, loss: state.nodes[node]?.lossIndex)
             let outcome = await context.engine.order(command, requestedBy: nil)
             logger.notice("a lost node was fenced", metadata: ["node": "\(name)", "how": "\(proof)", "entry": "\(outcome)"])
@@ -60,7 +64,8 @@ extension FailoverCoordinator {
             // Another reason is worth another event.
             if fences[node]?.problem?.reason != "\(error)" { fences[node]?.isTold = false }
             fences[node]?.problem = ("\(error)", since)
-            let telling = max(Self.telling, state.nodes[node]?.untilReset ?? .zero)
+            // A watchdog's time starts only after the other levels have been tried.
+            let telling = Self.telling + (state.nodes[node]?.untilReset ?? .zero)
             guard fences[node]?.isTold == false, ContinuousClock.now - since >= telling, await isLost(node) else { return }
             logger.error("a lost node cannot be fenced", metadata: ["node": "\(name)", "reason": "\(error)"])
             let sentence =
@@ -77,6 +82,7 @@ extension FailoverCoordinator {
     /// - Returns: What proved it, for the history.
     private func prove(_ node: NodeID, _ state: ClusterState) async throws -> String {
         var attempt = FencingAttempt(levels: state.fencingLevels(of: node))
+        var isOff = false
         while let (level, isLast) = attempt.next {
             let outcome: FencingOutcome
             do {
@@ -85,13 +91,19 @@ extension FailoverCoordinator {
                     case .reservations: .proven(try await removeRegistration(of: node, isFinal: isLast))
                     case .agent: .proven(try await switchOff(node))
                     case .watchdog:
-                        state.nodes[node]?.resetByWatchdog(after: absence(of: node, state)) ?? .failed("It is no member any more.")
+                        state.nodes[node]?.resetByWatchdog(
+                            after: try await timeWithoutWatchdogLease(of: node, absence: absence(of: node, state), state))
+                            ?? .failed("It is no member any more.")
                     }
             } catch { outcome = .failed("\(error)") }
             attempt.note(outcome, of: level)
+            if case .proven = outcome, level != .reservations { isOff = true }
         }
         switch attempt.outcome {
-        case .proven(let why): return why
+        case .proven(let why):
+            // A host that is still on keeps its guests on the network until its lease expires.
+            if !isOff { try await heartbeats.awaitLeaseEnd(of: node, in: state) }
+            return why
         case .failed(let why): throw FenceFailure(why)
         }
     }

@@ -25,7 +25,7 @@ extension FailoverCoordinator {
 
 extension NodeFacts {
     /// Whether each of its adapters has a bridge with a link.
-    fileprivate func hasNetwork(for machine: ClusterMachine) -> Bool {
+    func hasNetwork(for machine: ClusterMachine) -> Bool {
         machine.machine.definition.interfaces.allSatisfy { lack(for: $0) == nil && !isUnlinked($0) }
     }
 }

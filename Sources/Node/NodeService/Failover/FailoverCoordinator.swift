@@ -13,6 +13,7 @@ actor FailoverCoordinator: MachinePart {
     let context: ClusterContext
     nonisolated let machines: MachineService
     let volumes: VolumeAccess
+    let heartbeats: HeartbeatMonitor
     /// Told when nodes or machines have changed.
     nonisolated let turns = Inbox<Void>(keepsLast: true)
 
@@ -37,6 +38,7 @@ actor FailoverCoordinator: MachinePart {
         self.context = context
         self.machines = machines
         self.volumes = volumes
+        heartbeats = HeartbeatMonitor(context: context, storage: machines.storage, logger: machines.logger)
     }
 
     nonisolated var tools: MachineTools { machines.tools }
@@ -47,6 +49,7 @@ actor FailoverCoordinator: MachinePart {
             // What was not possible before may be now.
             group.addTask { repeat { self.turns.put(()) } while await pause(about: .seconds(1)) }
             group.addTask { await self.follow() }
+            group.addTask { await self.heartbeats.run() }
             group.addTask { await self.lookAfterNodes() }
             await group.waitForAll()
         }

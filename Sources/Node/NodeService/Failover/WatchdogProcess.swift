@@ -2,6 +2,7 @@ import ClusterAPI
 import ClusterModel
 import Executors
 import Foundation
+import Heartbeat
 import Logging
 import Membership
 import QEMU
@@ -11,12 +12,14 @@ import Watchdog
 struct WatchdogProcess: Sendable {
     private let settings: WatchdogSettings?
     private let folder: WatchdogFolder
+    private let lease: LeaseFile
     private let logger: Logger
 
     init(_ settings: WatchdogSettings?, runtime: String, logger: Logger) {
         self.settings = settings
         self.logger = logger
         folder = WatchdogFolder(runtime: runtime)
+        lease = HeartbeatDirectory(runtime: runtime).watchdogLease
     }
 
     private var process: DetachedProgram? { DetachedProgram.running(record: folder.processRecord) }
@@ -33,7 +36,10 @@ struct WatchdogProcess: Sendable {
 
     private func arguments(of node: NodeID) -> [String]? {
         settings.map {
-            ["--folder", folder.path, "--device", $0.device, "--seconds", "\($0.seconds)", "--node", "\(node.rawValue)"]
+            [
+                "--folder", folder.path, "--device", $0.device, "--seconds", "\($0.seconds)", "--node", "\(node.rawValue)", "--lease",
+                lease.path,
+            ]
         }
     }
 

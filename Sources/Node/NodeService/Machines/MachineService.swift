@@ -31,7 +31,9 @@ package struct MachineService: MachinePart {
             configuration: configuration, storage: storage, registry: registry, peers: peers, host: host,
             store: try MachineStore(stateFolder: configuration.directories.state), gate: QuorumGate(isAlone: !registry.needsQuorum),
             roster: MachineRoster(), departures: Departures(configuration: configuration, logger: logger), untold: UntoldFindings(),
-            networks: HostNetworks(configuration: configuration, registry: registry, logger: logger), logger: logger)
+            networks: HostNetworks(configuration: configuration, registry: registry, logger: logger), logger: logger,
+            heartbeat: HeartbeatProcess(
+                runtime: configuration.directories.runtime, usesKernelDisks: storage.usesKernelDisks, logger: logger))
         self.tools = tools
         maker = MachineMaker(tools: tools)
         images = ImageLibrary(tools: tools)

@@ -19,6 +19,7 @@ struct MachineTools: Sendable {
     let logger: Logger
     let senderFilters = SenderFilters()
     let scopes = MachineScopes()
+    let heartbeat: HeartbeatProcess
 }
 
 /// A part of the node that looks after machines, or uses what they share.

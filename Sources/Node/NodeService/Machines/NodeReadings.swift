@@ -85,7 +85,7 @@ extension MachinePart {
             var status = NodeStatus(
                 name: address.name, address: address.cluster, facts: facts, problem: problem,
                 isCoordinator: address.name == peers.coordinator)
-            status.state = state?.node(named: address.name)?.state
+            status.state = address.name == node && tools.gate.isIsolated ? .isolated : state?.node(named: address.name)?.state
             return status
         }
     }
@@ -113,7 +113,8 @@ extension MachinePart {
         // The configuration knows them all, also those of nodes that are down.
         for inLog in state?.machines.values.filter({ byName[$0.name] == nil }) ?? [] {
             let owner = state?.nodes[inLog.owner]
-            let why = owner?.presence == .up ? "does not answer, or knows nothing of it" : "is down"
+            let absence = owner?.state == .isolated ? "is isolated. VMs keep running on an isolated node" : "is down"
+            let why = owner?.presence == .up ? "does not answer, or knows nothing of it" : absence
             byName[inLog.name] = VMStatus(
                 machine: inLog.machine, state: .unknown, owner: owner?.name, epoch: inLog.epoch,
                 note: "\(state?.name(of: inLog.owner) ?? "") owns it and \(why).\(inLog.problem.map { " \($0)" } ?? "")")

@@ -129,6 +129,13 @@ extension MembershipService {
         guard let signs = await engine.signsOfLife(of: node.id) else {
             throw APIError(.refused, "The cluster's engine does not run on this node. Ask another one.")
         }
+        // Only now: the leader needs a moment to see that a lost node is isolated.
+        if await engine.configuration()?.nodes[node.id]?.state == .isolated {
+            throw APIError(
+                .refused,
+                "\(node.name) is not off: its storage heartbeat continues. Power it off and repeat this command, or fence it: "
+                    + "apus node fence \(node.name)")
+        }
         guard let proof = signs.proof else { return signs.silence }
         throw APIError(
             .refused,

@@ -17,6 +17,7 @@ extension MembershipService {
             return
         }
         if await context.engine.configuration()?.destroyedAt != nil { return await leaveDestroyed(member) }
+        await followLinks()
         guard await context.engine.state().phase == .open, let state = await context.engine.configuration() else {
             await askTheOthers(member)
             return
@@ -30,6 +31,17 @@ extension MembershipService {
         await tellEndings(state)
         await tellEndedSessions()
         keepHistory(state)
+    }
+
+    /// Sends requests to other nodes over a network on which Corosync reaches them.
+    private func followLinks() async {
+        guard let view = await context.engine.view else { return }
+        let fallbacks = view.standing.fallbackAddresses(in: view.state)
+        do {
+            guard try peers.use(fallbacks: fallbacks) else { return }
+            let list = fallbacks.sorted { $0.key < $1.key }.map { "\($0.key) at \($0.value)" }.joined(separator: ", ")
+            logger.notice("the node-to-node API has changed networks", metadata: ["fallbacks": "\(list.isEmpty ? "none" : list)"])
+        } catch { logger.error("the node-to-node API cannot change networks", metadata: ["error": "\(error)"]) }
     }
 
     private func keepHistory(_ state: ClusterState) {

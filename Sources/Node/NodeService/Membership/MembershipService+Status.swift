@@ -37,6 +37,7 @@ extension MembershipService: ClusterStatusOperations {
                 description: "\(state.witness.witness)", condition: state.witness.condition, votes: state.votes.witness,
                 holder: standing.witnessHolder.flatMap { state.nodes[$0]?.name }, problem: standing.witnessProblem)
         }
+        let isIsolated = !standing.mayAct && tools.gate.isIsolated
         var report = ClusterStatusReport(
             cluster: state.identity?.name.rawValue ?? member?.cluster.rawValue ?? "", node: node, isOpen: standing.mayAct,
             configuration: standing.sentence { state.name(of: $0) },
@@ -44,16 +45,24 @@ extension MembershipService: ClusterStatusOperations {
             isModelAutomatic: state.quorum.isModelAutomatic, isDynamic: state.quorum.isDynamic,
             secondsUntilStop: state.quorum.secondsUntilStop, votesPresent: quorum.votesPresent, votesNeeded: quorum.votesNeeded,
             votesTotal: quorum.votesTotal, tolerance: quorum.sentence,
-            warnings: linkWarnings(of: standing, state) + corosyncWarnings(of: standing, state)
-                + state.nodeWarnings(at: WallTime(Date())) + state.quorumWarnings
-                + state.backupWarnings(at: WallTime(Date())) + endingWarnings(),
+            warnings: [
+                isIsolated ? [ClusterState.isolationWarning(about: node)] : [], linkWarnings(of: standing, state),
+                corosyncWarnings(of: standing, state), state.nodeWarnings(at: WallTime(Date())), state.quorumWarnings,
+                state.backupWarnings(at: WallTime(Date())), endingWarnings(),
+            ].flatMap(\.self),
             nodes: state.nodes.values.sorted { $0.id < $1.id }.map { member in
                 .init(
-                    name: member.name, id: member.id, state: member.state, votes: state.votes.nodes[member.id, default: 0],
+                    name: member.name, id: member.id, state: isIsolated && member.name == node ? .isolated : member.state,
+                    votes: state.votes.nodes[member.id, default: 0],
                     isPresent: standing.members.contains(member.id), isCoordinator: state.coordinator == member.id,
                     machines: state.machines(ownedBy: member.id).count)
             }, witness: witness, index: state.appliedIndex)
         report.memoryPercent = state.memoryPercent ?? MemoryPromise.usual
+        report.isIsolated = isIsolated
+        report.stopsPausedVMs = state.pauseLimitSeconds != nil
+        report.isolationLimitSeconds = state.isolationLimitSeconds
+        report.tokenMilliseconds = Int(state.tokenTimeout / .milliseconds(1))
+        report.usesMigrationNetwork = state.quorum.resilience?.usesMigrationNetwork ?? state.hasLevel(ClusterState.isolationLevel)
         return report
     }
 
@@ -61,11 +70,17 @@ extension MembershipService: ClusterStatusOperations {
     private func linkWarnings(of standing: MembershipStanding, _ state: ClusterState) -> [String] {
         Dictionary(grouping: standing.brokenLinks, by: \.link).sorted { $0.key < $1.key }.map { link, broken in
             let nodes = broken.sorted { $0.node < $1.node }.compactMap { state.nodes[$0.node] }
+            guard broken.first?.isOnMigrationNetwork != true else {
+                let others = nodes.map { "\($0.name) (\($0.addresses.migration))" }.joined(separator: ", ")
+                return "From \(node) the migration network does not reach \(others), so it cannot replace a failed cluster network. "
+                    + "Check the network, and allow UDP port 5408 and the API port on it."
+            }
             let others = nodes.map { "\($0.name) (\($0.addresses.rings.dropFirst(link).first ?? "no address"))" }.joined(separator: ", ")
-            // The API listens on the first address alone.
-            let also = link == 0 ? " Until then machines do not move, and those of other nodes are not shown." : ""
-            return "From \(node) the \(link == 0 ? "first" : "second") cluster network does not reach \(others). Corosync goes on by the "
-                + "other one; check the network before that fails too.\(also)"
+            // The API of older versions listens on the first address alone.
+            let isCutOff = link == 0 && !state.hasLevel(ClusterState.isolationLevel)
+            return "From \(node) the \(link == 0 ? "first" : "second") cluster network does not reach \(others). The cluster uses another "
+                + "network. Repair this one before that fails, too."
+                + (isCutOff ? " Until then, VMs cannot migrate, and those of other nodes are not shown." : "")
         }
     }
 
@@ -86,12 +101,17 @@ extension MembershipService: ClusterStatusOperations {
     public func setQuorum(_ request: SetQuorumRequest) async throws(APIError) -> ClusterStatusReport {
         let state = try await memberView().state
         if let contradiction = request.contradiction(with: state.quorum, state.witness.condition) { throw error(.refused, contradiction) }
+        let resilience = request.resilience(changing: state)
+        if let problem = request.problem ?? resilience?.problem { throw error(.invalid, problem) }
+        let resilienceChange = resilience.map { ClusterCommand.setResilience(settings: $0) }
+        if let obstacle = resilienceChange.flatMap(state.obstacle) { throw error(.refused, obstacle) }
         if request.isDynamic != nil || request.secondsUntilStop != nil {
             try await change(
                 .setQuorumOptions(
                     isDynamic: request.isDynamic ?? state.quorum.isDynamic,
                     secondsUntilStop: request.secondsUntilStop ?? state.quorum.secondsUntilStop))
         }
+        if let resilienceChange { try await change(resilienceChange) }
         // Between the two changes the witness must not be the only one that decides while it is away.
         if request.isWitnessInMaintenance == false { try await setWitnessMaintenance(false) }
         if request.model != nil || request.isModelAutomatic != nil {
@@ -99,7 +119,10 @@ extension MembershipService: ClusterStatusOperations {
             try await change(.setQuorumModel(model: request.model ?? state.quorum.model, isAutomatic: isAutomatic))
         }
         if request.isWitnessInMaintenance == true { try await setWitnessMaintenance(true) }
-        if request.isDynamic != nil || request.model != nil || request.isModelAutomatic != nil { await votesFollow(within: .seconds(5)) }
+        let changesCorosync = request.tokenMilliseconds != nil || request.usesMigrationNetwork != nil
+        if request.isDynamic != nil || request.model != nil || request.isModelAutomatic != nil || changesCorosync {
+            await votesFollow(within: .seconds(5))
+        }
         return try await clusterStatus()
     }
 

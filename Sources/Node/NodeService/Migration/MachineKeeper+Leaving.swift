@@ -57,7 +57,7 @@ extension MachineKeeper {
     private var mayGoOn: Bool {
         get async {
             guard let departure else { return false }
-            return await mayRun(since: departure.keptUnder)
+            return await mayKeepRunning(since: departure.keptUnder)
         }
     }
 

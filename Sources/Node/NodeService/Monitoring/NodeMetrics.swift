@@ -8,6 +8,8 @@ struct NodeMetrics {
     var version: String
     /// Whether this node's partition may run machines; nil where there is no quorum to have, with a fixed list of nodes.
     var isOpen: Bool?
+    /// Whether this node keeps its VMs running without quorum; nil with a fixed list of nodes.
+    var isIsolated: Bool?
     /// nil before anything was measured.
     var load: LoadAccount?
     /// Those that this node answers for.
@@ -53,6 +55,9 @@ struct NodeMetrics {
         text.add(
             .gauge, "apus_cluster_open", "Whether the node is in a partition that may run machines: with quorum.",
             isOpen.map { [(["node": name], $0 ? 1 : 0)] } ?? [])
+        text.add(
+            .gauge, "apus_node_isolated", "Whether the node has no quorum and keeps its VMs running.",
+            isIsolated.map { [(["node": name], $0 ? 1 : 0)] } ?? [])
         text.add(
             .gauge, "apus_node_kvm_available", "Whether the node starts VMs under KVM: 0 if it emulates them or KVM has failed.",
             isKVMWorking.map { [(["node": name], $0 ? 1 : 0)] } ?? [])

@@ -13,7 +13,7 @@ extension NodeService: MonitoringOperations {
         let report = context == nil ? nil : try? await cluster.clusterStatus()
         let state = await machineService.registry.state
         var metrics = NodeMetrics(node: node, version: ApusVersion.current)
-        if context?.member != nil { metrics.isOpen = report?.isOpen ?? false }
+        if context?.member != nil { (metrics.isOpen, metrics.isIsolated) = (report?.isOpen ?? false, machineService.tools.gate.isIsolated) }
         metrics.load = try? await machineService.loads.own()
         // Its source tells of one that is on its way here.
         metrics.machines = try await machineService.ownMachines().filter { $0.state != .incoming }

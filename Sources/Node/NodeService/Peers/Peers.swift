@@ -12,7 +12,9 @@ package final class Peers: Sendable {
         var cluster: String
         var nodes: [NodeAddress]
         var coordinator: NodeName
-        var clients: [NodeName: (address: NodeAddress, client: NodeClient)] = [:]
+        /// Addresses to use in place of those on the first cluster network.
+        var fallbacks: [NodeName: String] = [:]
+        var clients: [NodeName: (address: String, client: NodeClient)] = [:]
     }
     private let directory: Mutex<Directory>
     private let node: NodeName
@@ -36,15 +38,14 @@ package final class Peers: Sendable {
     ///   - coordinator: The only node that writes volume metadata.
     ///   - renewed: This node has new certificates: every client is made anew.
     func follow(cluster: String, nodes: [NodeAddress], coordinator: NodeName, renewed: Bool = false) throws(APIError) {
-        let known = directory.withLock { $0.clients }
-        var clients: [NodeName: (address: NodeAddress, client: NodeClient)] = [:]
+        let (known, fallbacks) = directory.withLock { ($0.clients, $0.fallbacks) }
+        var clients: [NodeName: (address: String, client: NodeClient)] = [:]
         for peer in nodes where peer.name != node {
-            if !renewed, let kept = known[peer.name], kept.address == peer {
+            let address = fallbacks[peer.name] ?? peer.cluster
+            if !renewed, let kept = known[peer.name], kept.address == address {
                 clients[peer.name] = kept
             } else {
-                clients[peer.name] = (
-                    peer, try NodeClient(address: peer.cluster, port: port, node: peer.name, identity: identity)
-                )
+                clients[peer.name] = (address, try NodeClient(address: address, port: port, node: peer.name, identity: identity))
             }
         }
         // Clients that are let go close when their last call has ended.
@@ -54,6 +55,20 @@ package final class Peers: Sendable {
             directory.coordinator = coordinator
             directory.clients = clients
         }
+    }
+
+    /// Reaches these nodes at other addresses, and all others on the first cluster network.
+    ///
+    /// - Returns: Whether that is a change.
+    func use(fallbacks: [NodeName: String]) throws(APIError) -> Bool {
+        let before = directory.withLock { $0 }
+        guard fallbacks != before.fallbacks else { return false }
+        directory.withLock { $0.fallbacks = fallbacks }
+        do { try follow(cluster: before.cluster, nodes: before.nodes, coordinator: before.coordinator) } catch {
+            directory.withLock { $0.fallbacks = before.fallbacks }
+            throw error
+        }
+        return true
     }
 
     /// This node has new certificates: later connections are made with them.

@@ -65,7 +65,8 @@ actor ClusterFollower: MachinePart {
     private func followQuorum() async {
         let start = ContinuousClock.now
         var nextComparison = start
-        var secondsUntilStop = QuorumSettings(model: .nodeMajority).secondsUntilStop
+        // Until the configuration is known, no VM is stopped.
+        var secondsUntilStop: Int?
         // One that does not answer, or waits, must not hold up that the others stop.
         await withDiscardingTaskGroup { steps in
             for await _ in tools.gate.changes {
@@ -77,11 +78,12 @@ actor ClusterFollower: MachinePart {
                 // Without an engine nothing is known of quorum, which is not for long the same as having it.
                 var facts = PartitionFacts(view?.standing ?? MembershipStanding())
                 facts.isFenced = storage.dataPath?.isNodeFenced ?? false
-                // Before anything is compared, its settings say nothing.
-                if let view, view.state.identity != nil { secondsUntilStop = view.state.quorum.secondsUntilStop }
+                if !facts.isOpen { facts.lease = tools.heartbeat.lease }
+                if let view, view.state.identity != nil { secondsUntilStop = view.state.pauseLimitSeconds }
                 let before = standing.phase
                 standing.step(facts, now: ContinuousClock.now - start, secondsUntilStop: secondsUntilStop)
                 let phase = standing.phase
+                tools.gate.note(standing)
                 let hasChanged = tools.gate.open(phase == .open ? view?.standing.currentEpoch : nil)
                 if hasChanged || ContinuousClock.now >= nextComparison {
                     nextComparison = .now + .seconds(1)
@@ -91,7 +93,7 @@ actor ClusterFollower: MachinePart {
                 if phase == .open, before == .open, await !areHeld { continue }
                 for keeper in roster.all.values { steps.addTask { await keeper.follow(phase) } }
                 // Until all is well, time alone changes what is to be done.
-                if await pause(for: .milliseconds(20)) { tools.gate.changes.put(()) }
+                if await pause(for: .milliseconds(phase == .isolated ? 50 : 20)) { tools.gate.changes.put(()) }
             }
         }
     }
@@ -124,6 +126,7 @@ actor ClusterFollower: MachinePart {
                 }
                 // Not before: what had to be ended here may still want to write. Not later: a QEMU reads from its disks before it is ready.
                 await noting("serve machines") { try await volumes?.serve { try await self.endForeign() } }
+                await noting("resume suspended VMs") { try await tools.heartbeat.resumeGuests { _ = try await self.endForeign() } }
                 // Starts are not waited for here: they wait for what this loop decides.
                 tools.gate.ownerChanges.put(())
                 await report(id)

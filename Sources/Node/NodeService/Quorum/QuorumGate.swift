@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import Executors
+import MachineRules
 import Membership
 import Synchronization
 
@@ -12,6 +13,8 @@ final class QuorumGate: Sendable {
         var comparedEpoch: UInt64?
         /// Without a cluster there is nothing to wait for.
         var isAlone: Bool
+        var standing: NodeStanding?
+        var followedAt = ContinuousClock.now
     }
     private let state: Mutex<State>
     /// Told when this node's quorum may have changed.
@@ -33,6 +36,12 @@ final class QuorumGate: Sendable {
             return state.openEpoch != epoch
         }
     }
+    /// Records that the VMs follow this standing.
+    func note(_ standing: NodeStanding) { state.withLock { ($0.standing, $0.followedAt) = (standing, .now) } }
+    /// Whether the node has no quorum and keeps its VMs running.
+    var isIsolated: Bool { state.withLock { $0.standing?.phase == .isolated } }
+    /// Whether the service would pause the VMs in time. That is not so while it starts, or if the loop that follows quorum hangs.
+    var isFollowingQuorum: Bool { state.withLock { $0.standing?.isStarting == false && .now - $0.followedAt < .seconds(2) } }
     func noteCompared(in epoch: UInt64) { state.withLock { $0.comparedEpoch = epoch } }
 }
 

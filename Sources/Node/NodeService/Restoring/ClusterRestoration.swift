@@ -140,6 +140,9 @@ struct ClusterRestoration: Sendable {
             let options = ClusterCommand.setQuorumOptions(isDynamic: quorum.isDynamic, secondsUntilStop: quorum.secondsUntilStop)
             try await order(options) { $0.quorum.secondsUntilStop == quorum.secondsUntilStop && $0.quorum.isDynamic == quorum.isDynamic }
         }
+        if let resilience = quorum.resilience, state.quorum.resilience == nil {
+            try await order(.setResilience(settings: resilience)) { $0.quorum.resilience == resilience }
+        }
         if let levels = backup.fencingOrder, state.fencingOrder == nil {
             try await order(.setFencingOrder(levels: levels)) { $0.fencingOrder == levels }
         }

@@ -230,6 +230,9 @@ package actor StorageAccess {
         return try await disk(id)
     }
 
+    /// The disk on the current session; nil if there is none. It neither logs in nor looks for new disks.
+    func connectedDisk(_ id: DiskID) -> SharedDisk? { link.flatMap { $0.session.loss == nil ? $0.inventory.disk(id) : nil } }
+
     /// The way through the data path with all that was found through it; nil with a fixed list of nodes.
     func servedLink() async throws -> (session: any ServingSession, inventory: SharedDiskInventory)? {
         guard dataPath != nil else { return nil }

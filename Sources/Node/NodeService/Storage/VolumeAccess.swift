@@ -4,6 +4,7 @@ import DataPath
 import DurableFiles
 import Executors
 import Foundation
+import Heartbeat
 import Logging
 import MachineRules
 import Membership
@@ -96,6 +97,12 @@ actor VolumeAccess {
     /// Whether what is known of registrations is of this session.
     func isRegistered(through place: Place) -> Bool { registration.session == place.session.number }
     func key(at disk: DiskID) -> NodeReservationKey? { registration.keys[disk] }
+
+    /// What lets this node's VMs write to a volume; nil unless this service has admitted them.
+    func access(to disk: DiskID) -> HeartbeatAssignment.Access? {
+        guard let served = registration.served[disk] else { return nil }
+        return served.map { .registered(key: $0.rawValue) } ?? (registration.unreservable.contains(disk) ? .unreserved : nil)
+    }
 
     /// Those where this node is not registered, as far as it knows.
     private func missingRegistrations(_ place: Place) -> [SharedDisk] {

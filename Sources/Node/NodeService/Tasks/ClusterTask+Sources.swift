@@ -95,6 +95,7 @@ extension ClusterChange.Kind {
         case .drainNode: "Draining \(subject)"
         case .resumeNode: "Resuming \(subject)"
         case .confirmNodeOff: "Confirming that \(subject) is off"
+        case .fenceNode: "Fencing \(subject)"
         case .destroyCluster: "Ending the cluster \(subject)"
         case .setWitness: "Changing the witness"
         case .shutDownCluster: "Shutting down all machines of \(subject)"

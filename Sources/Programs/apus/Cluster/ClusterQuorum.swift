@@ -52,6 +52,7 @@ struct ClusterQuorum: AsyncParsableCommand {
                   apus cluster quorum set --witness disk:naa.6001405abcdef
                   apus cluster quorum set --witness-maintenance on
                   apus cluster quorum set --dynamic off --stop-after 120
+                  apus cluster quorum set --isolation-limit 4min --token-timeout 3s
                 """)
         @Option(
             help: ArgumentHelp("auto, or one of the models above.", valueName: "model"),
@@ -64,15 +65,31 @@ struct ClusterQuorum: AsyncParsableCommand {
         var witnessMaintenance: String?
         @Option(help: ArgumentHelp("on: votes follow the nodes that are up. off: every member keeps its vote.", valueName: "on|off"))
         var dynamic: String?
-        @Option(help: ArgumentHelp("How long machines stay paused without quorum before they are stopped.", valueName: "seconds"))
-        var stopAfter: Int?
+        @Option(
+            help: ArgumentHelp("Stop VMs that have been paused without quorum for this long. (default: never)", valueName: "time|never"),
+            transform: TimeLimit.init(parsing:))
+        var stopAfter: TimeLimit?
+        @Option(
+            help: ArgumentHelp(
+                "Fence a node that has been isolated for this long; 0 fences it at once. (default: none)", valueName: "time|none"),
+            transform: TimeLimit.init(parsing:))
+        var isolationLimit: TimeLimit?
+        @Option(
+            help: ArgumentHelp(
+                "Set Corosync's token timeout, 1s to 5s. Detecting a failure takes about twice as long. (default: 1s)", valueName: "time"),
+            transform: Units.parseMilliseconds)
+        var tokenTimeout: Int?
+        @Option(help: ArgumentHelp("Use the migration network while the cluster network is down. (default: on)", valueName: "on|off"))
+        var migrationFallback: String?
         @Flag(help: "Do not ask.") var yes = false
         @OptionGroup var connection: ConnectionOptions
 
         func validate() throws {
-            let settings: [Any?] = [model, dynamic, stopAfter, witnessMaintenance]
+            let settings: [Any?] = [model, dynamic, stopAfter, witnessMaintenance, isolationLimit, tokenTimeout, migrationFallback]
             guard witness != nil || settings.contains(where: { $0 != nil }) else {
-                throw ValidationError("Say what to change: --model, --witness, --witness-maintenance, --dynamic or --stop-after.")
+                throw ValidationError(
+                    "Say what to change: --model, --witness, --witness-maintenance, --dynamic, --stop-after, --isolation-limit, "
+                        + "--token-timeout or --migration-fallback.")
             }
             if witness != nil, settings.contains(where: { $0 != nil }) {
                 throw ValidationError("Change the witness alone, then the rest: exchanging it takes several steps.")
@@ -82,7 +99,9 @@ struct ClusterQuorum: AsyncParsableCommand {
                 throw ValidationError(
                     "\"\(model)\" is no model. Use auto, \(QuorumModel.allCases.map(\.rawValue).joined(separator: ", ")).")
             }
-            for (option, value) in [("--dynamic", dynamic), ("--witness-maintenance", witnessMaintenance)] {
+            for (option, value) in [
+                ("--dynamic", dynamic), ("--witness-maintenance", witnessMaintenance), ("--migration-fallback", migrationFallback),
+            ] {
                 if let value, value != "on", value != "off" { throw ValidationError("\(option) takes on or off, not \"\(value)\".") }
             }
         }
@@ -97,9 +116,14 @@ struct ClusterQuorum: AsyncParsableCommand {
                 Console.complain(warning)
                 try Question(text: "Let the witness disk alone decide?", refusal: "Nothing was changed.", warning: warning).confirm()
             }
-            let request = SetQuorumRequest(
+            var request = SetQuorumRequest(
                 model: model.flatMap(QuorumModel.init), isModelAutomatic: model.map { $0 == "auto" }, isDynamic: dynamic.map { $0 == "on" },
-                secondsUntilStop: stopAfter, isWitnessInMaintenance: witnessMaintenance.map { $0 == "on" })
+                secondsUntilStop: stopAfter?.seconds, isWitnessInMaintenance: witnessMaintenance.map { $0 == "on" })
+            if stopAfter == .unlimited { request.stopsPausedVMs = false }
+            if isolationLimit == .unlimited { request.hasIsolationLimit = false }
+            request.isolationLimitSeconds = isolationLimit?.seconds
+            request.tokenMilliseconds = tokenTimeout
+            request.usesMigrationNetwork = migrationFallback.map { $0 == "on" }
             let report = try await client.setQuorum(request)
             try show(report) { ClusterText.quorum(report) }
         }
@@ -169,12 +193,16 @@ enum ClusterText {
         return
             [
                 Table.list([
-                    ("Cluster", report.cluster), ("State", report.isOpen ? "running" : "no quorum, as \(report.node) sees it"),
+                    ("Cluster", report.cluster), ("State", state(report)),
                     ("Votes", votes(report)), ("Outlook", report.tolerance), ("", report.shortages.map(room)),
                     ("Changes", report.configuration),
                     ("Processors", processor.map { "\($0.level.name)\(features), on every node" }),
                 ]), "", self.nodes(report),
             ].joined(separator: "\n") + warnings(report) + (report.isOpen ? "" : "\n\nSee troubleshooting.md: The cluster is closed.")
+    }
+
+    private static func state(_ report: ClusterStatusReport) -> String {
+        report.isOpen ? "running" : "no quorum, as \(report.node) sees it" + (report.isIsolated == true ? "; its VMs keep running" : "")
     }
 
     static func quorum(_ report: ClusterStatusReport) -> String {
@@ -192,7 +220,15 @@ enum ClusterText {
                 ))
             pairs.append(("", witness.problem))
         }
-        pairs.append(("Without", "machines are paused at once and stopped after \(report.secondsUntilStop) s"))
+        let stop = report.stopsPausedVMs == false ? "" : " and stopped after \(report.secondsUntilStop) s"
+        if report.isIsolated == nil || report.isolationLimitSeconds == 0 {
+            pairs.append(("Without", "VMs are paused at once\(stop)"))
+        } else {
+            pairs.append(("Without", "VMs keep running while their node reaches the volumes; otherwise they are paused\(stop)"))
+            pairs.append(("Isolation", report.isolationLimitSeconds.map { "a node is fenced after \($0) s" } ?? "no time limit"))
+        }
+        pairs.append(("Token", report.tokenMilliseconds.map { "\($0) ms" }))
+        pairs.append(("Fallback", report.usesMigrationNetwork.map { $0 ? "migration network" : "off" }))
         return Table.list(pairs) + "\n\n" + nodes(report) + warnings(report)
     }
 

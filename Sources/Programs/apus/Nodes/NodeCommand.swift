@@ -18,7 +18,7 @@ struct NodeCommand: AsyncParsableCommand {
         subcommands: [
             SetUpNode.self, List.self, NodeToken.self, AddNode.self, EvictNode.self, PauseNode.self, ResumeNode.self, StopNode.self,
             StartNode.self,
-            NodeFencing.self, NodeNetwork.self, ConfirmNodeOff.self,
+            FenceNode.self, NodeFencing.self, NodeNetwork.self, ConfirmNodeOff.self,
         ])
 
     struct List: RemoteCommand {
@@ -44,7 +44,7 @@ struct NodeCommand: AsyncParsableCommand {
             for node in nodes {
                 let facts = node.facts
                 table.add(
-                    node.name.rawValue, node.address, facts == nil ? "no answer" : node.state?.rawValue ?? "up",
+                    node.name.rawValue, node.address, facts == nil && node.state != .isolated ? "no answer" : node.state?.rawValue ?? "up",
                     facts.map { Units.mebibytes($0.memoryTotalMiB) }, facts.map { Units.mebibytes($0.memoryAvailableMiB) },
                     facts?.memoryPromisedMiB.map { Units.mebibytes($0) },
                     facts.map { String($0.machinesRunning) },
@@ -63,7 +63,10 @@ struct NodeCommand: AsyncParsableCommand {
             let quarantined = nodes.filter { $0.state == .quarantined }.map {
                 "\($0.name): It was lost three times within an hour, and gets no machines until you agree: apus node resume \($0.name)"
             }
-            return ([table.text(none: "No node is configured.")] + quarantined + slow + problems).joined(separator: "\n")
+            let isolated = nodes.filter { $0.state == .isolated }.map {
+                "\($0.name): It is cut off from the cluster, and its VMs keep running. See: apus cluster status"
+            }
+            return ([table.text(none: "No node is configured.")] + isolated + quarantined + slow + problems).joined(separator: "\n")
         }
     }
 }

@@ -90,7 +90,7 @@ struct ClusterFencing: RemoteCommand {
             LEVELS
               reservations  the node's registration is removed from the volumes, which takes its right to write; done within a second
               agent         its fence device switches it off (`apus node fencing`)
-              watchdog      its own watchdog has reset it, because it was without quorum (`watchdog:` in its node.yaml)
+              watchdog      its own watchdog has reset it (`watchdog:` in its node.yaml)
 
             The next level is tried where the one before proved nothing. Reservations follow in any case: they also keep a node off the \
             disks that is switched on again. The last level is an operator's word: `apus node confirm-off`.

@@ -12,6 +12,7 @@ public struct ClusterChange: Hashable, Sendable, Codable {
         case drainNode = "drain-node"
         case resumeNode = "resume-node"
         case confirmNodeOff = "confirm-node-off"
+        case fenceNode = "fence-node"
         case destroyCluster = "destroy-cluster"
         case setWitness = "set-witness"
         case shutDownCluster = "shut-down-cluster"

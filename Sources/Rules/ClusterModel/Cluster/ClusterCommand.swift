@@ -16,6 +16,12 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
     case nodeDown(node: NodeID, presence: NodePresence, reason: String, loss: UInt64? = nil)
     /// All nodes were off, and this one is not back yet: its machines wait for it. From level 2 on.
     case nodeAwaited(node: NodeID)
+    /// Quorum was lost on all nodes and is back, but this node is not: it is not fenced for a while. From level 10 on.
+    case nodeLate(node: NodeID)
+    /// A lost node's storage heartbeat advances, or has stopped. `loss` is its ``ClusterNode/lossIndex``. From level 10 on.
+    case setIsolated(node: NodeID, loss: UInt64?, isIsolated: Bool)
+    /// An administrator wants a lost node fenced, even if it is isolated or awaited. From level 10 on.
+    case requestFence(node: NodeID)
     /// With `untilUp` only until it is up the next time; that is from level 2 on.
     case pauseNode(node: NodeID, drain: Bool, reason: String, untilUp: Bool? = nil)
     /// An operator vouches that a lost node is off. From level 2 on.
@@ -35,6 +41,8 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
 
     case setQuorumModel(model: QuorumModel, isAutomatic: Bool)
     case setQuorumOptions(isDynamic: Bool, secondsUntilStop: Int)
+    /// From level 10 on.
+    case setResilience(settings: ResilienceSettings)
     case changeVotes(table: VoteTable, reason: String)
     case recordForcedQuorum(table: VoteTable, nodes: [NodeID], reason: String)
     /// Only while the witness has no vote: two different copies must never count under one table.
@@ -141,6 +149,7 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
         case .setMemoryPromise: 6
         case .endSession, .takeProof, .setSignOn, .renewAuthority: 7
         case .changeBackups, .setNetwork, .removeNetwork: 8
+        case .nodeLate, .setIsolated, .requestFence, .setResilience: ClusterState.isolationLevel
         default: 1
         }
     }

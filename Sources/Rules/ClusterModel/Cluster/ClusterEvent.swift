@@ -12,6 +12,8 @@ public struct ClusterEvent: Hashable, Sendable, Codable {
         case nodeUp = "node-up"
         case nodeStopped = "node-stopped"
         case nodeLost = "node-lost"
+        case nodeIsolated = "node-isolated"
+        case nodeFenceRequested = "node-fence-requested"
         case nodeFenced = "node-fenced"
         case nodeConfirmedOff = "node-confirmed-off"
         case fencingChanged = "fencing-changed"

@@ -20,6 +20,12 @@ public struct ClusterNode: Hashable, Sendable, Codable {
     public var quarantinedAt: WallTime?
     /// While it is lost: until when its machines wait for it.
     public var awaitedUntil: WallTime?
+    /// While it is lost: true if it is awaited after a loss of quorum, not after a power cut of all nodes.
+    public var isLate: Bool?
+    /// While it is lost: true if its storage heartbeat shows that it is alive.
+    public var isIsolated: Bool?
+    /// While it is lost: true if an administrator has requested its fencing.
+    public var isFenceRequested: Bool?
     /// What the others switch it off with when it is lost; nil where there is nothing.
     public var fenceDevice: FenceDevice?
     /// Its watchdog resets it when it is without quorum for so long. nil where that is not certain: a node that comes up has yet to say so.
@@ -47,6 +53,7 @@ public struct ClusterNode: Hashable, Sendable, Codable {
         case (.up, .active): quarantinedAt == nil ? .up : .quarantined
         case (.up, .draining): .draining
         case (.up, .paused): .paused
+        case (.lost, _) where isIsolated == true: .isolated
         default: .down
         }
     }
@@ -78,6 +85,8 @@ public enum NodeAvailability: String, Hashable, Sendable, Codable, CaseIterable 
 /// What an operator sees of a node, in one word.
 public enum NodeState: String, Hashable, Sendable, Codable, CaseIterable {
     case up, down, paused, draining, quarantined, evicted
+    /// It is cut off from the cluster, but reaches the volumes. Its VMs keep running.
+    case isolated
 }
 
 /// Where a node is reached.

@@ -23,8 +23,10 @@ public struct QuorumSettings: Hashable, Sendable, Codable {
     public var isModelAutomatic: Bool
     /// Whether votes follow the nodes that are there: the cluster may lose one after another down to the last.
     public var isDynamic: Bool
-    /// How long machines of a partition without quorum stay paused before they are stopped. Seconds.
+    /// How long VMs stay paused without quorum before they are stopped, if ``ClusterState/pauseLimitSeconds`` applies it.
     public var secondsUntilStop: Int
+    /// nil until an administrator changes one of these settings.
+    public var resilience: ResilienceSettings?
 
     public static let defaultSecondsUntilStop = 60
     /// What ``secondsUntilStop`` may be. At most a day: a guest paused for longer has lost every connection anyway.

@@ -87,6 +87,8 @@ public enum ArbitrationInput: Hashable, Sendable {
     /// This node is in no ring, or its Corosync says nothing any more. Until the next ``ring(_:)``, which may be the same.
     case ringGone
     case votes(VoteTable)
+    /// Corosync's token timeout for two nodes.
+    case tokenTimeout(Duration)
     case mode(ArbitrationMode)
     /// The operator forces quorum on this partition: take the witness even from a holder that lives.
     case force

@@ -19,6 +19,8 @@ public struct WitnessArbitration: Sendable {
     let incarnation: UInt64
 
     var votes: VoteTable
+    /// How much longer Corosync's token timeout is than ``timings`` assume.
+    var extraToken = Duration.zero
     var mode: ArbitrationMode
     var ring: ArbitrationRing?
     var ringSince: Duration = .zero
@@ -135,6 +137,7 @@ public struct WitnessArbitration: Sendable {
             ringGoneSince = now
             lastVote = nil
         case .votes(let table): votes = table
+        case .tokenTimeout(let token): extraToken = token - .milliseconds(ResilienceSettings.defaultTokenMilliseconds)
         case .mode(let new): mode = new
         case .force: isForced = true
         case .finished(let id, let result):
@@ -195,7 +198,7 @@ public struct WitnessArbitration: Sendable {
 
     // MARK: What a ring may do
 
-    var ringAge: Duration { timings.ringAge(nodes: votes.nodes.count) }
+    var ringAge: Duration { timings.ringAge(nodes: votes.nodes.count) + extraToken }
 
     /// Whether the newest votes that are known name this node. A node that was evicted may not write the configuration, so it must not
     /// keep the witness from those who may.

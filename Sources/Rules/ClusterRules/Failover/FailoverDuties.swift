@@ -5,7 +5,7 @@ import ClusterModel
 /// All of it follows from the configuration, so a leader that dies half way is replaced by one that goes on. The order is what keeps the disks whole:
 /// a machine gets another owner only when the log has the one before as fenced.
 public struct FailoverDuties: Hashable, Sendable {
-    /// Nodes whose right to write to the volumes is to be taken.
+    /// Nodes whose right to write to the volumes is to be taken, unless ``LostNodeAssessment`` finds them isolated.
     public var toFence: [NodeID]
     /// Machines of fenced nodes that are not started again, each with the reason.
     public var toLeaveOff: [VMName: String]
@@ -30,10 +30,13 @@ public struct FailoverDuties: Hashable, Sendable {
 extension ClusterNode {
     /// How long machines wait for their node after all nodes were off, in milliseconds.
     public static let longestAbsence: Int64 = 120_000
+    /// How long a node is not fenced after quorum was lost on all nodes, in milliseconds.
+    public static let longestLateness: Int64 = 30_000
 
     /// Whether its machines wait for it. Clocks are set after a boot: one that goes back a long way does not prolong the waiting.
     public func isAwaited(at now: WallTime) -> Bool {
-        awaitedUntil.map { (1...2 * Self.longestAbsence).contains($0.rawValue - now.rawValue) } ?? false
+        guard isFenceRequested != true else { return false }
+        return awaitedUntil.map { (1...2 * Self.longestAbsence).contains($0.rawValue - now.rawValue) } ?? false
     }
 }
 

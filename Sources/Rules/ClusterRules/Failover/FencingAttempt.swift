@@ -46,9 +46,9 @@ extension ClusterNode {
     /// After its loss: when its watchdog has reset it for certain. Twice the time, because it notices its own loss a little later than the others do.
     public var untilReset: Duration? { watchdogSeconds.map { .seconds(2 * $0) } }
 
-    /// Nothing feeds its watchdog without quorum, which it has not when this partition does.
+    /// Whether its watchdog has reset it. Feeding the watchdog needs quorum or a lease from the storage heartbeat.
     ///
-    /// - Parameter absence: For how long it has been out of the ring without a break; nil when that is not known of this loss.
+    /// - Parameter absence: For how long it has had neither, without a break; nil when that is not known of this loss.
     public func resetByWatchdog(after absence: Duration?) -> FencingOutcome {
         guard let watchdogSeconds, let untilReset, let absence else { return .failed("It has no watchdog.") }
         let seconds = untilReset.components.seconds

@@ -22,6 +22,11 @@ extension ClusterState {
                     : "An even number of nodes without a witness: half of them decides whether the cluster goes on. "
                         + "Set a witness with `apus cluster quorum set --witness`.")
         }
+        if nodes.count > 1, !nodes.count.isMultiple(of: 2), witness.witness == .none, quorum.isDynamic, hasLevel(Self.isolationLevel) {
+            warnings.append(
+                "The cluster has no witness. While one node is down, an even number of nodes remains, and the cluster may not survive "
+                    + "the next failure. Add a LUN of 64 MiB and run `apus cluster quorum set --witness auto`.")
+        }
         if nodes.count > 1, !nodes.count.isMultiple(of: 2), quorum.model.countsWitness, quorum.model != .diskOnly, !quorum.isDynamic {
             warnings.append(
                 "An odd number of nodes and a witness make an even number of votes: half of them cannot go on. Use Node Majority.")

@@ -38,6 +38,9 @@ public func apply(
     case .nodeUp(let node): try state.nodeUp(node, at: place)
     case .nodeDown(let node, let presence, let reason, let loss): try state.nodeDown(node, presence, reason, loss: loss, at: place)
     case .nodeAwaited(let node): try state.nodeAwaited(node, at: place)
+    case .nodeLate(let node): try state.nodeLate(node, at: place)
+    case .setIsolated(let node, let loss, let isIsolated): try state.setIsolated(node, isIsolated, loss: loss, at: place)
+    case .requestFence(let node): try state.requestFence(node, at: place)
     case .pauseNode(let node, let drain, let reason, let untilUp):
         try state.pauseNode(node, drain: drain, untilUp: untilUp, reason, at: place)
     case .confirmNodeOff(let node, let reason): try state.confirmNodeOff(node, reason, at: place)
@@ -51,6 +54,7 @@ public func apply(
     case .setQuorumModel(let model, let isAutomatic): try state.setQuorumModel(model, isAutomatic: isAutomatic, at: place)
     case .setQuorumOptions(let isDynamic, let seconds):
         try state.setQuorumOptions(isDynamic: isDynamic, secondsUntilStop: seconds, at: place)
+    case .setResilience(let settings): try state.setResilience(settings, at: place)
     case .changeVotes(let table, let reason): try state.changeVotes(table, reason, at: place)
     case .recordForcedQuorum(let table, let nodes, let reason):
         try state.recordForcedQuorum(table, nodes, reason, at: place)

@@ -82,17 +82,22 @@ private struct MembershipParts {
     var votes: VoteTable
     var witness: Witness
     var key: Secret?
+    var token: Duration
+    var hasMigrationLink: Bool
 
     init(of state: ClusterState) {
         nodes = state.nodes
         votes = state.votes
         witness = state.witness.witness
         key = state.corosyncKey
+        token = state.tokenTimeout
+        hasMigrationLink = state.hasMigrationLink
     }
 
     /// Whether the file says something else now. Most entries touch none of it, which is told at once.
     func differ(from other: MembershipParts) -> Bool {
         votes.nodes != other.votes.nodes || votes.witness != other.votes.witness || witness != other.witness || key != other.key
+            || token != other.token || hasMigrationLink != other.hasMigrationLink
             || (nodes != other.nodes
                 && (nodes.mapValues(\.addresses.rings) != other.nodes.mapValues(\.addresses.rings)
                     || nodes.mapValues(\.name) != other.nodes.mapValues(\.name)))

@@ -23,8 +23,9 @@ extension ClusterState {
         let node = try member(id)
         guard node.presence == .lost else { throw .notLost(node.name) }
         nodes[id]?.presence = .fenced
-        nodes[id]?.awaitedUntil = nil
+        nodes[id]?.clearLossDetails()
         tell(.nodeConfirmedOff, .warning, id, "\(node.name) is off by an operator's word; nothing proved it.", cause: reason, at: place)
+        noteFence(of: node, at: place)
     }
 
     mutating func setFenceDevice(_ device: FenceDevice?, of id: NodeID, at place: CommandPlace) throws(CommandRejection) {

@@ -63,7 +63,7 @@ extension ClusterState {
             nodes[id]?.service = node.staysPaused == true ? .paused : .active
             nodes[id]?.staysPaused = nil
         }
-        nodes[id]?.awaitedUntil = nil
+        nodes[id]?.clearLossDetails()
         // Whoever came back has given way by then; what was forced is history.
         if let forced = forcedQuorum, nodes.values.allSatisfy({ forced.nodes.contains($0.id) || $0.presence == .up }) { forcedQuorum = nil }
         tell(.nodeUp, .information, id, "\(node.name) is up.", at: place)
@@ -83,13 +83,15 @@ extension ClusterState {
             if let loss, let last = node.lossIndex, loss != last { throw .fencedBefore(node.name) }
         }
         nodes[id]?.presence = presence
-        nodes[id]?.awaitedUntil = nil
+        nodes[id]?.clearLossDetails()
         switch presence {
         case .lost:
             tell(.nodeLost, .error, id, "\(node.name) is lost.", cause: reason, at: place)
             // Nothing of it starts elsewhere yet: until it is fenced it may still be writing.
             noteLoss(of: node, at: place)
-        case .fenced: tell(.nodeFenced, .warning, id, "\(node.name) is taken for unable to write to the disks.", cause: reason, at: place)
+        case .fenced:
+            tell(.nodeFenced, .warning, id, "\(node.name) is taken for unable to write to the disks.", cause: reason, at: place)
+            noteFence(of: node, at: place)
         default: tell(.nodeStopped, .information, id, "\(node.name) stopped.", cause: reason, at: place)
         }
     }
@@ -98,6 +100,19 @@ extension ClusterState {
     private mutating func noteLoss(of node: ClusterNode, at place: CommandPlace) {
         guard hasLevel(2) else { return }
         nodes[node.id]?.lossIndex = place.index
+        // With storage heartbeats it is not known yet whether the node has failed or is isolated.
+        if !hasLevel(Self.isolationLevel) { countFailure(of: node, at: place) }
+    }
+
+    /// Counts a fence towards quarantine, unless the node was only isolated or was lost together with the others.
+    ///
+    /// - Parameter node: The node as it was before the fence.
+    mutating func noteFence(of node: ClusterNode, at place: CommandPlace) {
+        guard hasLevel(Self.isolationLevel), node.isIsolated != true, node.awaitedUntil == nil else { return }
+        countFailure(of: node, at: place)
+    }
+
+    private mutating func countFailure(of node: ClusterNode, at place: CommandPlace) {
         // Its host was to go off.
         guard node.isRestarting != true else { return }
         let losses = (node.losses ?? []).suffix(Self.lossLimit - 1) + [place.time]

@@ -20,6 +20,9 @@ extension ClusterState {
         try Self.check(secondsUntilStop: secondsUntilStop)
         quorum.isDynamic = isDynamic
         quorum.secondsUntilStop = secondsUntilStop
+        guard !hasLevel(Self.isolationLevel) else {
+            return tell(.quorumChanged, "Dynamic quorum is \(isDynamic ? "on" : "off"). \(pauseLimitSentence)", at: place)
+        }
         tell(
             .quorumChanged,
             "Dynamic quorum is \(isDynamic ? "on" : "off"); without quorum, machines stop after \(secondsUntilStop) s of pause.", at: place)

@@ -10,6 +10,8 @@ struct MachinesTrait: SuiteTrait, TestScoping {
 
     /// Whether the suite's VM is started.
     var bootsMachine = true
+    /// See ``ClusterStage/build(prefix:nodes:hasWitness:links:usesMigrationNetwork:tools:_:)``.
+    var usesMigrationNetwork = false
 
     static func get() throws -> GuestMachine { try #require(machine, "This test runs without its lab.") }
 
@@ -17,7 +19,7 @@ struct MachinesTrait: SuiteTrait, TestScoping {
         try await labPrefix.takeDownOrphans()
         let prefix = labPrefix.own
         do {
-            let stage = try await ClusterStage.build(prefix: prefix)
+            let stage = try await ClusterStage.build(prefix: prefix, nodes: 2, hasWitness: true, usesMigrationNetwork: usesMigrationNetwork)
             try await stage.settle()
             try await GuestMachine.prepare(stage)
             let machine = GuestMachine(stage, number: 1)

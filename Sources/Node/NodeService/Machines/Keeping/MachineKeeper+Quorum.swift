@@ -49,7 +49,9 @@ extension MachineKeeper {
             quorum.isHeld = false
             return
         }
-        if standing == .open, !quorum.isHeld { return }
+        // A migration cannot complete without quorum.
+        if standing == .isolated { departure?.tell(.cancelAsked) }
+        if standing == .open || standing == .isolated, !quorum.isHeld { return }
         let view = await registry.view
         guard standing != .open || view?.standing.isCurrent == true else { return }
         var life = MachineLife(
@@ -57,6 +59,7 @@ extension MachineKeeper {
             record: .unreadable, qemu: await knownCondition(of: local), epoch: stored.epoch ?? record?.epoch)
         life.isHeldForQuorum = quorum.isHeld
         life.isLeaving = isMigrating || stored.outgoing != nil
+        life.isArriving = stored.incoming != nil
         do { try await carryOut(life.next, local) } catch {
             logger.error("a machine does not follow quorum", metadata: ["vm": "\(name)", "step": "\(life.next)", "reason": "\(error)"])
         }
@@ -73,12 +76,13 @@ extension MachineKeeper {
             tell(name, "\(name) was paused on \(node) at \(Self.clock), for want of quorum.", .warning)
             logger.warning("machine paused for want of quorum", metadata: ["vm": "\(name)"])
         case .resume:
-            guard await mayRun(since: stored.epoch) else { return }
+            guard await mayKeepRunning(since: stored.epoch) else { return }
             try await local.run()
             quorum.isHeld = false
             rest.note = nil
-            tell(name, "\(name) runs on: \(node) has quorum again.", .information)
-            logger.notice("quorum is back: machine runs on", metadata: ["vm": "\(name)"])
+            let isIsolated = quorum.standing == .isolated
+            tell(name, "\(name) runs on: \(node) \(isIsolated ? "reaches its volumes" : "has quorum") again.", .information)
+            logger.notice("\(isIsolated ? "the storage heartbeat" : "quorum") is back: machine runs on", metadata: ["vm": "\(name)"])
         case .end(let reason):
             try await withTurn(for: .endForQuorum, within: .seconds(2)) { () async throws(APIError) in
                 guard self.local != nil else { return }
@@ -114,12 +118,29 @@ extension MachineKeeper {
     /// The log is asked right before something can run: whatever was read earlier may be so no more, and a node that froze in between does not know that
     /// it did.
     /// - Parameter epoch: nil when it is not known.
-    func mayRun(since epoch: UInt64?) async -> Bool {
+    func mayRun(since epoch: UInt64?) async -> Bool { await belongsHere(since: epoch, orByLease: false) }
+
+    /// Like ``mayRun(since:)``, for a guest that has run here and that this node has not handed over. Without quorum the last known
+    /// log is enough while the heartbeat lease is valid, because no other node takes a VM before the lease has expired.
+    func mayKeepRunning(since epoch: UInt64?) async -> Bool { await belongsHere(since: epoch, orByLease: true) }
+
+    private func belongsHere(since epoch: UInt64?, orByLease: Bool) async -> Bool {
         guard registry.needsQuorum else { return true }
-        guard let id = registry.nodeID, let view = await registry.view, view.standing.isCurrent, let inLog = view.state.machines[name],
+        guard let id = registry.nodeID, let view = await registry.view,
+            view.standing.isCurrent || orByLease && tools.heartbeat.lease == .valid, let inLog = view.state.machines[name],
             inLog.machine.definition.id == stored.machine.definition.id
         else { return false }
         return epoch.map { inLog.belongs(to: id, since: $0) } ?? (inLog.owner == id)
+    }
+
+    /// The definition of a guest that is running here, or will be again without quorum. A QEMU that does not answer counts as running.
+    var runningGuest: VMDefinition? {
+        get async {
+            guard let process, !process.hasEnded, stored.incoming == nil else { return nil }
+            guard let local else { return stored.machine.definition }
+            let isResumable = quorum.isHeld && !isMigrating && stored.outgoing == nil
+            return await knownCondition(of: local) == .running || isResumable ? stored.machine.definition : nil
+        }
     }
 
     // MARK: What another node may have run since this one was away

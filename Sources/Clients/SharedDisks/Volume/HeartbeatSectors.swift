@@ -1,0 +1,108 @@
+import ClusterModel
+import Foundation
+import SCSI
+
+/// The storage heartbeats and reset requests on a volume.
+///
+/// Initializing a volume does not clear this area, so each sector names its cluster and node. Any other content counts as empty.
+public struct HeartbeatSectors: Sendable {
+    private static let heartbeatMagic = Array("APUSBEAT".utf8)
+    private static let resetMagic = Array("APUSRSET".utf8)
+    private static let version: UInt32 = 1
+    private let disk: SharedDisk
+    private let cluster: UUID
+
+    /// - Parameter timeout: For each command.
+    public init(on disk: SharedDisk, cluster: UUID, timeout: Duration) {
+        var disk = disk
+        disk.commandLimit = timeout
+        self.disk = disk
+        self.cluster = cluster
+    }
+
+    /// Whether the disk still holds this volume.
+    public func belong(toVolume id: UUID) async throws(SharedDiskError) -> Bool {
+        let bytes = try await disk.read(byteOffset: VolumeLayout.metadataOffset, count: Int(VolumeLayout.stride) * 2)
+        return VolumeHeaderSlots(parsing: bytes).header?.id == id
+    }
+
+    /// Writes a node's heartbeat. It need not survive a power cut, so the array's cache is not flushed.
+    public func write(_ heartbeat: StorageHeartbeat, of node: NodeID) async throws(SharedDiskError) {
+        let sector = sector(Self.heartbeatMagic, node, [heartbeat.incarnation, heartbeat.counter, UInt64(heartbeat.condition.rawValue)])
+        try await disk.write(byteOffset: VolumeLayout.heartbeatOffset(slot: node.heartbeatSlot), bytes: sector, durable: false)
+    }
+
+    /// Reads the heartbeats of these nodes with one command. Nodes without a valid heartbeat are left out.
+    public func heartbeats(of nodes: some Collection<NodeID>) async throws(SharedDiskError) -> [NodeID: StorageHeartbeat] {
+        let slots = nodes.map(\.heartbeatSlot)
+        guard let first = slots.min(), let last = slots.max() else { return [:] }
+        let stride = Int(VolumeLayout.stride)
+        let bytes = try await disk.read(byteOffset: VolumeLayout.heartbeatOffset(slot: first), count: (last - first + 1) * stride)
+        return nodes.reduce(into: [:]) { found, node in
+            guard let values = values(in: bytes[((node.heartbeatSlot - first) * stride)...], Self.heartbeatMagic, node, count: 3) else {
+                return
+            }
+            let condition = StorageHeartbeat.Condition(rawValue: UInt32(clamping: values[2])) ?? .running
+            found[node] = StorageHeartbeat(incarnation: values[0], counter: values[1], condition: condition)
+        }
+    }
+
+    /// Tells a node to stop feeding its watchdog.
+    ///
+    /// - Parameter loss: Its ``ClusterNode/lossIndex``. The request is void once the node has rejoined after that loss.
+    public func requestReset(of node: NodeID, loss: UInt64) async throws(SharedDiskError) {
+        let offset = VolumeLayout.resetRequestOffset(slot: node.heartbeatSlot)
+        try await disk.write(byteOffset: offset, bytes: sector(Self.resetMagic, node, [loss]), durable: true)
+    }
+
+    /// The loss for which a node's reset was requested last; nil if there is no request.
+    public func resetRequest(of node: NodeID) async throws(SharedDiskError) -> UInt64? {
+        let bytes = try await disk.read(
+            byteOffset: VolumeLayout.resetRequestOffset(slot: node.heartbeatSlot), count: Int(VolumeLayout.stride))
+        return values(in: bytes[...], Self.resetMagic, node, count: 1)?.first
+    }
+
+    private func sector(_ magic: [UInt8], _ node: NodeID, _ values: [UInt64]) -> [UInt8] {
+        var bytes = magic
+        bytes.append(bigEndian: Self.version)
+        bytes.append(bigEndian: UInt32(node.rawValue))
+        bytes += cluster.bytes
+        for value in values { bytes.append(bigEndian: value) }
+        return disk.block(bytes.sealed())
+    }
+
+    private func values(in bytes: ArraySlice<UInt8>, _ magic: [UInt8], _ node: NodeID, count: Int) -> [UInt64]? {
+        let reader = ByteReader(bytes.prefix(VolumeLayout.structureByteCount), subject: "A heartbeat sector")
+        do {
+            try reader.checkStructure(magic: magic, version: Self.version)
+            let number: UInt32 = try reader.integer(at: 12)
+            guard number == UInt32(node.rawValue), UUID(bytes: try reader.slice(at: 16, count: 16)) == cluster else { return nil }
+            return try (0..<count).map { try reader.integer(at: 32 + $0 * 8) }
+        } catch { return nil }
+    }
+}
+
+extension SharedDisk {
+    /// Finds a disk by its identity.
+    ///
+    /// - Parameter hint: The LUN to try first. Each process numbers the kernel's disks itself.
+    /// - Returns: nil if the transport does not offer the disk.
+    public static func find(
+        _ id: DiskID, hint: LogicalUnitNumber?, on transport: any SCSITransport, within limit: Duration
+    ) async throws(SharedDiskError) -> SharedDisk? {
+        let unit = LogicalUnit(transport: transport, lun: .zero, name: transport.name)
+        let luns = try unit.parse(ReportedLUNs.init, try await unit.run(.reportLUNs(), until: .now + limit)).luns
+        var failure: SharedDiskError?
+        for lun in luns.filter({ $0 == hint }) + luns.filter({ $0 != hint }) {
+            do throws(SharedDiskError) {
+                let disk = try await attach(lun, of: transport, within: limit)
+                if disk.id == id { return disk }
+            } catch {
+                if case .notADisk = error { continue }
+                failure = failure ?? error
+            }
+        }
+        if let failure { throw failure }
+        return nil
+    }
+}

@@ -1,0 +1,58 @@
+/// How the cluster reacts to faults of the cluster network. nil stands for the default of each setting.
+public struct ResilienceSettings: Hashable, Sendable, Codable {
+    /// An isolated node is fenced after this time. With 0, a node without quorum pauses its VMs at once. Default: no limit.
+    public var isolationLimitSeconds: Int?
+    /// Whether paused VMs are stopped after ``QuorumSettings/secondsUntilStop``. Default: only if that time was changed.
+    public var stopsPausedVMs: Bool?
+    /// Corosync's token timeout for two nodes. Default: ``defaultTokenMilliseconds``.
+    public var tokenMilliseconds: Int?
+    /// Whether Corosync and the node-to-node API fall back to the migration network. Default: true.
+    public var usesMigrationNetwork: Bool?
+
+    /// The token timeout of a new cluster.
+    public static let defaultTokenMilliseconds = 1_000
+    /// A shorter token expires before Corosync has switched to another link.
+    public static let allowedTokenMilliseconds = 1_000...5_000
+    /// Up to a week.
+    public static let allowedIsolationLimitSeconds = 0...604_800
+
+    /// Creates the default settings.
+    public init() {}
+
+    /// Why these settings are invalid; nil if they are valid.
+    public var problem: String? {
+        let (limits, tokens) = (Self.allowedIsolationLimitSeconds, Self.allowedTokenMilliseconds)
+        if let limit = isolationLimitSeconds, !limits.contains(limit) {
+            return "The isolation limit must be between \(limits.lowerBound) and \(limits.upperBound) s, not \(limit) s."
+        }
+        if let token = tokenMilliseconds, !tokens.contains(token) {
+            return "The token timeout must be between \(tokens.lowerBound) and \(tokens.upperBound) ms, not \(token) ms."
+        }
+        return nil
+    }
+}
+
+extension ClusterState {
+    /// How long VMs stay paused without quorum before they are stopped; nil for no limit.
+    public var pauseLimitSeconds: Int? {
+        guard hasLevel(Self.isolationLevel) else { return quorum.secondsUntilStop }
+        let isLimited = quorum.resilience?.stopsPausedVMs ?? (quorum.secondsUntilStop != QuorumSettings.defaultSecondsUntilStop)
+        return isLimited ? quorum.secondsUntilStop : nil
+    }
+
+    /// How long a node may stay isolated before it is fenced; nil for no limit.
+    public var isolationLimitSeconds: Int? { hasLevel(Self.isolationLevel) ? quorum.resilience?.isolationLimitSeconds : 0 }
+
+    /// Corosync's token timeout for two nodes.
+    public var tokenTimeout: Duration {
+        .milliseconds(quorum.resilience?.tokenMilliseconds ?? ResilienceSettings.defaultTokenMilliseconds)
+    }
+
+    /// Whether the migration network is a Corosync link. Each node needs a separate address on it, all of one IP version.
+    public var hasMigrationLink: Bool {
+        guard hasLevel(Self.isolationLevel), quorum.resilience?.usesMigrationNetwork != false, nodes.count > 1 else { return false }
+        let addresses = Set(nodes.values.map(\.addresses.migration))
+        return addresses.count == nodes.count && addresses.isDisjoint(with: nodes.values.flatMap(\.addresses.rings))
+            && Set(addresses.map { $0.contains(":") }).count == 1
+    }
+}

@@ -1,0 +1,89 @@
+import ClusterModel
+
+/// Decides whether a lost node is isolated or has failed, and whether it is to be fenced.
+///
+/// A heartbeat can only delay a fence. A VM starts elsewhere with the same proof as without heartbeats.
+public struct LostNodeAssessment: Hashable, Sendable {
+    /// What the leader knows about the node at one moment.
+    public struct Facts: Hashable, Sendable {
+        /// One for each volume of its heartbeat; nil where nothing was read. Empty if it writes no heartbeat.
+        public var observations: [HeartbeatObservation?]
+        /// Whether a node with quorum has a link to a network of one of its VMs.
+        public var hasNetworkElsewhere = false
+        /// Whether the leader has lost a volume of the heartbeat that another node with quorum still reaches.
+        public var isLeaderBlind = false
+
+        /// Creates the facts for a leader that reaches the volumes.
+        public init(observations: [HeartbeatObservation?]) { self.observations = observations }
+
+        /// What the node reported last, if all its volumes agree.
+        public var condition: StorageHeartbeat.Condition? {
+            let conditions = Set(observations.map { $0?.heartbeat?.condition })
+            return conditions.count == 1 ? conditions.first ?? nil : nil
+        }
+    }
+
+    /// Why a lost node is fenced.
+    public enum FenceReason: Hashable, Sendable {
+        case noHeartbeat, heartbeatStopped, heartbeatUnreadable, requested, limitReached, noRunningVMs, networkLost
+    }
+
+    /// The result for one moment.
+    public struct Verdict: Hashable, Sendable {
+        /// Whether the node is alive; nil while that is unknown.
+        public var isIsolated: Bool?
+        /// nil if the node is not to be fenced now.
+        public var fence: FenceReason?
+    }
+
+    /// The ``ClusterNode/lossIndex`` that this assessment is about.
+    public let loss: UInt64?
+    private let lostAt: Duration
+    private var pending: Pending?
+
+    /// A reason that must last for ``HeartbeatTiming/failoverDelay``.
+    private struct Pending: Hashable, Sendable {
+        var reason: FenceReason
+        var since: Duration
+    }
+
+    /// - Parameter now: When this leader learned of the loss, on the clock of the observations.
+    public init(loss: UInt64?, at now: Duration) {
+        self.loss = loss
+        lostAt = now
+    }
+
+    /// Assesses the node again.
+    public mutating func verdict(
+        on node: ClusterNode, _ facts: Facts, in state: ClusterState, at now: Duration, wallTime: WallTime
+    ) -> Verdict {
+        let timeout = node.isIsolated == true ? HeartbeatTiming.isolatedTimeout : HeartbeatTiming.timeout
+        let hasStopped = facts.observations.contains { $0.map { $0.unchangedFor >= timeout } ?? false }
+        let isAlive =
+            !hasStopped && !facts.observations.isEmpty && facts.observations.allSatisfy { ($0?.writtenAfter).map { $0 >= lostAt } ?? false }
+        let isIsolated: Bool? = hasStopped || facts.observations.isEmpty ? false : isAlive ? true : nil
+
+        let reason = delayedReason(node, facts, in: state, isAlive: isAlive)
+        if pending?.reason != reason { pending = reason.map { Pending(reason: $0, since: now) } }
+
+        func fence() -> FenceReason? {
+            if node.isFenceRequested == true { return .requested }
+            if node.isAwaited(at: wallTime) { return nil }
+            if facts.observations.isEmpty { return .noHeartbeat }
+            if hasStopped { return .heartbeatStopped }
+            if let limit = state.isolationLimitSeconds, now - lostAt >= .seconds(limit) { return .limitReached }
+            return pending.flatMap { now - $0.since >= HeartbeatTiming.failoverDelay ? $0.reason : nil }
+        }
+        return Verdict(isIsolated: isIsolated, fence: fence())
+    }
+
+    private func delayedReason(_ node: ClusterNode, _ facts: Facts, in state: ClusterState, isAlive: Bool) -> FenceReason? {
+        if facts.isLeaderBlind { return .heartbeatUnreadable }
+        guard isAlive else { return nil }
+        switch facts.condition {
+        case .idle: return state.machines.values.contains { $0.owner == node.id && $0.desired == .running } ? .noRunningVMs : nil
+        case .networkLost: return facts.hasNetworkElsewhere ? .networkLost : nil
+        case .running, nil: return nil
+        }
+    }
+}

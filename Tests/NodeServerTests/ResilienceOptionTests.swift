@@ -1,0 +1,34 @@
+import ArgumentParser
+import ClusterAPI
+import ClusterModel
+import Testing
+
+@testable import apus
+
+@Suite("Options of apus cluster quorum set")
+struct ResilienceOptionTests {
+    @Test(
+        "Time limits are parsed",
+        arguments: [("0", 0), ("90", 90), ("90s", 90), ("4 Min", 240), ("2h", 7_200), ("1d", 86_400), ("None", nil)] as [(String, Int?)])
+    func parses(text: String, seconds: Int?) throws { #expect(try TimeLimit(parsing: text).seconds == seconds) }
+
+    @Test("Other text is rejected", arguments: ["", "s", "1.5s", "soon", "9999999999999", "3ms"])
+    func rejects(text: String) { #expect(throws: ValidationError.self) { try TimeLimit(parsing: text) } }
+
+    @Test("A request changes only the settings that it names")
+    func keepsOthers() {
+        var state = ClusterState()
+        state.level = ClusterState.isolationLevel
+        var request = SetQuorumRequest(isDynamic: false)
+        #expect(request.resilience(changing: state) == nil)
+        request.isolationLimitSeconds = 240
+        state.quorum.resilience = request.resilience(changing: state)
+        state.quorum.resilience = SetQuorumRequest(secondsUntilStop: 60).resilience(changing: state)
+        #expect(state.isolationLimitSeconds == 240 && state.pauseLimitSeconds == 60)
+        request.hasIsolationLimit = false
+        #expect(request.problem != nil)
+        request.isolationLimitSeconds = nil
+        state.quorum.resilience = request.resilience(changing: state)
+        #expect(state.isolationLimitSeconds == nil && state.pauseLimitSeconds == 60)
+    }
+}
