@@ -10,15 +10,32 @@ struct FailoverStormTests {
 
     /// A node whose registration nothing confirmed gave the reservation back with it, and a node that was fenced wrote.
     @Test("Where nobody holds the reservation any more", arguments: [188, 232])
-    func lostReservation(seed: UInt64) { storm(seed, steps: 4_000) }
+    func lostReservation(seed: UInt64) {
+        #expect(FailoverStorm.run(seed: seed, steps: 4_000, variant: .withoutHeartbeats).violations == [])
+    }
+
+    @Test("A cluster without storage heartbeats has a single writer, too", arguments: UInt64(0)..<20)
+    func withoutHeartbeats(seed: UInt64) {
+        #expect(FailoverStorm.run(seed: seed, steps: 3_000, variant: .withoutHeartbeats).violations == [])
+    }
+
+    @Test(
+        "The storm finds defects that let two guests run",
+        arguments: [FailoverStorm.Variant.noWaitAfterFence, .noGuardWithoutService, .leaseWithoutRegistration])
+    func findsDefect(variant: FailoverStorm.Variant) {
+        let isFound = (UInt64(0)..<100).contains { seed in
+            FailoverStorm.run(seed: seed, steps: 3_000, variant: variant).violations.contains { $0.contains("two guests") }
+        }
+        #expect(isFound)
+    }
 
     @Test("Seeds that nobody ran before", arguments: FreshSeeds.failover)
     func fresh(seed: UInt64) { storm(seed, steps: 3_000) }
 
     @Test("A seed replays exactly")
     func replays() {
-        let log = FailoverStorm.run(seed: 7, steps: 2_000, isTraced: true).log
-        #expect(log.contains { $0.contains("has fenced") } && log == FailoverStorm.run(seed: 7, steps: 2_000, isTraced: true).log)
+        let log = FailoverStorm.run(seed: 7, steps: 5_000, isTraced: true).log
+        #expect(log.contains { $0.contains("has fenced") } && log == FailoverStorm.run(seed: 7, steps: 5_000, isTraced: true).log)
     }
 
     private func storm(_ seed: UInt64, steps: Int) {

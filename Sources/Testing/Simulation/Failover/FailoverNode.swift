@@ -1,4 +1,5 @@
 import ClusterModel
+import MachineRules
 
 /// A node of a ``FailoverWorld``: its service, its data path and its guests.
 struct FailoverNode: Sendable {
@@ -17,6 +18,7 @@ struct FailoverNode: Sendable {
         case register(volume: Int, key: UInt64, step: Int)
         case admit(step: Int)
         case fence(node: NodeID, loss: UInt64?, volume: Int, step: Int)
+        case awaitLease(node: NodeID, loss: UInt64?, until: Duration)
         case handOver([OwnerChange])
     }
     struct Request: Sendable {
@@ -54,6 +56,17 @@ struct FailoverNode: Sendable {
     /// What guests wrote and the data path has not sent.
     var requests: [Request] = []
     var job: Job?
+    /// Its service does nothing, while its Corosync, its heartbeat and its guests go on.
+    var isServiceHung = false
+    var heartbeat = SimulatedHeartbeat()
+    var standing = NodeStanding(now: .zero)
+    /// Guests that its service has paused, or has killed without effect so far.
+    var paused: Set<VMName> = []
+    /// Guests that its heartbeat process has stopped with a signal.
+    var suspended: Set<VMName> = []
+
+    /// Whether the guest executes, and so can send on the network.
+    func runs(_ machine: VMName) -> Bool { isAwake && guests[machine] != nil && !paused.contains(machine) && !suspended.contains(machine) }
 
     var isAwake: Bool { isOn && !isFrozen }
     /// Whether the others hear it.
@@ -63,6 +76,7 @@ struct FailoverNode: Sendable {
         loseService()
         (isOn, isFrozen, isNewcomer) = (false, false, true)
         (guests, requests, busy) = ([:], [], [])
+        (paused, suspended, heartbeat) = ([], [], SimulatedHeartbeat())
         for volume in links.indices {
             reconnect(volume)
             links[volume].isSuspended = false
@@ -71,6 +85,8 @@ struct FailoverNode: Sendable {
     /// Its guests and its data path go on.
     mutating func loseService() {
         (job, ring, epoch, isCompared) = (nil, [], 0, false)
+        isServiceHung = false
+        heartbeat.loseService()
         // The data path tells the next service what it serves with.
         for volume in links.indices where links[volume].gate != .served || hasKernelDisks {
             (links[volume].gate, links[volume].key) = (.held, nil)
@@ -88,8 +104,13 @@ struct FailoverNode: Sendable {
     }
     mutating func end(_ machine: VMName) {
         // A process that waits for a disk in the kernel cannot be killed.
-        guard !isOffSAN || !requests.contains(where: { $0.machine == machine && $0.isInKernel }) else { return }
+        guard !isOffSAN || !requests.contains(where: { $0.machine == machine && $0.isInKernel }) else {
+            paused.insert(machine)
+            return
+        }
         guests[machine] = nil
+        paused.remove(machine)
+        suspended.remove(machine)
         requests.removeAll { $0.machine == machine && !$0.isInKernel }
     }
     /// Whether its guests write without being asked anything.

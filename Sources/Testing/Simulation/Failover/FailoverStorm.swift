@@ -2,15 +2,30 @@ import ClusterModel
 import ClusterRules
 import SeededRandom
 
-/// Goal: nothing starts before its old owner is proven unable to write, and no write of an old owner lands after the first of the new one; when all is
-/// repaired, every machine runs.
+/// Goal: nothing starts before its old owner is proven unable to write, and no write of an old owner lands after the first of the new one; two guests
+/// of one machine never run at the same time; when all is repaired, every machine runs.
 /// Method: the real rules decide; nodes stand still and go on, lose power one by one or together, are cut off; targets forget all keys; a leader dies or
 /// stands still between any two steps; writes are on their way for any time. Everything draws from the seed, so a failure replays exactly.
 public enum FailoverStorm {
+    /// The rules that a storm plays.
+    public enum Variant: Hashable, Sendable {
+        case current
+        /// A cluster below the level of storage heartbeats.
+        case withoutHeartbeats
+        /// A deliberate defect: VMs start elsewhere before the lease of the fenced node has expired.
+        case noWaitAfterFence
+        /// A deliberate defect: nothing stops the guests of a node whose service hangs.
+        case noGuardWithoutService
+        /// A deliberate defect: a node renews its lease although it was fenced.
+        case leaseWithoutRegistration
+    }
+
     /// - Parameter steps: Of trouble, a fiftieth of a second each; healing takes some more.
-    public static func run(seed: UInt64, steps: Int, isTraced: Bool = false) -> StormOutcome {
+    public static func run(seed: UInt64, steps: Int, isTraced: Bool = false, variant: Variant = .current) -> StormOutcome {
         var world: FailoverWorld
-        do { world = try FailoverWorld(seed: seed) } catch { return StormOutcome(seed: seed, violations: ["\(error)"], log: []) }
+        do { world = try FailoverWorld(seed: seed, variant: variant) } catch {
+            return StormOutcome(seed: seed, violations: ["\(error)"], log: [])
+        }
         world.isTraced = isTraced
         for _ in 0..<steps where world.violation == nil {
             if world.random.chance(12) { world.disturb() }
@@ -33,6 +48,7 @@ public enum FailoverStorm {
 
 extension FailoverWorld {
     mutating func disturb() {
+        if hasHeartbeats, random.chance(350) { return disturbIsolation() }
         // Without a majority nothing fails over, so that is not for long.
         let missing = nodes.indices.filter { !nodes[$0].isHeard }
         if let node = random.pick(missing), missing.count * 2 + 2 > nodes.count || random.chance(400) {
@@ -59,6 +75,19 @@ extension FailoverWorld {
         default: if random.chance(200) { for each in nodes.indices { powerOff(each) } }
         }
     }
+    /// A service hangs or recovers, or an administrator fences a lost node. Most is found where that meets a node that is cut off.
+    private mutating func disturbIsolation() {
+        let node = random.pick(nodes.indices.filter { nodes[$0].isCut }) ?? random.below(nodes.count)
+        if random.chance(500) {
+            if let asked = nodes.firstIndex(where: { $0.id == leader }) { propose(.requestFence(node: nodes[node].id), by: asked) }
+        } else if let hung = nodes.firstIndex(where: \.isServiceHung) {
+            nodes[hung].isServiceHung = false
+            tell("-- the service of n\(nodes[hung].id) recovers")
+        } else if nodes[node].isOn {
+            nodes[node].isServiceHung = true
+            tell("-- the service of n\(nodes[node].id) hangs")
+        }
+    }
     private mutating func repair(_ node: Int) {
         if !nodes[node].isOn { powerOn(node) }
         if nodes[node].isFrozen { thaw(node) }
@@ -75,6 +104,8 @@ extension FailoverWorld {
     }
     private mutating func thaw(_ node: Int) {
         nodes[node].isFrozen = false
+        // Its guests run until the next turn of its service or heartbeat process, which takes no simulated time.
+        if hasHeartbeats { guardGuests(node) }
         tell("-- n\(nodes[node].id) goes on")
     }
     private mutating func powerOff(_ node: Int) {
@@ -103,6 +134,8 @@ extension FailoverWorld {
         tell("-- all is repaired")
         for node in nodes.indices {
             (nodes[node].isOn, nodes[node].isFrozen, nodes[node].isCut) = (true, false, false)
+            nodes[node].isServiceHung = false
+            if hasHeartbeats { guardGuests(node) }
             nodes[node].reachSAN()
         }
     }
@@ -114,7 +147,8 @@ extension FailoverWorld {
                 let hosts = nodes.indices.filter { nodes[$0].guests[machine.name] != nil }
                 return hosts.count == 1
                     && hosts.allSatisfy {
-                        nodes[$0].id == machine.owner && nodes[$0].isCompared && nodes[$0].epoch == epoch
+                        nodes[$0].id == machine.owner && (!hasHeartbeats || nodes[$0].runs(machine.name)) && nodes[$0].isCompared
+                            && nodes[$0].epoch == epoch
                     }
             }
     }

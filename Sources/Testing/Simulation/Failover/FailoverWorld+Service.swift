@@ -29,6 +29,10 @@ extension FailoverWorld {
         }
         for machine in view.machines.keys.sorted() where !isBusy(machine, node) { compare(machine, node, view) }
         nodes[node].isCompared = true
+        if !nodes[node].suspended.isEmpty {
+            endForeign(node)
+            nodes[node].suspended = []
+        }
         if !nodes[node].isOffSAN, nodes[node].links.contains(where: { $0.gate != .served }), random.chance(300) {
             nodes[node].job = .admit(step: 0)
         }
@@ -39,6 +43,12 @@ extension FailoverWorld {
         case .register(let place, let key, let step): register(key, at: place, step, node)
         case .admit(let step): admit(step, node)
         case .fence(let victim, let loss, let place, let step): fence(victim, loss, at: place, step, node)
+        case .awaitLease(let victim, let loss, let end):
+            guard clock >= end else {
+                nodes[node].job = job
+                return
+            }
+            recordFence(of: victim, loss, node)
         case .handOver(var changes):
             guard !changes.isEmpty else { return }
             propose(.changeOwner(change: changes.removeFirst()), by: node)
@@ -154,6 +164,7 @@ extension FailoverWorld {
         else { return }
         tell("n\(nodes[node].id) starts \(machine.name) under epoch \(machine.epoch)")
         nodes[node].guests[machine.name] = machine.epoch
+        if hasHeartbeats { checkSingleGuest(of: machine.name) }
         for other in nodes where other.id != nodes[node].id && other.guests[machine.name] != nil && canWrite(other, to: place) {
             fail("\(machine.name) starts on n\(nodes[node].id) while n\(other.id) can write to its disk")
         }
@@ -174,7 +185,7 @@ extension FailoverWorld {
         let absences = view.absences(ring: nodes[node].ring, newcomers: newcomers)
         if let first = absences.first { return propose(first, by: node) }
         let duties = FailoverDuties(in: view, at: now)
-        if let victim = random.pick(duties.toFence), duties.orphans.isEmpty || random.chance(500) {
+        if let victim = random.pick(hasHeartbeats ? nodesToFence(by: node) : duties.toFence), duties.orphans.isEmpty || random.chance(500) {
             nodes[node].job = .fence(node: victim, loss: view.nodes[victim]?.lossIndex, volume: 0, step: 0)
             return true
         }
@@ -187,7 +198,8 @@ extension FailoverWorld {
     private func facts(_ view: ClusterState) -> [NodeID: NodeFacts] {
         var facts: [NodeID: NodeFacts] = [:]
         // Only one that has ended what is not its own any more: it would take an old guest for the machine that it is given back.
-        for node in nodes where node.isHeard && node.isCompared && node.epoch == epoch && view.nodes[node.id]?.takesMachines == true {
+        for node in nodes
+        where node.isHeard && !node.isServiceHung && node.isCompared && node.epoch == epoch && view.nodes[node.id]?.takesMachines == true {
             facts[node.id] = NodeFacts(
                 node: NodeName(unchecked: "n\(node.id)"), apusVersion: "", qemuVersion: "", acceleration: .kvm, accelerationEvidence: "",
                 machineTypes: ["pc-q35-7.2"], cpuModels: ["Nehalem"], memoryTotalMiB: 8_192,
@@ -197,11 +209,16 @@ extension FailoverWorld {
         return facts
     }
 
+    private mutating func recordFence(of victim: NodeID, _ loss: UInt64?, _ node: Int) {
+        tell("n\(nodes[node].id) has fenced n\(victim)")
+        propose(.nodeDown(node: victim, presence: .fenced, reason: "Its registration was removed.", loss: loss), by: node)
+    }
+
     /// Our reservation stands, the victim's keys are taken, a reset is answered, and the keys are still gone: on every volume.
     private mutating func fence(_ victim: NodeID, _ loss: UInt64?, at place: Int, _ step: Int, _ node: Int) {
         guard place < volumes.count else {
-            tell("n\(nodes[node].id) has fenced n\(victim)")
-            propose(.nodeDown(node: victim, presence: .fenced, reason: "Its registration was removed.", loss: loss), by: node)
+            guard hasHeartbeats, variant != .noWaitAfterFence else { return recordFence(of: victim, loss, node) }
+            nodes[node].job = .awaitLease(node: victim, loss: loss, until: leaseEnd(of: victim, seenBy: node))
             return
         }
         let link = nodes[node].links[place]

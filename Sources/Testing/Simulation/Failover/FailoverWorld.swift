@@ -14,6 +14,9 @@ struct FailoverWorld: Sendable {
     var volumes: [ReservedVolume]
     /// Ways to the volumes break also by themselves, and trouble comes where something is under way. Some faults show only so, others are hidden by it.
     let isRough: Bool
+    let variant: FailoverStorm.Variant
+    /// The heartbeat sectors of each volume.
+    var heartbeats: [[NodeID: StorageHeartbeat]]
     /// The open partition; empty without a majority.
     var ring: [NodeID] = []
     var epoch: UInt64 = 0
@@ -26,10 +29,12 @@ struct FailoverWorld: Sendable {
     var isTraced = false
     var log: [String] = []
 
-    init(seed: UInt64) throws(CommandRejection) {
+    init(seed: UInt64, variant: FailoverStorm.Variant) throws(CommandRejection) {
+        self.variant = variant
         random = SeededGenerator(seed: seed)
         isRough = random.chance(500)
         volumes = Array(repeating: ReservedVolume(), count: 1 + random.below(2))
+        heartbeats = volumes.map { _ in [:] }
         let ids = (1...3 + random.below(3)).compactMap { NodeID(rawValue: UInt16($0)) }
         let quorum = QuorumSettings(model: .nodeMajority)
         let founding = ClusterFounding(
@@ -40,7 +45,13 @@ struct FailoverWorld: Sendable {
                     addedAt: WallTime(milliseconds: 0))
             ],
             quorum: quorum, votes: VoteRules.foundingTable(nodes: ids, witness: .none, quorum: quorum))
-        var commands: [ClusterCommand] = [.createCluster(founding: founding), .raiseLevel(level: ClusterCoding.version)]
+        let level = hasHeartbeats ? ClusterCoding.version : ClusterState.isolationLevel - 1
+        var commands: [ClusterCommand] = [.createCluster(founding: founding), .raiseLevel(level: level)]
+        if hasHeartbeats {
+            var settings = ResilienceSettings()
+            settings.isolationLimitSeconds = [nil, nil, 0, 1][random.below(4)]
+            commands.append(.setResilience(settings: settings))
+        }
         for number in 0..<4 {
             let machine = ScenarioWorld.machine("vm\(number)", number: number)
             commands += [
@@ -56,6 +67,8 @@ struct FailoverWorld: Sendable {
         }
     }
 
+    var hasHeartbeats: Bool { variant != .withoutHeartbeats }
+
     private mutating func commit(_ command: ClusterCommand, by node: NodeID) throws(CommandRejection) {
         let place = CommandPlace(index: state.appliedIndex + 1, time: now, proposer: node)
         try apply(command, at: place, to: &state)
@@ -65,7 +78,7 @@ struct FailoverWorld: Sendable {
     /// - Returns: Whether it is an entry now.
     @discardableResult
     mutating func propose(_ command: ClusterCommand, by node: Int) -> Bool {
-        guard ring.contains(nodes[node].id), nodes[node].isHeard else { return false }
+        guard ring.contains(nodes[node].id), nodes[node].isHeard, !nodes[node].isServiceHung else { return false }
         do throws(CommandRejection) { try commit(command, by: nodes[node].id) } catch {
             tell("n\(nodes[node].id) is refused: \(error)")
             return false
@@ -93,6 +106,7 @@ struct FailoverWorld: Sendable {
     mutating func step() {
         now = WallTime(milliseconds: now.rawValue + 20)
         if random.chance(40) { formRing() }
+        if hasHeartbeats, now.rawValue.isMultiple(of: 100) { stepHeartbeats() }
         if random.chance(300) {
             let place = random.below(volumes.count)
             if let refused = volumes[place].step(&random) { answerRefusal(to: refused, of: place) }
@@ -103,6 +117,7 @@ struct FailoverWorld: Sendable {
         switch random.below(8) {
         case 0: write(node)
         case 1, 2: transmit(node)
+        case _ where nodes[node].isServiceHung: break
         case 3: follow(node)
         default: serve(node)
         }
@@ -112,7 +127,10 @@ struct FailoverWorld: Sendable {
     private mutating func formRing() {
         let heard = nodes.filter(\.isHeard).map(\.id)
         let next = heard.count * 2 > nodes.count ? heard : []
-        guard next != ring else { return }
+        guard next != ring else {
+            if nodes.contains(where: { $0.id == leader && $0.isServiceHung }) { leader = random.pick(next) }
+            return
+        }
         ring = next
         epoch += 1
         leader = random.pick(next)
@@ -123,7 +141,6 @@ struct FailoverWorld: Sendable {
     /// A node learns where it stands, and what was decided.
     private mutating func follow(_ node: Int) {
         guard nodes[node].isHeard, ring.contains(nodes[node].id) else {
-            // Its guests stand still without quorum.
             (nodes[node].ring, nodes[node].epoch, nodes[node].isCompared) = ([], 0, false)
             return
         }
@@ -131,14 +148,17 @@ struct FailoverWorld: Sendable {
         (nodes[node].view, nodes[node].isDoubtful) = (state, false)
         // Its engine says so beside all that its service is in the middle of.
         if state.nodes[nodes[node].id]?.presence != .up { propose(.nodeUp(node: nodes[node].id), by: node) }
+        if hasHeartbeats { assignHeartbeat(node) }
         if state.nodes.values.allSatisfy({ $0.presence != .up || ring.contains($0.id) }) { nodes[node].isNewcomer = false }
     }
 
     // MARK: The data path
 
     private mutating func write(_ node: Int) {
-        guard nodes[node].epoch != 0, nodes[node].isCompared, nodes[node].requests.count < 8,
+        // Without heartbeats, guests are paused whenever their node has no quorum.
+        guard hasHeartbeats || nodes[node].epoch != 0 && nodes[node].isCompared, nodes[node].requests.count < 8,
             let guest = random.pick(nodes[node].guests.keys.sorted()), let epoch = nodes[node].guests[guest],
+            !hasHeartbeats || nodes[node].runs(guest),
             // The guests of a node that knows it was fenced stand still.
             nodes[node].links[volume(of: guest)].gate != .refused
         else { return }
