@@ -11,6 +11,8 @@
 #   offer RELEASE                  gives the nodes that run a source of packages, which has what they need to get that next release
 #   cut HOST NETWORK               pulls a plug: cluster0, storage0, storage1 or machine0
 #   mend HOST NETWORK              puts it back
+#   split NETWORK                  the switch passes nothing between the nodes; their links stay up, and `run` still reaches them
+#   join NETWORK                   ends that
 #   hold DISK                      the SAN's witness, data1 or data2 answers one more write, and takes its time with all that follow
 #   let-go DISK                    has it carry them out
 #   power-off HOST                 at once, as a power cut; its disk stays
@@ -33,7 +35,7 @@ svm_cpu=EPYC,+svm,+npt,+vme,+ibpb,+amd-ssbd,+amd-stibp,+virt-ssbd
 svm_cpu+=,-rdseed,-sha-ni,-fxsr-opt,-misalignsse,-3dnowprefetch,-osvw,-topoext,-nrip-save,-xsavec,x-force-features=on
 
 die() { echo "Lab/hosts/hosts.sh: $*" >&2; exit 1; }
-usage() { sed -n 2,20p "$0" >&2; exit 64; }
+usage() { sed -n 2,22p "$0" >&2; exit 64; }
 inside() { ip netns exec $space "$@"; }
 
 # number HOST - its place in the addresses.
@@ -332,6 +334,12 @@ plug() {      # HOST NETWORK up|down
   ip -n $space link set "$1-$2" "$3"
 }
 
+isolate_ports() {      # NETWORK on|off
+  local node
+  [[ " ${networks[*]} " == *" $1 "* ]] || die "there is no network \"$1\"; there are ${networks[*]}"
+  for node in $(running_nodes); do bridge -n $space link set dev "$node-$1" isolated "$2"; done
+}
+
 slow() {      # DISK BYTES: a second, for writes; 0 is without a limit
   local answer
   [[ " ${disks[*]} " == *" $1 "* ]] || die "the SAN has no disk \"$1\"; there are ${disks[*]}"
@@ -350,7 +358,7 @@ command=$1; shift
 case $command:$# in
   up:*) up "$@"; exit ;;
   down:0) down; exit ;;
-  status:0 | run:[1-9]* | copy:[1-9]* | install:[1-9]* | offer:1 | cut:2 | mend:2 | hold:1 | let-go:1 | power-off:1 | power-on:1) need_up ;;
+  status:0 | run:[1-9]* | copy:[1-9]* | install:[1-9]* | offer:1 | cut:2 | mend:2 | split:1 | join:1 | hold:1 | let-go:1 | power-off:1 | power-on:1) need_up ;;
   *) usage ;;
 esac
 case $command in
@@ -361,6 +369,8 @@ case $command in
   offer) offer "$1" ;;
   cut) plug "$1" "$2" down ;;
   mend) plug "$1" "$2" up ;;
+  split) isolate_ports "$1" on ;;
+  join) isolate_ports "$1" off ;;
   hold) slow "$1" 1 ;;
   let-go) slow "$1" 0 ;;
   power-off) number "$1" >/dev/null; power_off "$1" ;;
