@@ -15,7 +15,7 @@ struct MetricsTests {
     private static func metrics() throws -> NodeMetrics {
         let n1 = Measured.node
         let id = try #require(NodeID(rawValue: 1))
-        var metrics = NodeMetrics(node: n1, version: "1.2.3", isOpen: true)
+        var metrics = NodeMetrics(node: n1, version: "1.2.3", isOpen: true, isIsolated: false)
         metrics.isKVMWorking = true
         metrics.load = LoadAccount(
             of: n1,
@@ -83,6 +83,7 @@ struct MetricsTests {
         metrics.cluster = nil
         let own = try MetricsReader(metrics.page.text)
         #expect(own["apus_cluster_open", ["node": "n1"]] == 1)
+        #expect(own["apus_node_isolated", ["node": "n1"]] == 0)
         #expect(!own.kinds.keys.contains { $0.hasPrefix("apus_cluster_votes") || $0 == "apus_node_up" || $0 == "apus_disk_size_bytes" })
         // Nobody counts writes where nothing was told of them.
         #expect(own.kinds["apus_machine_disk_written_bytes_total"] == nil)
