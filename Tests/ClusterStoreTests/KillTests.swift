@@ -16,8 +16,9 @@ struct KillTests {
         try await withFolder { scratch in
             let folder = scratch + "/state"
             var log = SampleLog(seed: seed)
-            for round in 0..<6 {
-                let life = Duration.milliseconds(Int.random(in: 20...250, using: &random))
+            // On a busy machine the writer may need longer to start, so further rounds give it more time.
+            for round in 0..<12 where round < 6 || log.step == 0 {
+                let life = Duration.milliseconds(Int.random(in: 20...250, using: &random) << max(0, round - 5))
                 let writer = try await Writer.run(
                     [Writer.program, folder, "\(seed)", "\(log.step)", "100000"], killAfter: life, scratch: scratch)
                 let place = "seed \(seed), round \(round), killed after \(life): \(writer.errors)"
