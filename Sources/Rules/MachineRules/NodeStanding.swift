@@ -40,7 +40,7 @@ public struct NodeStanding: Hashable, Sendable {
         case open
         /// A new ring, or no epoch yet. Nothing starts; what runs goes on.
         case undecided(since: Duration)
-        /// Quorum is lost, but the storage heartbeat keeps the other nodes from fencing this one. Nothing starts; what runs goes on.
+        /// Quorum is lost, but the storage heartbeat keeps the other nodes from fencing this one. Running VMs continue, and no VM starts.
         case isolated
         /// Quorum is lost: processors stand, memory is kept.
         case lost(since: Duration)

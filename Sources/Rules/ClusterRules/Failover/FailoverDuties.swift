@@ -5,7 +5,7 @@ import ClusterModel
 /// All of it follows from the configuration, so a leader that dies half way is replaced by one that goes on. The order is what keeps the disks whole:
 /// a machine gets another owner only when the log has the one before as fenced.
 public struct FailoverDuties: Hashable, Sendable {
-    /// Nodes whose right to write to the volumes is to be taken, unless ``LostNodeAssessment`` finds them isolated.
+    /// Nodes to fence, unless ``LostNodeAssessment`` finds them isolated.
     public var toFence: [NodeID]
     /// Machines of fenced nodes that are not started again, each with the reason.
     public var toLeaveOff: [VMName: String]
