@@ -15,20 +15,20 @@ struct ResilienceOptionTests {
     @Test("Other text is rejected", arguments: ["", "s", "1.5s", "soon", "9999999999999", "3ms"])
     func rejects(text: String) { #expect(throws: ValidationError.self) { try TimeLimit(parsing: text) } }
 
-    @Test("A request changes only the settings that it names")
-    func keepsOthers() {
+    @Test("A command contains only the settings that its request names")
+    func omitsOthers() {
         var state = ClusterState()
         state.level = ClusterState.isolationLevel
         var request = SetQuorumRequest(isDynamic: false)
-        #expect(request.resilience(changing: state) == nil)
+        #expect(request.resilienceChange(in: state) == nil)
         request.isolationLimitSeconds = 240
-        state.quorum.resilience = request.resilience(changing: state)
-        state.quorum.resilience = SetQuorumRequest(secondsUntilStop: 60).resilience(changing: state)
-        #expect(state.isolationLimitSeconds == 240 && state.pauseLimitSeconds == 60)
+        state.quorum.resilience = request.resilience(in: state)
+        var settings = ResilienceSettings()
+        settings.stopsPausedVMs = true
+        #expect(SetQuorumRequest(secondsUntilStop: 60).resilienceChange(in: state) == .setResilience(settings: settings))
         request.hasIsolationLimit = false
         #expect(request.problem != nil)
         request.isolationLimitSeconds = nil
-        state.quorum.resilience = request.resilience(changing: state)
-        #expect(state.isolationLimitSeconds == nil && state.pauseLimitSeconds == 60)
+        #expect(request.resilienceChange(in: state) == .setResilience(settings: ResilienceSettings(), removesIsolationLimit: true))
     }
 }

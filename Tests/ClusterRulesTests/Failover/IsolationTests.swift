@@ -151,6 +151,13 @@ struct IsolationTests {
         settings.stopsPausedVMs = false
         try apply(.setResilience(settings: settings), at: StateFixture.place(5), to: &state)
         #expect(state.pauseLimitSeconds == nil)
+        // A node that has not applied the previous change yet must not revert it.
+        var other = ResilienceSettings()
+        other.isolationLimitSeconds = 240
+        try apply(.setResilience(settings: other), at: StateFixture.place(6), to: &state)
+        #expect(state.pauseLimitSeconds == nil && state.isolationLimitSeconds == 240)
+        try apply(.setResilience(settings: ResilienceSettings(), removesIsolationLimit: true), at: StateFixture.place(6), to: &state)
+        #expect(state.pauseLimitSeconds == nil && state.isolationLimitSeconds == nil)
         settings.tokenMilliseconds = 999
         #expect(throws: CommandRejection.self) { try apply(.setResilience(settings: settings), at: StateFixture.place(6), to: &state) }
     }

@@ -170,17 +170,25 @@ public struct SetQuorumRequest: Hashable, Sendable, Codable {
             ? "Set a pause limit with secondsUntilStop, or remove it with stopsPausedVMs: false, but not both." : nil
     }
 
-    /// The resilience settings after this request; nil if they do not change.
-    public func resilience(changing state: ClusterState) -> ResilienceSettings? {
-        let before = state.quorum.resilience ?? ResilienceSettings()
-        var settings = before
+    /// The resilience settings that this request names.
+    ///
+    /// - Parameter state: Only its level is used.
+    public func resilience(in state: ClusterState) -> ResilienceSettings {
+        var settings = ResilienceSettings()
         // Below that level the pause limit always applies.
         let setsPauseLimit = secondsUntilStop != nil && state.hasLevel(ClusterState.isolationLevel)
-        settings.stopsPausedVMs = stopsPausedVMs ?? (setsPauseLimit ? true : before.stopsPausedVMs)
-        settings.isolationLimitSeconds = hasIsolationLimit == false ? nil : isolationLimitSeconds ?? before.isolationLimitSeconds
-        settings.tokenMilliseconds = tokenMilliseconds ?? before.tokenMilliseconds
-        settings.usesMigrationNetwork = usesMigrationNetwork ?? before.usesMigrationNetwork
-        return settings == before ? nil : settings
+        settings.stopsPausedVMs = stopsPausedVMs ?? (setsPauseLimit ? true : nil)
+        settings.isolationLimitSeconds = isolationLimitSeconds
+        settings.tokenMilliseconds = tokenMilliseconds
+        settings.usesMigrationNetwork = usesMigrationNetwork
+        return settings
+    }
+
+    /// The command that changes those settings; nil if the request names none.
+    public func resilienceChange(in state: ClusterState) -> ClusterCommand? {
+        let (settings, removesLimit) = (resilience(in: state), hasIsolationLimit == false)
+        guard removesLimit || settings != ResilienceSettings() else { return nil }
+        return .setResilience(settings: settings, removesIsolationLimit: removesLimit ? true : nil)
     }
 
     /// Why it cannot be so: where the witness alone decides, nobody would without it.

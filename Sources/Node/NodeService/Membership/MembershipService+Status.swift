@@ -101,9 +101,8 @@ extension MembershipService: ClusterStatusOperations {
     public func setQuorum(_ request: SetQuorumRequest) async throws(APIError) -> ClusterStatusReport {
         let state = try await memberView().state
         if let contradiction = request.contradiction(with: state.quorum, state.witness.condition) { throw error(.refused, contradiction) }
-        let resilience = request.resilience(changing: state)
-        if let problem = request.problem ?? resilience?.problem { throw error(.invalid, problem) }
-        let resilienceChange = resilience.map { ClusterCommand.setResilience(settings: $0) }
+        if let problem = request.problem ?? request.resilience(in: state).problem { throw error(.invalid, problem) }
+        let resilienceChange = request.resilienceChange(in: state)
         if let obstacle = resilienceChange.flatMap(state.obstacle) { throw error(.refused, obstacle) }
         if request.isDynamic != nil || request.secondsUntilStop != nil {
             try await change(

@@ -141,7 +141,7 @@ struct ClusterRestoration: Sendable {
             try await order(options) { $0.quorum.secondsUntilStop == quorum.secondsUntilStop && $0.quorum.isDynamic == quorum.isDynamic }
         }
         if let resilience = quorum.resilience, state.quorum.resilience == nil {
-            try await order(.setResilience(settings: resilience)) { $0.quorum.resilience == resilience }
+            try await order(.setResilience(settings: resilience)) { $0.quorum.resilience != nil }
         }
         if let levels = backup.fencingOrder, state.fencingOrder == nil {
             try await order(.setFencingOrder(levels: levels)) { $0.fencingOrder == levels }

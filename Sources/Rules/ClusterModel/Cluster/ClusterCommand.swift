@@ -41,8 +41,8 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
 
     case setQuorumModel(model: QuorumModel, isAutomatic: Bool)
     case setQuorumOptions(isDynamic: Bool, secondsUntilStop: Int)
-    /// From level 10 on.
-    case setResilience(settings: ResilienceSettings)
+    /// From level 10 on. Settings that are nil keep their value, so a node with an outdated configuration cannot revert them.
+    case setResilience(settings: ResilienceSettings, removesIsolationLimit: Bool? = nil)
     case changeVotes(table: VoteTable, reason: String)
     case recordForcedQuorum(table: VoteTable, nodes: [NodeID], reason: String)
     /// Only while the witness has no vote: two different copies must never count under one table.

@@ -54,7 +54,8 @@ public func apply(
     case .setQuorumModel(let model, let isAutomatic): try state.setQuorumModel(model, isAutomatic: isAutomatic, at: place)
     case .setQuorumOptions(let isDynamic, let seconds):
         try state.setQuorumOptions(isDynamic: isDynamic, secondsUntilStop: seconds, at: place)
-    case .setResilience(let settings): try state.setResilience(settings, at: place)
+    case .setResilience(let settings, let removesLimit):
+        try state.setResilience(settings, removesIsolationLimit: removesLimit == true, at: place)
     case .changeVotes(let table, let reason): try state.changeVotes(table, reason, at: place)
     case .recordForcedQuorum(let table, let nodes, let reason):
         try state.recordForcedQuorum(table, nodes, reason, at: place)

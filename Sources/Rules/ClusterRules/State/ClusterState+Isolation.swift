@@ -37,8 +37,16 @@ extension ClusterState {
         tell(.nodeFenceRequested, .warning, id, "Fencing of \(node.name) was requested.", at: place)
     }
 
-    mutating func setResilience(_ settings: ResilienceSettings, at place: CommandPlace) throws(CommandRejection) {
-        if let problem = settings.problem { throw .invalidSetting(problem) }
+    mutating func setResilience(_ change: ResilienceSettings, removesIsolationLimit: Bool, at place: CommandPlace) throws(CommandRejection)
+    {
+        if let problem = change.problem { throw .invalidSetting(problem) }
+        let before = quorum.resilience ?? ResilienceSettings()
+        var settings = before
+        settings.isolationLimitSeconds = removesIsolationLimit ? nil : change.isolationLimitSeconds ?? before.isolationLimitSeconds
+        settings.stopsPausedVMs = change.stopsPausedVMs ?? before.stopsPausedVMs
+        settings.tokenMilliseconds = change.tokenMilliseconds ?? before.tokenMilliseconds
+        settings.usesMigrationNetwork = change.usesMigrationNetwork ?? before.usesMigrationNetwork
+        guard settings != before else { return }
         quorum.resilience = settings == ResilienceSettings() ? nil : settings
         let sentences = [
             "Isolation limit: \(isolationLimitSeconds.map { "\($0) s" } ?? "none").",
