@@ -59,6 +59,24 @@ extension ValidationLab {
             }
         }
 
+        @Test("A blocked fallback port on the migration network is reported") func blockedFallbackPort() async throws {
+            let stage = try ValidationStage.get()
+            let node = try stage.node(Self.n2)
+            try await stage.breaking {
+                try await node.script(
+                    """
+                    nft add table inet guard
+                    nft add chain inet guard inbound '{ type filter hook input priority 0 ; policy accept ; }'
+                    nft add rule inet guard inbound udp dport 5408 drop
+                    """)
+            } mending: {
+                _ = try await node.exec(["nft", "delete", "table", "inet", "guard"])
+            } _: {
+                let failures = try await stage.validate("network/firewall").findings("network/firewall", .failure)
+                #expect(failures.count == 1 && failures[0].reason.contains("UDP port 5408 of n2 does not hear n1 on the migration"))
+            }
+        }
+
         @Test("What a node itself does not send is told with what its system says") func prohibited() async throws {
             let node = try ValidationStage.get().node(Self.n1)
             let rule = ["to", "10.71.0.2", "ipproto", "udp", "prohibit"]

@@ -79,8 +79,10 @@ public struct CorosyncConfiguration: Hashable, Sendable {
 
     public var linkCount: Int { nodes.first?.addresses.count ?? 0 }
 
-    /// The link that Corosync uses only while all others are down. Its UDP port is 5408; Apus itself uses that of link 2.
+    /// The link that Corosync uses only while all others are down. Apus itself uses the UDP port of link 2.
     public static let fallbackLink = 3
+    /// The UDP port of ``fallbackLink``.
+    public static let fallbackPort = 5_405 + fallbackLink
     var hasFallbackLink: Bool { nodes.first?.fallbackAddress != nil }
 
     /// Whether this is the other one as version 0.2.0 wrote it, without ``Timing/roundsBeforeRest``. It is replaced without a new version:

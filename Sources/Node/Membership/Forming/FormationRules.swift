@@ -173,8 +173,11 @@ public enum FormationRules {
     /// An odd number of nodes needs its witness only while a node is down, so it never takes a disk that may be meant for VMs.
     private static func spareDisk(among shared: [SharedDiskStatus]) -> SharedDiskStatus? {
         guard shared.count > 1 else { return nil }
-        return shared.filter { $0.content == .empty && ((64 << 20)...(1 << 30)).contains($0.byteCount) }.min { $0.byteCount < $1.byteCount }
+        return shared.filter { $0.content == .empty && spareWitnessSizes.contains($0.byteCount) }.min { $0.byteCount < $1.byteCount }
     }
+
+    /// The sizes of a disk that an odd number of nodes takes as its witness without being asked to.
+    public static let spareWitnessSizes: ClosedRange<UInt64> = (64 << 20)...(1 << 30)
 
     private static func seenByAll(_ id: DiskID, _ offers: [DiskView]) throws(Refused) -> SharedDiskStatus {
         let blind = offers.filter { offer in !offer.disks.contains { $0.id == id } }.map(\.node.rawValue)

@@ -1,4 +1,5 @@
 import ClusterModel
+import Corosync
 import Validation
 
 /// Every port that the cluster uses, one way between two nodes, and the packet filters on both.
@@ -152,20 +153,26 @@ extension NodePair.Way {
         }
         switch role.role {
         case "cluster":
-            if let direct = directPort {
-                let echo = try await datagrams(3, ports: [direct, 0])
-                if echo.port == direct {
-                    ports.append(.init(.udp, direct, Self.fate(echo.sending, received: echo.received ?? 0), problem: echo.sending.problem))
-                }
-            }
+            if let direct = directPort, let result = try await probe(udpPort: direct) { ports.append(result) }
             let sending = try await connect(to: 7_060)
             ports.append(.init(.tcp, 7_060, Self.fate(sending, received: 0), problem: sending.problem))
         case "migration":
+            // A running cluster occupies the port, and reports the state of that link itself.
+            if context.subject.cluster == nil, let result = try await probe(udpPort: CorosyncConfiguration.fallbackPort) {
+                ports.append(result)
+            }
             ports += try await Self.samples.concurrentMap { try await sample($0) }.compactMap { $0 }
         default: break
         }
         return PortsEvidence(
             from: from.node, to: to.node, fromAddress: role.address, toAddress: target.address, network: network, ports: ports)
+    }
+
+    /// - Returns: nil if another program uses the port.
+    private func probe(udpPort port: Int) async throws -> PortsEvidence.Port? {
+        let echo = try await datagrams(3, ports: [port, 0])
+        guard echo.port == port else { return nil }
+        return .init(.udp, port, Self.fate(echo.sending, received: echo.received ?? 0), problem: echo.sending.problem)
     }
 
     private static func fate(_ sending: EchoSendQuestion.Evidence, received: Int) -> PortsEvidence.Fate {

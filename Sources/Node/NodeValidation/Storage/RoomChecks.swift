@@ -1,4 +1,5 @@
 import ClusterModel
+import Membership
 import Validation
 import ValidationReport
 
@@ -68,13 +69,22 @@ enum RoomTests: TestFamily {
                 }
             }
             guard disk != nil else { return .notApplicable("The cluster has no witness on a disk.") }
+        } else if !facts.subject.nodes.count.isMultiple(of: 2) {
+            let spare = disks.filter { $0.content == .empty && FormationRules.spareWitnessSizes.contains($0.disk.byteCount) }
+            disk = disks.count > 1 && facts.subject.nodes.count > 1 ? spare.min { $0.disk.byteCount < $1.disk.byteCount } : nil
         } else {
             // As forming a cluster chooses: the first, and it must be empty.
             disk = disks.first
         }
         guard let disk else {
-            guard facts.subject.nodes.count % 2 == 0 else {
-                return TestOutcome(ValidationFinding.pass(.all, "\(facts.subject.nodes.count) nodes form a majority without a witness."))
+            guard facts.subject.nodes.count > 1 else { return TestOutcome(ValidationFinding.pass(.all, "A single node needs no witness.")) }
+            guard facts.subject.nodes.count.isMultiple(of: 2) else {
+                return TestOutcome(
+                    ValidationFinding.warning(
+                        .all,
+                        "There is no small empty disk for a witness. While one of the \(facts.subject.nodes.count) nodes is down, "
+                            + "the cluster has no tie-breaker, and a second failure can cost it quorum.",
+                        cure: "Give all nodes an empty LUN of \(FigureText.bytes(64 << 20)), or use a share: --witness share:PATH."))
             }
             return TestOutcome(
                 ValidationFinding.warning(

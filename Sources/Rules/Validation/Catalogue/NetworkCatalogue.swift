@@ -25,7 +25,7 @@ public enum NetworkCatalogue {
         needs: [.twoNodes], cure: "Write all nodes into /etc/hosts on each node, or correct the name server.")
     public static let udp = ValidationTest(
         .network, "udp", "Cluster messages", proves: "UDP passes between every two nodes both ways as Corosync uses it.",
-        needs: [.twoNodes], cure: "Allow UDP ports 5405 to 5407 between the nodes in both directions.")
+        needs: [.twoNodes], cure: "Allow UDP ports 5405 to 5408 between the nodes in both directions.")
     public static let tcp = ValidationTest(
         .network, "tcp", "API and migration connections", proves: "Every node can open connections to every other for API and migration.",
         needs: [.twoNodes],

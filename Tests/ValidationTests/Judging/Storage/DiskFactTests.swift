@@ -168,11 +168,16 @@ struct DiskFactTests {
         #expect(result.complaints[0].cure?.contains("--witness disk:ID") == true)
     }
 
-    @Test("Without a disk two nodes have no witness, three need none")
-    func noWitness() throws {
-        #expect(try Good.result(StorageCatalogue.witnessSize, Good.facts([], [])).verdict == .warning)
-        let three = Good.facts([], []) { $0.subject.nodes.append(NodeName(unchecked: "n3")) }
-        #expect(try Good.result(StorageCatalogue.witnessSize, three).findings.contains { $0.verdict == .pass })
+    @Test("Without a disk two nodes have no witness")
+    func noWitness() throws { #expect(try Good.result(StorageCatalogue.witnessSize, Good.facts([], [])).verdict == .warning) }
+
+    @Test("An odd number of nodes takes a small empty disk, and gets a warning without one", arguments: [true, false])
+    func oddNumber(hasSmallDisk: Bool) throws {
+        let disks = [Good.disk(1), Good.disk(2, hasSmallDisk ? 64 << 20 : 8 << 30)]
+        let facts = Good.facts(disks, disks) { $0.subject.nodes.append(NodeName(unchecked: "n3")) }
+        let findings = try Good.result(StorageCatalogue.witnessSize, facts).findings
+        let expected = hasSmallDisk ? "LUN 2" : "no tie-breaker"
+        #expect(findings.contains { $0.reason.contains(expected) && $0.verdict == (hasSmallDisk ? .pass : .warning) }, "\(findings)")
     }
 }
 
