@@ -69,11 +69,11 @@ struct LostNodesTests {
     func duties() throws {
         var state = try cluster()
         let now = WallTime(milliseconds: 20_000)
-        #expect(FailoverDuties(in: state, at: now).toFence.isEmpty && FailoverDuties(in: state, at: now).orphans.isEmpty)
+        #expect(FailoverDuties(in: state, at: now).orphans.isEmpty)
         try apply(.nodeDown(node: three, presence: .lost, reason: ""), at: StateFixture.place(10), to: &state)
-        #expect(FailoverDuties(in: state, at: now).toFence == [three] && FailoverDuties(in: state, at: now).orphans.isEmpty)
+        #expect(FailoverDuties(in: state, at: now).orphans.isEmpty)
         try apply(.nodeDown(node: three, presence: .fenced, reason: ""), at: StateFixture.place(11), to: &state)
-        #expect(FailoverDuties(in: state, at: now).toFence.isEmpty && FailoverDuties(in: state, at: now).orphans.map(\.name) == [web])
+        #expect(FailoverDuties(in: state, at: now).orphans.map(\.name) == [web])
         try apply(.setPolicy(machine: web, policy: MachinePolicy(startsByItself: false)), at: StateFixture.place(12), to: &state)
         let duties = FailoverDuties(in: state, at: now)
         #expect(duties.orphans.isEmpty && duties.toLeaveOff == [web: "It is not to be started by itself."])
@@ -92,11 +92,9 @@ struct LostNodesTests {
         #expect(state.absences(ring: ring, newcomers: Set(ring)) == [.nodeAwaited(node: three)])
         // The entry's time is ten seconds.
         try apply(.nodeAwaited(node: three), at: StateFixture.place(10), to: &state)
-        func toFence(atSecond second: Int64) -> [NodeID] {
-            FailoverDuties(in: state, at: WallTime(milliseconds: second * 1_000)).toFence
-        }
-        #expect(toFence(atSecond: 11).isEmpty && toFence(atSecond: 129).isEmpty && toFence(atSecond: 130) == [three])
-        #expect(toFence(atSecond: -3_600) == [three], "a clock that is set back an hour does not prolong it")
+        func isAwaited(atSecond second: Int64) -> Bool { state.nodes[three]?.isAwaited(at: WallTime(milliseconds: second * 1_000)) == true }
+        #expect(isAwaited(atSecond: 11) && isAwaited(atSecond: 129) && !isAwaited(atSecond: 130))
+        #expect(!isAwaited(atSecond: -3_600), "a clock that is set back an hour does not prolong it")
         #expect(state.nodeWarnings(at: WallTime(milliseconds: 11_000)).first?.contains("apus node confirm-off node3") == true)
         #expect(state.nodes[three]?.losses == nil, "it was not the node's own fault")
         try apply(.nodeDown(node: three, presence: .fenced, reason: "root vouches"), at: StateFixture.place(12), to: &state)

@@ -1,19 +1,16 @@
 import ClusterModel
 
-/// What the leader of an open epoch has to do next about nodes that were lost, and about their machines.
+/// What the leader of an open epoch has to do next about the VMs of fenced nodes.
 ///
 /// All of it follows from the configuration, so a leader that dies half way is replaced by one that goes on. The order is what keeps the disks whole:
 /// a machine gets another owner only when the log has the one before as fenced.
 public struct FailoverDuties: Hashable, Sendable {
-    /// Nodes to fence, unless ``LostNodeAssessment`` finds them isolated.
-    public var toFence: [NodeID]
     /// Machines of fenced nodes that are not started again, each with the reason.
     public var toLeaveOff: [VMName: String]
     /// The other machines of fenced nodes: each is to get a new owner.
     public var orphans: [ClusterMachine]
 
     public init(in state: ClusterState, at now: WallTime) {
-        toFence = state.nodes.values.filter { $0.presence == .lost && !$0.isAwaited(at: now) }.map(\.id).sorted()
         (toLeaveOff, orphans) = ([:], [])
         let fenced = Set(state.nodes.values.filter { $0.presence == .fenced }.map(\.id))
         guard !fenced.isEmpty else { return }

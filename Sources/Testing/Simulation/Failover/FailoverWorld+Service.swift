@@ -185,7 +185,8 @@ extension FailoverWorld {
         let absences = view.absences(ring: nodes[node].ring, newcomers: newcomers)
         if let first = absences.first { return propose(first, by: node) }
         let duties = FailoverDuties(in: view, at: now)
-        if let victim = random.pick(hasHeartbeats ? nodesToFence(by: node) : duties.toFence), duties.orphans.isEmpty || random.chance(500) {
+        let lost = view.nodes.values.filter { $0.presence == .lost && !$0.isAwaited(at: now) }.map(\.id).sorted()
+        if let victim = random.pick(hasHeartbeats ? nodesToFence(by: node) : lost), duties.orphans.isEmpty || random.chance(500) {
             nodes[node].job = .fence(node: victim, loss: view.nodes[victim]?.lossIndex, volume: 0, step: 0)
             return true
         }
