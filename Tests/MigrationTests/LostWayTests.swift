@@ -16,7 +16,7 @@ extension MigrationTests {
             "i=0; while [ $i -lt 1500 ]; do i=$((i+1)); "
             + "printf %0512d $i | dd of=/dev/vdb bs=512 seek=$((i*128)) oflag=direct conv=notrunc 2>/dev/null; echo $i >/n; usleep 30000; done &"
         private static let check =
-            "kill %1; w=0; i=0; n=$(cat /n); while [ $i -lt $n ]; do i=$((i+1)); "
+            "until n=$(cat /n); [ 0$n -gt 20 ]; do sleep 1; done; kill %1; w=0; i=0; while [ $i -lt $n ]; do i=$((i+1)); "
             + "[ \"$(dd if=/dev/vdb bs=512 skip=$((i*128)) count=1 iflag=direct 2>/dev/null)\" = \"$(printf %0512d $i)\" ] || w=$((w+1)); done; "
             + "echo LOST\" $w OF $n\""
 
