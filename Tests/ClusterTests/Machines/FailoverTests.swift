@@ -239,6 +239,8 @@ struct FailoverTests {
         try await machine.bring(to: ClusterStage.n2)
         let old = try await MachineWithOwnSessions(machine, on: ClusterStage.n2)
         for name in ClusterStage.nodes { try machine.stage.signal(name, SIGSTOP, "apusd") }
+        // Those versions had no storage heartbeat. It would take the loss of the keys for a fence, and suspend the guest.
+        for node in machine.stage.lab.nodes { node.signal(SIGKILL, processesNamed: "apus-heartbeat") }
         // As after the update of a cluster that has never reserved anything: the SAN knows no keys, and the services are new.
         try await machine.stage.lab.restartSAN()
         try await old.replaceQEMU()
