@@ -87,6 +87,18 @@ struct ConnectingTests {
         #expect(clock.now - start < .seconds(5))
     }
 
+    @Test("A starting QEMU that sends its greeting twice is accepted")
+    func repeatedGreeting() async throws {
+        let server = try FakeMonitor { peer, _ in
+            try peer.line(greetingLine)
+            try peer.welcome()
+            peer.untilClosed()
+        }
+        let client = try await QMPClient.connect(to: server.path, logger: quiet)
+        await client.close()
+        #expect(try await client.whenClosed(within: .seconds(5)) == .closedByClient)
+    }
+
     @Test("The negotiation is refused: the error says why, and the connection is closed")
     func negotiationRefused() async throws {
         let server = try FakeMonitor { peer, _ in

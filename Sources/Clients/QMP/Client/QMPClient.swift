@@ -40,6 +40,8 @@ public actor QMPClient {
     private var lastSubscriber = 0
     /// Holds the events since the connection was made, until the first subscription or command.
     private var early: (stream: AsyncStream<QMPEvent>, key: Int)?
+    /// Whether QEMU has answered a command. The first command is the capability negotiation.
+    private var hasReply = false
     private var ending: QMPDisconnection?
     private var endWaiters: [Int: AsyncStream<QMPDisconnection>.Continuation] = [:]
     private var lastEndWaiter = 0
@@ -234,11 +236,14 @@ public actor QMPClient {
             // QEMU answers so when it cannot read what it was sent: which command was lost is unknown.
             throw QMPMessage.Invalid(reason: "an error names no command: \(text)")
         case .success(.absent): throw QMPMessage.Invalid(reason: "a reply names no command")
-        case .greeting: throw QMPMessage.Invalid(reason: "a second greeting came")
+        case .greeting:
+            // A starting QEMU moves its monitor to an I/O thread. Both threads can greet a client that connects at that moment.
+            guard !hasReply else { throw QMPMessage.Invalid(reason: "a second greeting came") }
         }
     }
 
     private func finish(_ id: String, with result: Result<Data, QMPError>) {
+        hasReply = true
         inBand.remove(id)
         defer { sendWhatMayBeSent() }
         if let request = waiting.removeValue(forKey: id) {
