@@ -21,8 +21,14 @@ func story(
         try await browser.forgetCookies()
         throw error
     }
-    // A page that is opened asks who is signed in, and may hear: nobody.
-    let usual = expected + ["/v1/session - Failed to load resource: the server responded with a status of 401"]
+    let usual =
+        expected + [
+            // A page that is opened asks who is signed in, and may hear: nobody.
+            "/v1/session - Failed to load resource: the server responded with a status of 401",
+            // A VM can stop while its page connects to the screen. The browser logs the refusal, and noVNC adds a line.
+            "/screen' failed: Error during WebSocket handshake: Unexpected response code: 409",
+            "Failed when connecting: Connection closed (code: 1006)",
+        ]
     let complaints = try await browser.complaints().filter { line in !usual.contains { line.contains($0) } }
     #expect(complaints.isEmpty)
 }
