@@ -190,6 +190,20 @@ struct ConsoleServerTests {
         }
     }
 
+    @Test("Sign-in explains a password that is dated in the future, and works after the password is set again")
+    func futurePassword() async throws {
+        try await ConsoleStage.with { (browser) async throws in
+            let otto = UserName(unchecked: "otto")
+            browser.authority.storePassword(Secret("otto"), of: otto, at: Date(timeIntervalSinceNow: 86_400))
+            let reply = try await browser.ask("/v1/session", "-d", #"{"user":"otto","password":"otto"}"#)
+            #expect(reply.status == 403)
+            #expect(reply.body.contains("apus user set otto --password"))
+            browser.authority.storePassword(Secret("otto"), of: otto, at: Date())
+            #expect(try await browser.signIn("otto", "otto").status == 200)
+            #expect(try await browser.ask("/v1/machines").status == 200)
+        }
+    }
+
     @Test("A restart brings no session back that was ended")
     func restart() async throws {
         let folder = try RunningServer.makeFolder()

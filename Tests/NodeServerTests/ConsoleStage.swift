@@ -18,6 +18,8 @@ struct FakeAuthority: SignInAuthority {
     }
     /// What tom sees from now on.
     func show(_ sight: MachineSight) { cluster.sight.withLock { $0 = sight } }
+    /// Sets a password as a node with a wrong clock would.
+    func storePassword(_ password: Secret, of name: UserName, at date: Date) { cluster.passwords.withLock { $0[name] = (password, date) } }
     private let cluster = Cluster()
     var passKey: [UInt8]? { Array(repeating: 9, count: 32) }
     func hasEnded(session: UUID) async -> Bool { cluster.ended.withLock { $0.contains(session) } }

@@ -88,6 +88,19 @@ struct PlacementTests {
         #expect(web.reasonToStayOff(at: now) != nil)
     }
 
+    @Test("Failovers that are dated far in the future do not count towards the failure limit")
+    func futureFailovers() throws {
+        let hour: Int64 = 3_600_000
+        let now = WallTime(milliseconds: 100 * hour)
+        var web = try machine("web", 100)
+        web.policy = MachinePolicy(failureLimit: .init(count: 2, hours: 6))
+        web.failovers = [WallTime(milliseconds: 9_000 * hour), WallTime(milliseconds: 99 * hour)]
+        #expect(web.reasonToStayOff(at: now) == nil)
+        // The clock of another node may be slightly ahead.
+        web.failovers = [WallTime(milliseconds: 99 * hour), WallTime(milliseconds: 100 * hour + 60_000)]
+        #expect(web.reasonToStayOff(at: now) == "It has failed over 2 times within 6 hours.")
+    }
+
     @Test("Few moves balance the nodes, and each says why; even ones are left alone")
     func balanced() throws {
         let machines = try [machine("a", 3_000), machine("b", 2_000), machine("c", 1_000)]

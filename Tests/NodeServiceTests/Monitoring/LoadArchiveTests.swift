@@ -55,6 +55,21 @@ struct LoadArchiveTests {
         }
     }
 
+    @Test("Recording continues after a clock that was hours ahead is corrected, and earlier values remain", arguments: [5.0, 100.0])
+    func correctedClock(hoursAhead: Double) async throws {
+        try await with { path in
+            let archive = archive(path)
+            let (corrected, ahead) = (start + 3_600, start + hoursAhead * 3_600)
+            await archive.record([web: [1]], at: start)
+            await archive.record([web: [2]], at: ahead)
+            await archive.record([web: [3]], at: corrected)
+            let fine = await archive.values(of: web, from: LoadArchive.fine, until: corrected)
+            #expect(fine.last??[0] == 3)
+            let hours = await archive.values(of: web, from: LoadArchive.coarse, until: ahead)
+            #expect(hours.compactMap { $0?[0] } == [1, 3])
+        }
+    }
+
     @Test("Where all places are taken, the thing that was measured last the longest ago gives way; another file is made anew")
     func places() async throws {
         try await with { path in

@@ -174,6 +174,14 @@ final class ConsoleSessions: CallerFinder {
     func begin(
         _ claims: SessionClaims, _ user: SignedInUser, for request: HTTPRequest
     ) async throws(APIError) -> (ConsoleSession, cookie: String) {
+        // The next request would reject this session as older than the password.
+        guard user.credentialSince <= claims.began else {
+            throw APIError(
+                .forbidden,
+                "Cannot sign in: the credentials of \(user.name) are dated \(APICoding.text(of: user.credentialSince)), which is in the "
+                    + "future. Check the clock of \(node). If it is correct, ask an administrator to set the password again "
+                    + "(apus user set \(user.name) --password). A host or single sign-on user must be removed and added again.")
+        }
         do {
             let left = Int64(claims.expires.timeIntervalSinceNow.rounded(.up))
             return (await session(claims, user), Self.cookie(for: request, try seal.cookie(for: claims), seconds: left))

@@ -20,6 +20,8 @@ actor LoadArchive {
     static let coarse = Ring(stepSeconds: 3_600, count: 1_440, offset: fine.byteCount)
     /// Of each thing at each step.
     static let valueCount = 3
+    /// If the clock goes back by at most this many steps of ``fine``, recording pauses until the clock catches up.
+    private static let toleratedSteps = 2
 
     /// Which thing has a place, and when it was measured last.
     private struct Head {
@@ -117,9 +119,8 @@ actor LoadArchive {
     /// - Returns: The place of something, or that of what was not measured for the longest, emptied for it.
     private func place(of id: UUID, _ step: Int) throws -> Int {
         if let place = heads.firstIndex(where: { $0?.id == id }) {
-            // A clock that was far ahead once must not keep a curve from going on for ever.
-            if let last = heads[place]?.lastStep, last - step < Self.fine.count { return place }
-            heads[place] = nil
+            if let last = heads[place]?.lastStep, last - step > Self.toleratedSteps { try rewind(place, from: last, to: step) }
+            return place
         }
         let place = heads.firstIndex { $0 == nil } ?? heads.indices.min { (heads[$0]?.lastStep ?? 0) < (heads[$1]?.lastStep ?? 0) } ?? 0
         heads[place] = Head(id: id, lastStep: step)
@@ -128,6 +129,19 @@ actor LoadArchive {
         }
         try writeHead(of: place)
         return place
+    }
+
+    /// Discards the values that were recorded while the clock was ahead, so that recording continues at `step`.
+    private func rewind(_ place: Int, from last: Int, to step: Int) throws {
+        for ring in [Self.fine, Self.coarse] {
+            let scale = ring.stepSeconds / Self.fine.stepSeconds
+            var values = try read(ring, of: place)
+            for discarded in (step / scale)...min(last / scale, step / scale + ring.count - 1) {
+                for number in 0..<Self.valueCount { values[Self.index(discarded, in: ring) + number] = .nan }
+            }
+            try write(values, to: ring, of: place)
+        }
+        heads[place]?.lastStep = step
     }
 
     private func read(_ ring: Ring, of place: Int) throws -> [Float] {

@@ -37,8 +37,8 @@ enum MemberProbe {
         evidence.nodes = state.nodes.values.sorted { $0.id < $1.id }.map { node in
             .init(
                 name: node.name, presence: node.presence, service: node.service, votes: state.votes.nodes[node.id, default: 0],
-                isPresent: standing.members.contains(node.id), certificate: newest(of: node, state),
-                isRevoked: state.certificates[newest(of: node, state).serial]?.revokedAt != nil, isQuarantined: node.quarantinedAt != nil)
+                isPresent: standing.members.contains(node.id), certificate: node.certificate,
+                isRevoked: state.certificates[node.certificate.serial]?.revokedAt != nil, isQuarantined: node.quarantinedAt != nil)
         }
         evidence.machines = state.machines.values.sorted { $0.name < $1.name }.compactMap { machine in
             guard let owner = state.nodes[machine.owner]?.name else { return nil }
@@ -81,12 +81,6 @@ enum MemberProbe {
     }
     /// Of a certificate as text, however its lines are broken.
     private static func hash(ofPEM text: String) -> String { hash(of: Array(text.utf8.filter { $0 > 0x20 })) }
-
-    /// The one that was recorded last: a node renews its own.
-    private static func newest(of node: ClusterNode, _ state: ClusterState) -> CertificateFacts {
-        state.certificates.values.filter { $0.node == node.id }.max { $0.issuedAt.rawValue < $1.issuedAt.rawValue }?.facts
-            ?? node.certificate
-    }
 
     private static func quorum(_ state: ClusterState, _ found: QuorumStanding) -> MemberEvidence.Quorum {
         var quorum = MemberEvidence.Quorum()

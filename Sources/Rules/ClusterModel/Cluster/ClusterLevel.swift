@@ -14,11 +14,15 @@
 /// - 8: plans of backups
 /// - 9: multiqueue network adapters, VMs with more than 960 GiB, 64 vCPUs or 64 CPU features, the paravirtual hardware layout
 /// - 10: storage heartbeats, isolated nodes, the migration network as a Corosync link, the token timeout as a setting
+/// - 11: backup repositories with their own ID, key and check result, several backup runs a day, S3 and SFTP targets, VMs that are not frozen
+///   for backups, undeleting a VM with new MAC addresses
 extension ClusterState {
     /// From here on what is written to the witness is encrypted.
     public static let sealingLevel = 7
     /// From here on nodes write storage heartbeats, and VMs keep running on an isolated node.
     public static let isolationLevel = 10
+    /// From here on the cluster records its backup repositories.
+    public static let repositoryLevel = 11
     /// How long, in milliseconds, a new cluster writes nothing in clear to the witness although not all nodes have said what they understand.
     public static let clearTextDelay: Int64 = 60_000
 

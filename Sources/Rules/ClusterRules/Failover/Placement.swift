@@ -151,7 +151,9 @@ extension ClusterMachine {
         if !policy.startsByItself { return "It is not to be started by itself." }
         guard let limit = policy.failureLimit else { return nil }
         let since = now.rawValue - Int64(limit.hours) * 3_600_000
-        let count = (failovers ?? []).count { $0.rawValue >= since }
+        // Clocks of nodes differ. A time more than an hour in the future comes from a wrong clock and could count for years.
+        let until = now.rawValue + 3_600_000
+        let count = (failovers ?? []).count { $0.rawValue >= since && $0.rawValue <= until }
         return count >= limit.count ? "It has failed over \(count) times within \(limit.hours) hours." : nil
     }
 }

@@ -120,6 +120,8 @@ extension ClusterState {
         guard node.quarantinedAt == nil, losses.count == Self.lossLimit, let first = losses.first,
             place.time.rawValue - first.rawValue <= Self.lossWindow
         else { return }
+        // A first loss far in the future comes from a wrong clock, so its age is unknown. Older versions count it.
+        if hasLevel(Self.repositoryLevel), first.rawValue - place.time.rawValue > Self.lossWindow { return }
         nodes[node.id]?.quarantinedAt = place.time
         tell(
             .nodeQuarantined, .error, node.id, "\(node.name) gets no machines until you agree: apus node resume \(node.name)",

@@ -34,8 +34,16 @@ extension ClusterState {
             tell(.certificateIssued, "A certificate was issued for \(certificate.subject).", at: place)
             return
         }
+        let previous = nodes[node]?.certificate.serial
         nodes[node]?.certificate = certificate.facts
-        if hasLevel(7) { forgetOldCertificates(of: node) }
+        if hasLevel(Self.repositoryLevel) {
+            // Open connections may still use the previous certificate. The log identifies it: `issuedAt` may come from a wrong clock.
+            certificates = certificates.filter {
+                $0.value.node != node || $0.value.revokedAt != nil || $0.key == serial || $0.key == previous
+            }
+        } else if hasLevel(7) {
+            forgetOldCertificates(of: node)
+        }
         tell(.certificateIssued, .information, node, "\(name(of: node)) has a new certificate.", at: place)
     }
 
