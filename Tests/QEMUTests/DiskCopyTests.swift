@@ -25,7 +25,7 @@ struct DiskCopyTests {
         let servers: [SpawnedProgram]
         let attachments: [String: DiskAttachment]
 
-        init(_ bed: TestBed, _ kind: String, isSlow: Bool = false) throws {
+        init(_ bed: TestBed, _ kind: String, isSlow: Bool = false, slowBytesPerSecond: Int = 16 << 20) throws {
             var (files, servers, attachments): ([String], [SpawnedProgram], [String: DiskAttachment]) = ([], [], [:])
             for number in 0..<2 {
                 let (file, socket) = ("\(bed.folder)/\(kind)\(number).img", "\(bed.folder)/\(kind)\(number).sock")
@@ -35,7 +35,7 @@ struct DiskCopyTests {
                 ]
                 if isSlow {
                     arguments += [
-                        "--object", "throttle-group,id=slow,x-bps-write=16777216", "--blockdev",
+                        "--object", "throttle-group,id=slow,x-bps-write=\(slowBytesPerSecond)", "--blockdev",
                         "driver=throttle,node-name=slow,throttle-group=slow,file=file",
                     ]
                 }
@@ -80,6 +80,57 @@ struct DiskCopyTests {
             let log = try String(contentsOfFile: process.folder.log, encoding: .utf8)
             #expect(log.contains("wrote 4096/4096") && !log.contains("failed"), "a write of the guest failed")
             return longest
+        }
+    }
+
+    /// The target needs more than 6 s for a whole disk, which exceeds the filter's timeout.
+    @Test("Discarding or zeroing a whole disk does not fail a backup")
+    func largeRequests() async throws {
+        let bed = try await TestBed()
+        defer { bed.close() }
+        let disks = try Disks(bed, "disk")
+        defer { disks.end() }
+        let target = try Disks(bed, "target", isSlow: true, slowBytesPerSecond: 5 << 20)
+        defer { target.end() }
+        var definition = Sample.definition(disks: 2)
+        for index in definition.disks.indices { definition.disks[index].byteCount = UInt64(Self.byteCount) }
+        definition.freezesForBackup = false
+        let machine = Sample.machine(definition)
+        let folder = bed.machineFolder("web1")
+        let settings = Sample.settings(for: definition, folder: folder.path) { disks.attachments[$0.name]! }
+        let process = try await MachineProcess.start(try QEMUCommandLine(machine, on: settings), folder: folder, user: bed.user)
+        do {
+            let local = try await LocalMachine.attach(to: process, machine: machine, state: .starting, logger: Logger(label: "test"))
+            try await local.run()
+            let notes = LocalMachine.ChangeNotes(last: nil, next: "test-1", family: "test-")
+            let unfrozen = try await local.showDisks(keepingOld: target.attachments, noting: notes) {
+                (socket: String, unfrozen: String?) async throws -> String? in
+                try await Self.discardAndZero(process, snapshotSocket: socket)
+                return unfrozen
+            }
+            #expect(unfrozen?.contains("backupFreeze=no") == true)
+            let zeroed = try Data(contentsOf: URL(filePath: disks.files[1]))
+            let isZeroed = zeroed == Data(count: Self.byteCount)
+            #expect(isZeroed, "the write-zeroes request did not reach the disk")
+            let nodes = try await local.monitor.execute(.queryNamedBlockNodes).compactMap(\.nodeName)
+            #expect(nodes.allSatisfy { !$0.hasPrefix("copy-") }, "\(nodes)")
+            try await local.end()
+        } catch {
+            try await process.kill()
+            throw error
+        }
+    }
+
+    /// Discards the first disk and zeroes the second, then verifies that the snapshot still has the old data of both.
+    private static func discardAndZero(_ process: MachineProcess, snapshotSocket: String) async throws {
+        try await onOwnThread("guest") { () throws(any Error) in
+            let monitor = try TestMonitor(process.folder.eventSocket)
+            for (disk, request) in ["discard", "write -z"].enumerated() {
+                _ = try monitor.human("qemu-io -d /machine/peripheral/disk\(disk)/virtio-backend \"\(request) 0 \(byteCount)\"")
+                let snapshot = "nbd+unix:///data\(disk)?socket=\(snapshotSocket)"
+                let output = try runHere("/usr/bin/qemu-io", "-r", "-f", "raw", "-c", "read -P 0x11 0 \(byteCount)", snapshot)
+                #expect(output.contains("read \(byteCount)/\(byteCount)") && !output.contains("failed"), "\(request): \(output)")
+            }
         }
     }
 

@@ -146,6 +146,18 @@ struct DefinitionFormTests {
         #expect(both?.description.contains("write 198.51.100.7 for the address, 198.51.100.0/24 for all") == true)
     }
 
+    @Test("Freezing for backups can be turned off and on again", arguments: ["backupFreeze", "backup-freeze"])
+    func backupFreeze(key: String) throws {
+        let standard = try VMDefinitionFile.parse("name: db\nmemory: 1 GiB\n", fileName: "db.yaml")
+        #expect(standard.freezesForBackup == nil && standard.level < ClusterState.repositoryLevel)
+        let off = try #require(try VMDefinitionFile.change(standard, key, to: "no"))
+        #expect(off.freezesForBackup == false && off.level == ClusterState.repositoryLevel)
+        #expect(try VMDefinitionFile.parse(VMDefinitionFile.yaml(of: off), fileName: "db.yaml") == off)
+        #expect(off.differences(from: standard) == ["backupFreeze: false (was true)"])
+        #expect(try VMDefinitionFile.change(off, key, to: "yes") == standard)
+        #expect(throws: DefinitionErrors.self) { try VMDefinitionFile.change(standard, key, to: "sometimes") }
+    }
+
     @Test("A description and tags are kept as they are, whatever else is set; letter case of tags means nothing")
     func notes() throws {
         let text = """

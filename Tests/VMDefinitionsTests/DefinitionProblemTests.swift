@@ -61,7 +61,7 @@ struct DefinitionProblemTests {
             (
                 "memory: 1 GiB\ncolour: red",
                 "3: \"colour\" is not known here; known are name, uuid, description, tags, guest, memory, vcpus, cpu, cpuFeatures, machine, firmware, disks, cdrom, boot, "
-                    + "networks, vnc, onCrash, clock, cloudInit, secureBootKeys."
+                    + "networks, vnc, onCrash, clock, cloudInit, secureBootKeys, backupFreeze."
             ),
             (
                 "memory: 1 GiB\nfirmware: efi",

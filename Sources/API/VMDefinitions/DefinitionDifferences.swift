@@ -43,11 +43,14 @@ extension VMDefinition {
         // Lists are told by their elements' names, because an element that goes changes the place of those behind it.
         var bare = definition
         (bare.disks, bare.interfaces, bare.cloudInit, bare.description) = ([], [], nil, nil)
-        let scalars = VMDefinitionFile.yaml(of: bare).split(separator: "\n").compactMap { line -> (name: String, text: String)? in
+        bare.freezesForBackup = nil
+        var scalars = VMDefinitionFile.yaml(of: bare).split(separator: "\n").compactMap { line -> (name: String, text: String)? in
             let parts = line.trimmingCharacters(in: .whitespaces).split(separator: ":", maxSplits: 1)
             guard parts.count == 2, !["disks", "networks"].contains(parts[0]) else { return nil }
             return (String(parts[0]), parts[1].trimmingCharacters(in: .whitespaces))
         }
+        // A definition file omits the default, which would be reported as "none".
+        scalars.append((name: "backupFreeze", text: definition.freezesForBackup == false ? "false" : "true"))
         return scalars
             + definition.disks.map { disk in
                 ("disk \(disk.name)", VMDefinitionFile.size(mebibytes: disk.byteCount >> 20) + (disk.isThin == true ? ", thin" : ""))

@@ -33,13 +33,14 @@ struct DefinitionReader {
                 "cdrom", "boot",
                 "networks", "vnc",
                 "onCrash", "clock",
-                "cloudInit", "secureBootKeys",
+                "cloudInit", "secureBootKeys", "backupFreeze",
             ])
         guard let fields else { return nil }
         // A stand-in takes the place of what cannot be read, so that the rules can still judge the rest.
         let name = name(fields)
         let id = uuid(fields) ?? newID
         let guest = fields["guest"].flatMap { self.guest($0) }
+        let freezesForBackup = fields["backupFreeze"].flatMap { boolean($0, path: "backupFreeze") } ?? true
         let definition = VMDefinition(
             name: name ?? VMName(unchecked: "x"), id: id,
             memoryMiB: memory(fields) ?? DefinitionRules.memoryMiB.lowerBound,
@@ -54,7 +55,8 @@ struct DefinitionReader {
             cloudInit: fields["cloudInit"].flatMap { cloudInit($0) },
             cpuFeatures: fields["cpuFeatures"].flatMap { words($0, path: "cpuFeatures") }, guest: guest,
             clock: fields["clock"].flatMap { clock($0) }, description: text(fields, "description"),
-            tags: fields["tags"].flatMap { tags($0) }, secureBootKeys: fields["secureBootKeys"].flatMap { secureBootKeys($0) })
+            tags: fields["tags"].flatMap { tags($0) }, secureBootKeys: fields["secureBootKeys"].flatMap { secureBootKeys($0) },
+            freezesForBackup: freezesForBackup ? nil : false)
         let unreadable = Set(problems.map(\.field))
         for problem in DefinitionRules.problems(in: definition, mayLackSizes: mayLackSizes) where !unreadable.contains(problem.field) {
             note(problem.field, problem.message, line: line(ofField: problem.field))

@@ -10,7 +10,7 @@ extension VMDefinitionFile {
         ("cpuFeatures", "aes,pcid or none"),
         ("machine", "pc-q35-7.2"), ("firmware", "uefi"),
         ("vnc", "yes"), ("onCrash", "stop"), ("clock", "local"), ("secureBootKeys", "2023"), ("cdrom", "IMAGE,empty or none"),
-        ("boot", "cdrom,root or none"),
+        ("boot", "cdrom,root or none"), ("backupFreeze", "no"),
         ("disk.NAME", "40GiB, 40GiB,thin or none"), ("network.NAME", "network:NETWORK, BRIDGE or none"), ("vlans.NAME", "20,30-39 or none"),
         ("macFilter.NAME", "no"), ("addresses.NAME", "192.0.2.10,2001:db8::10 or any"), ("queues.NAME", "4"),
     ]
@@ -34,7 +34,9 @@ extension VMDefinitionFile {
             default: return nil
             }
         }
-        guard let field = settings.map(\.key).first(where: { $0.lowercased() == key.lowercased() && !$0.contains(".") }) else { return nil }
+        // `backup-freeze` is the same key as `backupFreeze`.
+        let plainKey = key.lowercased().filter { $0 != "-" }
+        guard let field = settings.map(\.key).first(where: { $0.lowercased() == plainKey && !$0.contains(".") }) else { return nil }
         let lists = ["cdrom", "boot", "cpuFeatures", "tags"]
         let isNone = value.lowercased() == "none" && (lists.contains(field) || ["guest", "description"].contains(field))
         let list = value.split(separator: ",").map { doubleQuoted($0.trimmingCharacters(in: .whitespaces)) }.joined(separator: ", ")

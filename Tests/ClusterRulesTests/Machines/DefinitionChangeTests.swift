@@ -52,6 +52,7 @@ struct DefinitionChangeTests {
         var wanted = Self.definition(["a", "b"]).keepingPlaces(of: current)
         wanted.disks[0].byteCount = 2 << 30
         (wanted.description, wanted.tags) = ("Sells shoes.", [MachineTag(unchecked: "shop")])
+        wanted.freezesForBackup = false
         let change = DefinitionChange(from: current, to: wanted, plugs: Self.plugs)
         #expect(change.now == wanted && change.later == nil)
     }

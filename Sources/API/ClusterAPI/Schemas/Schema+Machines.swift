@@ -36,6 +36,7 @@ extension VMDefinition: Described {
             "tags": "by which machines are found; upper-case letters mean the same as lower-case ones",
             "guest": "the system that it is made for, where that wants devices of its own",
             "secureBootKeys": "what its firmware trusts beside Microsoft's keys of 2011; new machines get it by themselves, and keep it",
+            "freezesForBackup": "whether the guest agent freezes the guest's file systems for a backup; absent means true",
         ]
     }
 }

@@ -12,6 +12,7 @@ struct SetMachine: RemoteCommand {
 
               memory=4GiB  vcpus=2  cpu=MODEL  machine=TYPE  firmware=bios|uefi  vnc=yes|no  onCrash=restart|stop  clock=utc|local
               secureBootKeys=2023   its firmware starts what Microsoft signs today; have BitLocker's recovery key at hand
+              backupFreeze=yes|no   whether the guest agent freezes the guest's file systems for a backup
               description=TEXT      what it is there for; none for nothing
               tags=shop,web         by which `apus vm list --tag` finds it; none for none
               disk.NAME=40GiB       a disk grows, or is added; with none it is taken out, and what is on it is kept

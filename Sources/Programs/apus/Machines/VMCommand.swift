@@ -124,6 +124,7 @@ struct VMCommand: AsyncParsableCommand {
                 ("First start", definition.cloudInit.map(firstStart)),
                 ("Display", definition.vnc ? "VNC" : "none"),
                 ("After a crash", definition.onCrash == .restart ? "started again" : "left stopped"),
+                ("Backup freeze", definition.freezesForBackup == false ? "off" : nil),
                 ("Policy", status.policy.map { PolicyText.settings(of: $0).joined(separator: " ") }),
             ]
             for disk in definition.disks {

@@ -48,6 +48,7 @@ extension VMDefinition {
 extension VMDefinition {
     /// The least ``ClusterCommand/level`` at which every node keeps all of it.
     public var level: Int {
+        if freezesForBackup != nil { return ClusterState.repositoryLevel }
         if addressBits != nil || vcpus > 64 || cpuFeatures?.count ?? 0 > 64 || interfaces.contains(where: { $0.queues != nil }) { return 9 }
         if interfaces.contains(where: { $0.network != nil }) { return 8 }
         if description != nil || tags != nil || secureBootKeys != nil

@@ -40,14 +40,17 @@ public struct VMDefinition: Hashable, Sendable, Codable {
     public var tags: [MachineTag]?
     /// What its firmware trusts beside Microsoft's keys of 2011; nil for nothing. Only with ``isTrusted``.
     public var secureBootKeys: SecureBootKeys?
+    /// Whether the guest agent freezes the guest's file systems for a backup; nil for yes. From level 11 on.
+    public var freezesForBackup: Bool?
 
     public init(
         name: VMName, id: UUID, memoryMiB: Int, vcpus: Int, cpuModel: String, machineType: String, firmware: Firmware,
         disks: [VMDisk], interfaces: [VMInterface], vnc: Bool = false, onCrash: CrashPolicy = .restart,
         cdroms: [CDROMDrive]? = nil, boot: [String]? = nil, cloudInit: CloudInit? = nil, cpuFeatures: [String]? = nil,
         guest: GuestSystem? = nil, clock: GuestClock? = nil, description: String? = nil, tags: [MachineTag]? = nil,
-        secureBootKeys: SecureBootKeys? = nil
+        secureBootKeys: SecureBootKeys? = nil, freezesForBackup: Bool? = nil
     ) {
+        self.freezesForBackup = freezesForBackup
         self.secureBootKeys = secureBootKeys
         self.description = description
         self.tags = tags

@@ -18,6 +18,7 @@ public struct DefinitionChange: Hashable, Sendable {
         }
         var now = current
         (now.onCrash, now.description, now.tags) = (wanted.onCrash, wanted.description, wanted.tags)
+        now.freezesForBackup = wanted.freezesForBackup
         if now.cdroms?.count == wanted.cdroms?.count { now.cdroms = wanted.cdroms }
         now.disks = Self.merge(
             zip(current.disks, current.diskPorts).map { ($0.name, $0, $1) }, zip(wanted.disks, wanted.diskPorts).map { ($0.name, $0, $1) },

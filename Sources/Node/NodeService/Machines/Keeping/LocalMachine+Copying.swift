@@ -9,9 +9,12 @@ import QMP
 /// Before the guest writes over something, QEMU copies what was there. So the guest waits for the place that the copy goes to, which may be slow, full or
 /// gone. Therefore each disk gets a filter that gives the copy up when that fails or lasts too long, and not the guest:
 ///
-///     device -> top -> filter -> disk          the job reads the disk as it was from the view,
-///                        ^                     and writes it to where the filter copies, too
-///                       view <- job
+///     device -> limiter -> top -> filter -> disk          the job reads the disk as it was from the view,
+///                                   ^                     and writes it to where the filter copies, too
+///                                  view <- job
+///
+/// The filter copies the whole range of a request under one timeout, and a discard or write-zeroes request can cover 2 GiB. The limiter
+/// therefore ignores discards, which are advisory, and splits write-zeroes requests.
 ///
 /// `blockdev-backup` has a filter of its own, which fails the guest's write instead; here it stands above the view, where nobody writes.
 ///
@@ -20,6 +23,8 @@ extension LocalMachine {
     /// How many seconds the guest waits at most, once for each copy. More than 4 would be less: QEMU 7.2 keeps them as nanoseconds in 32 bits
     /// (block/copy-before-write.c, `cbw_timeout_ns`), so that 5 are 0.7.
     private static let patience: Int64 = 4
+    /// The largest write-zeroes request that reaches the filter: about the size of a guest's largest ordinary write.
+    private static let maximumZeroBytes: Int64 = 1 << 20
 
     /// The nodes of QEMU's block layer that a copy of a disk consists of.
     private struct DiskCopy: Hashable, Sendable {
@@ -28,12 +33,21 @@ extension LocalMachine {
         var disk: String
         /// Where it is copied to, and the job.
         var target: String { Self.prefix + disk }
+        /// Must be above `top`: once the filter has a parent, it blocks other writers to the disk.
+        var limiter: String { target + "-limiter" }
         /// Stands between device and disk only because it can be put onto something else, for several disks at one moment.
         var top: String { target + "-top" }
         var filter: String { target + "-filter" }
         /// The disk as it was when the filter was put before it.
         var view: String { target + "-view" }
 
+        /// `blkdebug` is the QEMU driver with a configurable write-zeroes limit. Without rules it injects no errors.
+        var limiterOptions: [String: QMPValue] {
+            [
+                "driver": "blkdebug", "node-name": .string(limiter), "image": .string(top), "discard": "ignore",
+                "max-write-zero": .integer(LocalMachine.maximumZeroBytes),
+            ]
+        }
         func topOptions(on node: String) -> [String: QMPValue] {
             ["driver": "raw", "node-name": .string(top), "file": .string(node), "discard": "unmap"]
         }
@@ -115,6 +129,10 @@ extension LocalMachine {
     ///
     /// - Returns: Why they were not, as a sentence.
     private func frozen(_ work: @Sendable () async throws -> Void) async throws -> String? {
+        guard machine.definition.freezesForBackup != false else {
+            try await work()
+            return "Freezing is turned off for this VM (backupFreeze=no)."
+        }
         let isRunning = try await monitor.execute(.queryStatus).running
         guard isRunning, try await monitor.isAgentThere else {
             try await work()
@@ -147,7 +165,8 @@ extension LocalMachine {
                 try await monitor.execute(.blockdevAdd(Self.members(options)))
             }
             try await monitor.execute(.blockdevAdd(copy.topOptions(on: copy.disk)))
-            try await monitor.execute(.setDrive(ofDevice: Self.path(of: copy.disk), to: copy.top))
+            try await monitor.execute(.blockdevAdd(copy.limiterOptions))
+            try await monitor.execute(.setDrive(ofDevice: Self.path(of: copy.disk), to: copy.limiter))
             try await monitor.execute(.blockdevAdd(copy.filterOptions))
         }
         return copies
@@ -208,13 +227,16 @@ extension LocalMachine {
             do throws(QMPError) {
                 let device = Self.path(of: copy.disk)
                 // Whoever began it may not have got so far, and QEMU does not survive being told twice.
-                if try await monitor.execute(.drive(ofDevice: device)) == copy.top {
+                let drive = try await monitor.execute(.drive(ofDevice: device))
+                // Earlier versions have no limiter and attach the device to `top`.
+                if drive == copy.limiter || drive == copy.top {
                     try await monitor.execute(.setDrive(ofDevice: device, to: copy.disk))
                 }
             } catch {
                 // The guest has let go of the device.
                 guard error.isRefusal else { throw error }
             }
+            if nodes.contains(copy.limiter) { try await monitor.execute(.blockdevDel(nodeName: copy.limiter)) }
             try await monitor.execute(.blockdevDel(nodeName: copy.top))
         }
         for copy in copies {
