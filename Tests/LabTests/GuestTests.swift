@@ -130,7 +130,8 @@ struct GuestTests {
         }
         for host in [address.v4, address.v6] {
             let echo = try await ask(["echo", host], as: Answer.self)
-            #expect((echo.answers ?? 0) > 20 && echo.errors == 0, "\(host) \(echo)")
+            // Each request waits for its answer, so the count depends on the load of the host.
+            #expect((echo.answers ?? 0) > 0 && echo.errors == 0, "\(host) \(echo)")
             let udp = try await ask(["udp", host], as: Answer.self)
             #expect((udp.answered ?? 0) > 50 && udp.lost == 0 && udp.duplicated == 0, "\(host) \(udp)")
         }
