@@ -33,7 +33,7 @@ with_lab=(
   'ValidationLabTests\.'
   'ClusterTests\.(ThinDisk|DiskMove)Tests'
   '(SharedDisks|QEMU|Lab)Tests\.'
-  'ClusterTests\.(Windows|Restore)Tests'
+  'ClusterTests\.(Windows|Restore|DisasterRecovery)Tests'
   'MigrationTests\.MixedRelease'
   'ClusterTests\.FailoverTests'
   'ClusterTests\.IsolationTests'

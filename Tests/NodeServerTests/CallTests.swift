@@ -140,9 +140,18 @@ struct CallTests {
         #expect(try await client.verifyBackup(Samples.verifyBackup) == Samples.verification)
         #expect(try await client.lastVerification(of: Samples.web) == Samples.verification)
         try await client.backUp(Samples.web, by: plan)
+        #expect(try await client.repositories() == [Samples.repository])
+        #expect(try await client.previewBackupPlan(Samples.setBackupPlan) == Samples.planPreview)
+        #expect(try await client.selectBackup(Samples.backupSelection) == Samples.keptBackup)
+        #expect(try await client.addRepository(Samples.repositoryAccess) == Samples.repository)
+        #expect(try await client.removeRepository(Samples.removeRepository) == [Samples.repository])
+        #expect(try await client.checkRepository(Samples.checkRepository) == Samples.repository)
+        #expect(try await client.recoverCluster(Samples.recoverCluster) == Samples.change)
+        #expect(try await client.probeRepository(Samples.repositoryAccess) == Samples.repositoryProbe)
         return [
             Samples.setBackupPlan, plan, plan, Samples.keyNote, Samples.web, Samples.restoreBackup, Samples.restoreFiles,
-            Samples.verifyBackup, Samples.web, plan,
+            Samples.verifyBackup, Samples.web, plan, Samples.setBackupPlan, Samples.backupSelection, Samples.repositoryAccess,
+            Samples.removeRepository, Samples.checkRepository, Samples.recoverCluster, Samples.repositoryAccess,
         ]
     }
 

@@ -234,6 +234,28 @@ actor FakeNode: NodeOperations, ValidationOperations {
     func lastVerification(of machine: VMName) async throws(APIError) -> BackupVerification {
         try await answer(Samples.verification, machine)
     }
+    func repositories() async throws(APIError) -> [RepositoryStatus] { try await answer([Samples.repository]) }
+    func previewBackupPlan(_ request: SetBackupPlanRequest) async throws(APIError) -> BackupPlanPreview {
+        try await answer(Samples.planPreview, request)
+    }
+    func selectBackup(_ selection: BackupSelection) async throws(APIError) -> KeptBackup {
+        try await answer(Samples.keptBackup, selection)
+    }
+    func addRepository(_ access: RepositoryAccess) async throws(APIError) -> RepositoryStatus {
+        try await answer(Samples.repository, access)
+    }
+    func removeRepository(_ request: RemoveRepositoryRequest) async throws(APIError) -> [RepositoryStatus] {
+        try await answer([Samples.repository], request)
+    }
+    func checkRepository(_ request: CheckRepositoryRequest) async throws(APIError) -> RepositoryStatus {
+        try await answer(Samples.repository, request)
+    }
+    func recoverCluster(_ request: RecoverClusterRequest) async throws(APIError) -> ClusterChange {
+        try await answer(Samples.change, request)
+    }
+    func probeRepository(_ access: RepositoryAccess) async throws(APIError) -> RepositoryProbe {
+        try await answer(Samples.repositoryProbe, access)
+    }
     func networks() async throws(APIError) -> [NetworkStatus] { try await answer([Samples.network]) }
     func setNetwork(_ network: ClusterNetwork) async throws(APIError) -> [NetworkStatus] { try await answer([Samples.network], network) }
     func removeNetwork(_ name: NetworkName) async throws(APIError) -> [NetworkStatus] { try await answer([], name) }

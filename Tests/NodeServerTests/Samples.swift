@@ -45,6 +45,19 @@ enum Samples {
     static let keptBackup = KeptBackup(
         id: "17bd3c92", date: Date(timeIntervalSince1970: 1_799_827_200), machine: web, plan: backupPlan.plan.name)
     static let setBackupPlan = SetBackupPlanRequest(plan: backupPlan.plan, key: Secret("fir-tree"))
+    static let planPreview = BackupPlanPreview(deleted: [keptBackup], foreignCount: 2)
+    static let backupSelection = BackupSelection(machine: web, at: moment, id: "17bd3c92", machineID: id)
+    static let repository = {
+        var record = BackupRepository(id: "60bbb794", warnings: ["n2 cannot open it."])
+        let time = WallTime(milliseconds: 1_800_000_000_000)
+        record.check = RepositoryCheck(at: time, part: 3, damaged: [DamagedBackup(id: "17bd3c92", machine: web, madeAt: time)])
+        return RepositoryStatus(location: "/mnt/nas/apus", record: record, plans: [backupPlan.plan.name])
+    }()
+    static let repositoryAccess = RepositoryAccess(location: "/mnt/nas/apus", key: Secret("fir-tree"))
+    static let repositoryProbe = RepositoryProbe(id: "60bbb794", problem: "None.", hasOtherKey: false, isLocal: true)
+    static let removeRepository = RemoveRepositoryRequest(location: "/mnt/nas/apus")
+    static let checkRepository = CheckRepositoryRequest(location: "/mnt/nas/apus", readsAllData: true, forget: ["17bd3c92"])
+    static let recoverCluster = RecoverClusterRequest(location: "/mnt/nas/apus", cluster: "prod", start: true)
     static let network = NetworkStatus(
         network: ClusterNetwork(name: NetworkName(unchecked: "office"), uplink: "bond0", vlan: 20, isIsolated: true, note: "second floor"),
         machines: [web], nodes: ["n1": NetworkReach(bridge: "apus-bond0"), "n2": NetworkReach(problem: "It has no interface bond0.")])
@@ -363,6 +376,8 @@ enum Samples {
             linkTest, fenceOrder, fenceReply, check, error, changeRequest, deletedMachine, [deletedMachine], restoreRequest, backup,
             backupRequest,
             [backupPlan], setBackupPlan, BackupKey(key: Secret("fir-tree")), [keptBackup], restoreBackup, restoreFiles, restoredFiles,
+            planPreview, backupSelection, keptBackup, repository, [repository], repositoryAccess, repositoryProbe, removeRepository,
+            checkRepository, recoverCluster,
             verifyBackup, verification, [network], network.network, hostNetworkRequest, hostNetwork,
             moveDisksRequest, snapshot,
             [snapshot],

@@ -74,5 +74,11 @@ struct MACConflictTests {
         #expect("\(found.map(\.description) ?? "")".contains("web has the MAC address 52:54:00:00:00:01"))
         // With itself there is none.
         #expect(macConflict(of: web.definition, among: [web]) == nil)
+
+        #expect(replacementMACAddresses(for: web.definition, among: [web]) == nil)
+        let twin = definition("db", "52:54:00:00:00:02", "52:54:00:00:00:01")
+        let replacements = replacementMACAddresses(for: twin, among: [web]) ?? [:]
+        #expect(Array(replacements.keys) == [twin.interfaces[1].name])
+        #expect(Set(replacements.values).isDisjoint(with: twin.interfaces.map(\.mac)))
     }
 }

@@ -9,27 +9,27 @@ import Testing
 /// Goal: a disk comes back byte for byte, also with restic and tar alone, and what has not changed is not stored again.
 @Suite("A repository of restic", .serialized, .timeLimit(.minutes(3)), .enabled(if: geteuid() == 0, "Mounting needs root."))
 struct RepositoryTests {
-    private static let piece = 4 << 20
-    private static let plan = BackupPlanName(unchecked: "nightly")
-    private static let machine = VMDefinition(
+    static let piece = 4 << 20
+    static let plan = BackupPlanName(unchecked: "nightly")
+    static let machine = VMDefinition(
         name: VMName(unchecked: "web1"), id: UUID(), memoryMiB: 512, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2",
         firmware: .bios,
         disks: [VMDisk(name: "root", byteCount: UInt64(disk(1).count))], interfaces: [])
 
     /// Zeros, then pieces of their own, and a last one that is not whole.
-    private static func disk(_ seed: UInt8) -> [UInt8] {
+    static func disk(_ seed: UInt8) -> [UInt8] {
         var bytes = [UInt8](repeating: 0, count: 5 * piece + (1 << 20))
         for place in stride(from: 2 * piece, to: bytes.count, by: 97) { bytes[place] = UInt8(truncatingIfNeeded: place >> 8) }
         bytes[3 * piece + 5] = seed
         return bytes
     }
 
-    private struct Stage {
+    struct Stage {
         var folder: String
         var repository: ResticRepository
         var stranger: ResticRepository
     }
-    private func withStage(_ body: (Stage) async throws -> Void) async throws {
+    func withStage(_ body: (Stage) async throws -> Void) async throws {
         let folder = "/tmp/apus-restic-\(UUID().uuidString.prefix(8))"
         try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(atPath: folder) }
@@ -42,10 +42,13 @@ struct RepositoryTests {
     /// Backs up a disk with these bytes.
     ///
     /// - Returns: How much of it was read.
-    private func add(_ bytes: [UInt8], to stage: Stage, at date: Date) async throws -> UInt64 {
-        let disk = MemoryDisk(bytes)
+    func add(_ bytes: [UInt8], to stage: Stage, at date: Date, isIncremental: Bool = true) async throws -> UInt64 {
+        try await add(MemoryDisk(bytes), to: stage, at: date, isIncremental: isIncremental)
+    }
+
+    func add(_ disk: MemoryDisk, to stage: Stage, at date: Date, isIncremental: Bool = true) async throws -> UInt64 {
         let socket = stage.folder + "/disk.sock"
-        let last = try await stage.repository.backups(of: Self.machine.id).last
+        let last = isIncremental ? try await stage.repository.backups(of: Self.machine.id).last : nil
         try await ImageSocket.serve(disk, at: socket, for: 0) {
             let reader = try await FileCalls(about: socket).run { try NBDReader(path: socket, user: 0) }
             _ = try await stage.repository.add(
@@ -58,7 +61,7 @@ struct RepositoryTests {
     }
 
     /// What a person does who has nothing but restic and the key.
-    private func shell(_ line: String, _ stage: Stage) async throws -> Data {
+    func shell(_ line: String, _ stage: Stage) async throws -> Data {
         let ended = try await Subprocess.run(
             .name("sh"), arguments: ["-c", line],
             environment: .custom([
@@ -72,8 +75,7 @@ struct RepositoryTests {
     @Test("two backups: what they hold comes back, by Apus and by hand; the second reads again only what is new")
     func roundTrip() async throws {
         try await withStage { stage in
-            try await stage.repository.make()
-            try await stage.repository.make()
+            #expect(try await stage.repository.create() == stage.repository.open())
             let (first, second) = (Date(timeIntervalSince1970: 1_800_000_000), Date(timeIntervalSince1970: 1_800_086_400))
             _ = try await add(Self.disk(1), to: stage, at: first)
             let size = try await shell("du -sb $RESTIC_REPOSITORY | cut -f1", stage)
@@ -119,7 +121,7 @@ struct RepositoryTests {
     @Test("a disk that cannot be read makes no backup, and keeps the ones before")
     func broken() async throws {
         try await withStage { stage in
-            try await stage.repository.make()
+            try await stage.repository.create()
             _ = try await add(Self.disk(1), to: stage, at: Date(timeIntervalSince1970: 1_800_000_000))
             let disk = MemoryDisk(Self.disk(2), failsAt: UInt64(4 * Self.piece))
             let socket = stage.folder + "/disk.sock"
@@ -158,11 +160,10 @@ struct RepositoryTests {
             }
             let stage = Stage(folder: local.folder, repository: repository(password), stranger: repository("guessed"))
             _ = try await shell("for try in $(seq 100); do curl -so /dev/null 127.0.0.1:\(port) && break; sleep 0.2; done", local)
-            try await stage.repository.make()
-            try await stage.repository.make()
-            let wrong = await #expect(throws: ResticError.self) { try await stage.stranger.make() }
+            #expect(try await stage.repository.create() == stage.repository.open())
+            let wrong = await #expect(throws: ResticError.self) { try await stage.stranger.open() }
             #expect(
-                wrong?.description.contains("does not let the nodes in") == true && wrong?.description.contains("guessed") == false,
+                wrong?.description.contains("rejected the login") == true && wrong?.description.contains("guessed") == false,
                 "\(wrong.debugDescription)")
 
             _ = try await add(Self.disk(1), to: stage, at: Date(timeIntervalSince1970: 1_800_000_000))
@@ -180,12 +181,12 @@ struct RepositoryTests {
         try await withStage { stage in
             let missing = await #expect(throws: ResticError.self) { try await stage.repository.open() }
             #expect(missing?.description.contains("mount it there") == true)
-            try await stage.repository.make()
-            let wrong = await #expect(throws: ResticError.self) { try await stage.stranger.make() }
+            try await stage.repository.create()
+            let wrong = await #expect(throws: ResticError.self) { try await stage.stranger.open() }
             #expect(wrong?.description.contains("another key") == true, "\(wrong.debugDescription)")
             try Data().write(to: URL(filePath: stage.folder + "/note"))
             let busy = ResticRepository(location: stage.folder, key: Secret("x"), cache: stage.folder + "/cache")
-            let full = await #expect(throws: ResticError.self) { try await busy.make() }
+            let full = await #expect(throws: ResticError.self) { try await busy.create() }
             #expect(full?.description.contains("other files") == true)
         }
     }

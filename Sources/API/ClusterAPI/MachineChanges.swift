@@ -29,7 +29,7 @@ public struct DeletedMachineStatus: Hashable, Sendable, Codable {
 }
 
 public struct RestoreMachineRequest: Hashable, Sendable, Codable {
-    /// nil for the name that it had.
+    /// nil for the name that it had. Under a different name, network adapters whose MAC address is in use get a new one.
     public var name: VMName?
     public init(name: VMName? = nil) { self.name = name }
 }

@@ -9,6 +9,7 @@ public typealias MachineOperations = OperatorOperations & PeerOperations
 /// What it answers about its cluster.
 public typealias ClusterOperations = FormingOperations & JoinOperations & MemberOperations & ClusterStatusOperations & FencingOperations
     & UserOperations & NotificationOperations & MaintenanceOperations & BackupOperations & BackupPlanOperations & NetworkOperations
+    & RepositoryOperations
 /// What it answers about itself.
 public typealias ServiceOperations = TaskOperations & MonitoringOperations & HostOperations & SupportOperations
 

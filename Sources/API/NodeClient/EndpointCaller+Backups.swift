@@ -28,6 +28,36 @@ extension EndpointCaller {
     public func lastVerification(of machine: VMName) async throws(APIError) -> BackupVerification {
         try await call(Endpoints.lastVerification, machine.rawValue)
     }
+    /// Calls ``Endpoints/repositories``.
+    public func repositories() async throws(APIError) -> [RepositoryStatus] { try await call(Endpoints.repositories) }
+    /// Calls ``Endpoints/previewBackupPlan``.
+    public func previewBackupPlan(_ request: SetBackupPlanRequest) async throws(APIError) -> BackupPlanPreview {
+        try await call(Endpoints.previewBackupPlan, [], body: request)
+    }
+    /// Calls ``Endpoints/selectBackup``.
+    public func selectBackup(_ selection: BackupSelection) async throws(APIError) -> KeptBackup {
+        try await call(Endpoints.selectBackup, [], body: selection)
+    }
+    /// Calls ``Endpoints/addRepository``.
+    public func addRepository(_ access: RepositoryAccess) async throws(APIError) -> RepositoryStatus {
+        try await call(Endpoints.addRepository, [], body: access)
+    }
+    /// Calls ``Endpoints/removeRepository``.
+    public func removeRepository(_ request: RemoveRepositoryRequest) async throws(APIError) -> [RepositoryStatus] {
+        try await call(Endpoints.removeRepository, [], body: request)
+    }
+    /// Calls ``Endpoints/checkRepository``.
+    public func checkRepository(_ request: CheckRepositoryRequest) async throws(APIError) -> RepositoryStatus {
+        try await call(Endpoints.checkRepository, [], body: request)
+    }
+    /// Calls ``Endpoints/recoverCluster``.
+    public func recoverCluster(_ request: RecoverClusterRequest) async throws(APIError) -> ClusterChange {
+        try await call(Endpoints.recoverCluster, [], body: request)
+    }
+    /// Calls ``Endpoints/probeRepository``.
+    public func probeRepository(_ access: RepositoryAccess) async throws(APIError) -> RepositoryProbe {
+        try await call(Endpoints.probeRepository, [], body: access)
+    }
     public func backUp(_ machine: VMName, by plan: BackupPlanName) async throws(APIError) {
         _ = try await call(Endpoints.backUpByPlan, machine.rawValue, plan.rawValue)
     }

@@ -26,6 +26,14 @@ extension Routes {
         on(Endpoints.restoreFiles, router) { request, _ in try await operations.restoreFiles(request) }
         on(Endpoints.verifyBackup, router) { request, _ in try await operations.verifyBackup(request) }
         on(Endpoints.lastVerification, router) { _, path in try await operations.lastVerification(of: path.name()) }
+        on(Endpoints.repositories, router) { _, _ in try await operations.repositories() }
+        on(Endpoints.previewBackupPlan, router) { request, _ in try await operations.previewBackupPlan(request) }
+        on(Endpoints.selectBackup, router) { selection, _ in try await operations.selectBackup(selection) }
+        on(Endpoints.addRepository, router) { access, _ in try await operations.addRepository(access) }
+        on(Endpoints.removeRepository, router) { request, _ in try await operations.removeRepository(request) }
+        on(Endpoints.checkRepository, router) { request, _ in try await operations.checkRepository(request) }
+        on(Endpoints.recoverCluster, router) { request, _ in try await operations.recoverCluster(request) }
+        on(Endpoints.probeRepository, router) { access, _ in try await operations.probeRepository(access) }
         on(Endpoints.backUpByPlan, router) { _, path -> Void in
             try await machines.backUp(path.name(), by: path.name("plan"))
         }

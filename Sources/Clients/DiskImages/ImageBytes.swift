@@ -4,6 +4,8 @@ public protocol ImageBytes: Sendable {
     var byteCount: UInt64 { get }
     /// Offsets and lengths are multiples of it.
     var blockByteCount: Int { get }
+    /// The most efficient size of a sequential read; a multiple of 1 MiB.
+    var sequentialReadSize: Int { get }
 
     func read(at offset: UInt64, count: Int) async throws -> [UInt8]
     func write(_ bytes: [UInt8], at offset: UInt64) async throws
@@ -26,6 +28,8 @@ public struct ImageRun: Hashable, Sendable {
 }
 
 extension ImageBytes {
+    /// 1 MiB.
+    public var sequentialReadSize: Int { 1 << 20 }
     public func run(at offset: UInt64) async -> ImageRun { ImageRun(isZero: false, end: byteCount) }
 
     /// Writes all of another disk to the beginning of this one, durably.
@@ -56,7 +60,7 @@ extension ImageBytes {
                     try await group.next()
                     underWay -= 1
                 }
-                let (start, count) = (next, Int(min(1 << 20, total - next)))
+                let (start, count) = (next, Int(min(UInt64(source.sequentialReadSize), total - next)))
                 next += UInt64(count)
                 underWay += 1
                 group.addTask { try await self.copy(source, at: start, count: count, isBlank: isBlank) }
@@ -72,7 +76,9 @@ extension ImageBytes {
         var bytes = try await source.read(at: offset, count: count)
         let odd = count % blockByteCount
         if odd > 0 { bytes += [UInt8](repeating: 0, count: blockByteCount - odd) }
-        if isBlank, bytes.isAllZero { return }
-        try await write(bytes, at: offset)
+        for start in stride(from: 0, to: bytes.count, by: 1 << 20) {
+            let part = bytes.count <= 1 << 20 ? bytes : Array(bytes[start..<min(start + 1 << 20, bytes.count)])
+            if !(isBlank && part.isAllZero) { try await write(part, at: offset + UInt64(start)) }
+        }
     }
 }

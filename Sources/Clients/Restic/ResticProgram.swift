@@ -2,6 +2,7 @@ import ClusterModel
 import Executors
 import Foundation
 import Subprocess
+import Synchronization
 import SystemPackage
 
 /// restic, as it is run: with the key where only root can read it.
@@ -11,6 +12,10 @@ struct ResticProgram: Sendable {
     let key: Secret
     let login: BackupLogin?
     let cache: String
+    /// The OpenSSH client configuration for an SFTP location; nil for root's.
+    var sshConfiguration: String?
+    /// Whether the host with this name is known to be off.
+    var isHostOff: @Sendable (String) async -> Bool = { _ in false }
 
     /// While another one has the repository to itself, a backup waits for it.
     private static let (lockTries, lockPause) = (20, Duration.seconds(15))
@@ -22,7 +27,7 @@ struct ResticProgram: Sendable {
 
     /// With the login in it, which restic before 0.16 takes nowhere else.
     private var address: String {
-        guard let login else { return location }
+        guard let login, RepositoryLocation(location).kind == .rest else { return location }
         return location.replacing(
             "://", with: "://\(Self.escaped(login.user)):\(Self.escaped(login.password.exposed))@", maxReplacements: 1)
     }
@@ -31,6 +36,14 @@ struct ResticProgram: Sendable {
             let letter = Character(Unicode.Scalar(byte))
             return byte < 128 && (letter.isLetter || letter.isNumber) ? String(letter) : String(format: "%%%02X", byte)
         }.joined()
+    }
+
+    /// Makes `ssh` fail instead of prompting, and notice a dead server.
+    private var backendOptions: [String] {
+        guard let (login, port) = RepositoryLocation(location).sshDestination else { return [] }
+        let options = (sshConfiguration.map { ["-F", $0] } ?? []) + (port.map { ["-p", $0] } ?? [])
+        let words = ["ssh", "-o", "BatchMode=yes", "-o", "ServerAliveInterval=30"] + options + [login, "-s", "sftp"]
+        return ["-o", "sftp.command=" + words.joined(separator: " ")]
     }
 
     /// Until it has ended, or the task is cancelled.
@@ -44,10 +57,18 @@ struct ResticProgram: Sendable {
         String(decoding: try await data(arguments, in: place, within: limit), as: UTF8.self)
     }
 
-    /// The same as long as a number rises.
-    func run(_ arguments: [String], in place: String, whileRises count: @escaping @Sendable () -> Int) async throws -> String {
-        try await withThrowingTaskGroup(of: String?.self) { group in
-            group.addTask { try await run(arguments, in: place, within: .seconds(7 * 86_400)) }
+    /// Runs restic for as long as it makes progress.
+    ///
+    /// - Parameters:
+    ///   - arguments: The command and its options.
+    ///   - place: The working directory.
+    ///   - count: A number that changes while restic works; nil for the amount of data that the process has read.
+    @discardableResult
+    func runWhileProgressing(_ arguments: [String], in place: String = "/", count: (@Sendable () -> Int)? = nil) async throws -> String {
+        let process = ProcessProgress()
+        let count = count ?? { process.readMiB }
+        return try await withThrowingTaskGroup(of: String?.self) { group in
+            group.addTask { String(decoding: try await data(arguments, in: place, within: nil, process), as: UTF8.self) }
             group.addTask {
                 var (last, since) = (count(), ContinuousClock.now)
                 while ContinuousClock.now - since < Self.silence {
@@ -63,56 +84,62 @@ struct ResticProgram: Sendable {
         }
     }
 
-    func data(_ arguments: [String], in place: String = "/", within limit: Duration = .seconds(900)) async throws -> Data {
+    /// - Parameter limit: nil if the caller watches the progress.
+    func data(
+        _ arguments: [String], in place: String = "/", within limit: Duration? = .seconds(900), _ process: ProcessProgress? = nil
+    ) async throws -> Data {
         for attempt in 1... {
-            let (status, output, errors) = try await runOnce(arguments, in: place, limit)
+            let (status, output, errors) = try await runOnce(arguments, in: place, limit, process)
             if status == .exited(0) { return output }
+            let error = ResticError(status, output: String(decoding: output, as: UTF8.self), errors: errors, location: location)
+            guard errors.contains("already locked"), attempt < Self.lockTries else { throw error }
+            if try await removeStaleLocks() { continue }
             // What is removed was chosen a moment ago, and somebody may need it by the time that the repository is free.
-            guard errors.contains("already locked"), attempt < Self.lockTries, !["forget", "prune"].contains(arguments.first) else {
-                throw ResticError(status, output: String(decoding: output, as: UTF8.self), errors: errors, location: location)
-            }
-            // The lock of a process that has ended on this node goes at once, and of one on another node after half an hour.
-            _ = try await runOnce(["unlock"], in: "/", .seconds(300))
-            if attempt > 1 { try await Task.sleep(for: Self.lockPause) }
+            guard arguments.first == "backup" else { throw error }
+            try await Task.sleep(for: Self.lockPause)
         }
         preconditionFailure("the last try ends by itself")
     }
 
     private typealias Ended = (status: TerminationStatus, output: Data, errors: String)
 
-    private func runOnce(_ arguments: [String], in place: String, _ limit: Duration) async throws -> Ended {
+    private func runOnce(_ arguments: [String], in place: String, _ limit: Duration?, _ process: ProcessProgress?) async throws -> Ended {
         var options = PlatformOptions()
         // On Ctrl-C it takes its lock away, and what it has mounted.
         options.teardownSequence = [.send(signal: .interrupt, allowedDurationToNextStep: .seconds(10))]
-        let environment: [Environment.Key: String] = [
+        var environment: [Environment.Key: String] = [
             "PATH": "/usr/local/bin:/usr/bin:/bin", "LC_ALL": "C", "TZ": "UTC", "RESTIC_REPOSITORY": address,
             "RESTIC_PASSWORD": key.exposed,
             "RESTIC_CACHE_DIR": cache,
         ]
+        if let login, RepositoryLocation(location).kind == .s3 {
+            (environment["AWS_ACCESS_KEY_ID"], environment["AWS_SECRET_ACCESS_KEY"]) = (login.user, login.password.exposed)
+        }
         // What takes hours leaves guests ten times as much of the processor, and is not starved by them; what somebody waits for is quick.
-        let isLong = ["backup", "prune"].contains(arguments.first)
+        let isLong = ["backup", "prune", "check"].contains(arguments.first)
         let weight = ["-n", isLong ? "10" : "0", "ionice", "-c", "2", "-n", isLong ? "7" : "4"]
         // Programs inherit that this thread takes no signals.
-        let words = weight + ["env", "--default-signal=INT", "--chdir=" + place, "restic"] + arguments
+        let words = weight + ["env", "--default-signal=INT", "--chdir=" + place, "restic"] + backendOptions + arguments
         // Into files: when it is ended it still says so, and would die of a pipe that nobody reads before it has tidied up.
         let (output, errors) = (try ProgramOutput(), try ProgramOutput())
-        let task = Task<Result<Ended, any Error>, Never> { [options] in
+        let task = Task<Result<Ended, any Error>, Never> { [options, environment] in
             await Result { () async throws in
                 let ended = try await Subprocess.run(
                     .name("nice"), arguments: Arguments(words), environment: .custom(environment), platformOptions: options, input: .none,
                     output: .fileDescriptor(output.descriptor, closeAfterSpawningProcess: false),
-                    error: .fileDescriptor(errors.descriptor, closeAfterSpawningProcess: false))
+                    error: .fileDescriptor(errors.descriptor, closeAfterSpawningProcess: false)
+                ) { execution in process?.watch(execution.processIdentifier.value) }
                 // Some of its errors have the address as it got it.
                 let words = String(decoding: try errors.data(), as: UTF8.self).replacing(/:\/\/[^\s\/]*@/, with: "://")
                 return (ended.terminationStatus, try output.data(), words)
             }
         }
-        if let result = await task.value(until: .now + limit) { return try result.get() }
+        if let result = await task.value(until: limit.map { .now + $0 }) { return try result.get() }
         let isCancelled = Task.isCancelled
         task.cancel()
         _ = await Task { await task.value(until: .now + Self.farewell) }.value
         if isCancelled { throw CancellationError() }
-        throw ResticError("restic has no answer after \(limit.components.seconds / 60) minutes. Check the server that has \(location).")
+        throw ResticError("restic has no answer after \(limit?.components.seconds ?? 0) s. Check the server that has \(location).")
     }
 }
 
@@ -135,31 +162,17 @@ private final class ProgramOutput: Sendable {
     }
 }
 
-/// What keeps restic from doing something.
-public struct ResticError: Error, Hashable, CustomStringConvertible {
-    public var description: String
-    /// A backup that was made all the same, and lacks something.
-    var incompleteBackup: String?
+/// How much a running process has read from files and sockets.
+final class ProcessProgress: Sendable {
+    private let processID = Mutex<pid_t?>(nil)
 
-    init(_ description: String) { self.description = description }
+    func watch(_ id: pid_t) { processID.withLock { $0 = id } }
 
-    init(_ status: TerminationStatus, output: String, errors: String, location: String) {
-        let lines = errors.split(whereSeparator: \.isNewline).map(String.init).filter { !$0.allSatisfy(\.isWhitespace) }
-        let words = lines.first { $0.hasPrefix("Fatal: ") }.map { String($0.dropFirst(7)) } ?? lines.last ?? "it ended with \(status)"
-        description =
-            if status == .exited(127) {
-                "restic is not installed. Install it on every node: apt install restic fuse3"
-            } else if errors.contains("401 Unauthorized") || errors.contains("(401)") {
-                "The server \(location) does not let the nodes in. Give the plan again with --user and --password-file."
-            } else if errors.contains("403 Forbidden") || errors.contains("(403)") {
-                "The server \(location) lets nothing be deleted. Give the plan again with --append-only."
-            } else if errors.contains("Is there a repository at the following location"), !BackupPlan.isServer(location) {
-                "There is no repository of restic in \(location) on this node. If it is a share, mount it there."
-            } else if errors.contains("wrong password or no key found") {
-                "The repository in \(location) has another key than this cluster."
-            } else if errors.contains("already locked") {
-                "Somebody else has the repository in \(location) to himself: \(words)"
-            } else { "restic, in \(location): \(words)" }
-        if status == .exited(3) { incompleteBackup = try? ResticSnapshot.id(inSummary: output) }
+    /// In MiB, so that the renewal of a lock does not count as progress. 0 while no process runs.
+    var readMiB: Int {
+        guard let id = processID.withLock({ $0 }), let text = try? String(contentsOfFile: "/proc/\(id)/io", encoding: .utf8) else {
+            return 0
+        }
+        return (text.firstMatch(of: /rchar: (\d+)/).flatMap { Int($0.1) } ?? 0) >> 20
     }
 }

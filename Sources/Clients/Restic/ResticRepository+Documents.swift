@@ -21,6 +21,8 @@ extension ResticRepository {
         /// The cluster or machine that it is of.
         public var subject: UUID
         public var plan: BackupPlanName
+        /// The cluster that wrote it; nil if the snapshot does not name one.
+        public var cluster: UUID?
     }
 
     /// - Parameter path: A folder for that time; nobody else uses it.

@@ -12,42 +12,61 @@ public struct ResticRepository: Sendable {
     public let location: String
     let restic: ResticProgram
 
+    /// The ID of the cluster that new snapshots are tagged with.
+    private let cluster: UUID?
+
     /// - Parameters:
-    ///   - key: What everything in it is encrypted with.
-    ///   - cache: Of this node, for what restic would else read again. It may be lost.
-    public init(location: String, key: Secret, login: BackupLogin? = nil, cache: String) {
+    ///   - location: A path or an address.
+    ///   - key: The encryption key.
+    ///   - login: The user and password at a REST server, or the access key and secret key of an S3 bucket.
+    ///   - cache: A local directory for restic's cache. It may be lost.
+    ///   - cluster: The owner of new snapshots.
+    ///   - sshConfiguration: The OpenSSH client configuration for an SFTP location; nil for root's.
+    ///   - isHostOff: Whether the host with a name is known to be off, so that its locks can be removed.
+    public init(
+        location: String, key: Secret, login: BackupLogin? = nil, cache: String, cluster: UUID? = nil, sshConfiguration: String? = nil,
+        isHostOff: @escaping @Sendable (String) async -> Bool = { _ in false }
+    ) {
         self.location = location
-        restic = ResticProgram(location: location, key: key, login: login, cache: cache)
+        self.cluster = cluster
+        restic = ResticProgram(
+            location: location, key: key, login: login, cache: cache, sshConfiguration: sshConfiguration, isHostOff: isHostOff)
     }
 
-    /// Makes it, unless it is there.
+    /// Creates the repository.
     ///
-    /// - Throws: Also when the folder has other files, or a repository with another key.
-    public func make() async throws {
-        // Both 0.14 and all later versions know this format, and it compresses.
-        let making = ["init", "--repository-version", "2"]
-        guard !BackupPlan.isServer(location) else {
-            // A server does not say that it has none in a way that could be told from other trouble; it refuses to make a second one.
-            do { return try await open() } catch let first as ResticError {
-                do { try await restic.run(making, within: .seconds(60)) } catch { throw first }
-                return
+    /// - Returns: Its ID.
+    /// - Throws: If the location has other files.
+    @discardableResult
+    public func create() async throws -> String {
+        if RepositoryLocation(location).kind == .directory {
+            let folder = location
+            let names = try await FileCalls(about: folder).run {
+                try FileManager.default.createDirectory(
+                    atPath: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
+                return try FileManager.default.contentsOfDirectory(atPath: folder)
+            }
+            if let stranger = names.filter({ $0 != "lost+found" }).min() {
+                throw ResticError("\(folder) has other files, for instance \(stranger). Name a folder that is empty, or is not there yet.")
             }
         }
-        let folder = location
-        let names = try await FileCalls(about: folder).run {
-            try FileManager.default.createDirectory(
-                atPath: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
-            return try FileManager.default.contentsOfDirectory(atPath: folder)
+        // Both 0.14 and all later versions know this format, and it compresses.
+        do { try await restic.run(["init", "--repository-version", "2"], within: .seconds(120)) } catch let failure as ResticError {
+            // restic also fails after it has created the repository, if an SFTP server closes the session without an exit status.
+            do { return try await open() } catch { throw failure }
         }
-        guard !names.contains("config") else { return try await open() }
-        if let stranger = names.filter({ $0 != "lost+found" }).min() {
-            throw ResticError("\(folder) has other files, for instance \(stranger). Name a folder that is empty, or is not there yet.")
-        }
-        try await restic.run(making)
+        return try await open()
     }
 
-    /// Whether it is there, and its key is the right one.
-    public func open() async throws { try await restic.run(["cat", "config", "--no-lock"], within: .seconds(60)) }
+    /// Tests that the repository exists and that the key is right. Writes nothing.
+    ///
+    /// - Returns: Its ID.
+    @discardableResult
+    public func open() async throws -> String {
+        struct Configuration: Decodable { var id: String }
+        return try JSONDecoder().decode(Configuration.self, from: await restic.data(["cat", "config", "--no-lock"], within: .seconds(60)))
+            .id
+    }
 
     // MARK: Backups
 
@@ -63,6 +82,10 @@ public struct ResticRepository: Sendable {
         public var plan: BackupPlanName
         /// Under which QEMU notes what is written since; nil where it does not.
         public var bitmap: String?
+        /// The cluster that made it; nil if the snapshot does not name one.
+        public var cluster: UUID?
+        /// The total size of its files if it is complete; nil if the snapshot does not state it.
+        var byteCount: UInt64?
     }
 
     /// Those in it, the oldest first. What other programs have written is left out.
@@ -88,6 +111,30 @@ public struct ResticRepository: Sendable {
             documents: all.compactMap(\.document).sorted { $0.date < $1.date }, void: void)
     }
 
+    /// Whether a backup has all files that its tag announces. restic also saves a snapshot whose source has disappeared, for example
+    /// because the node service died. Reads the snapshot's directories, but no disk data.
+    public func isComplete(_ backup: Backup) async throws -> Bool {
+        struct Statistics: Decodable {
+            var byteCount: UInt64
+            enum CodingKeys: String, CodingKey { case byteCount = "total_size" }
+        }
+        guard let expected = backup.byteCount else { return true }
+        let data = try await restic.data(["stats", "--json", "--no-lock", "--mode", "restore-size", backup.id])
+        return try JSONDecoder().decode(Statistics.self, from: data).byteCount == expected
+    }
+
+    /// Declares a backup void with a second snapshot. Unlike ``forget(_:)``, this works while others write and on append-only servers.
+    ///
+    /// - Parameters:
+    ///   - id: The ID of the backup, or its start.
+    ///   - machine: The UUID of the VM.
+    ///   - path: A private directory for a temporary mount.
+    public func declareVoid(_ id: String, of machine: UUID, at path: String) async throws {
+        let date = Date()
+        let note = PieceFolder(files: ["void.txt": Array("The backup \(id) lacks a part of a disk.\n".utf8)], asOf: date)
+        try await write(note, of: machine, [ResticTag.voids.says(id)], asOf: date, at: path)
+    }
+
     /// Writes disks into it, of which only what changed since the machine's last backup takes room.
     ///
     /// - Parameters:
@@ -106,24 +153,30 @@ public struct ResticRepository: Sendable {
     ) async throws -> UInt64 {
         let calls = FileCalls(about: path)
         var known: [String: PieceFolder.KnownPieces] = [:]
+        var parent = last
         for (name, disk) in disks where disk.knowsChanges {
-            guard let last else { continue }
-            let times = PieceTime.list([UInt8](try await restic.data(["dump", last.id, "/" + PieceFolder.timesName(of: name)])))
+            guard let id = parent?.id else { break }
+            let times: [PieceTime]
+            do {
+                times = PieceTime.list([UInt8](try await restic.data(["dump", "--no-lock", id, "/" + PieceFolder.timesName(of: name)])))
+            } catch is ResticError {
+                // A damaged parent must not prevent the next backup. If the repository is down, the write below reports that.
+                (parent, known) = (nil, [:])
+                break
+            }
             known[name] = .init(times: times, changes: try await calls.run(within: .seconds(120)) { try disk.changes() })
         }
         let beside = [PieceFolder.definitionName: Array(definition.utf8), PieceFolder.variablesName: variables].compactMapValues(\.self)
         let files = PieceFolder(files: beside, disks: disks, known: known, asOf: date, progress: progress)
         let tags = [ResticTag.machine.says(machine.name.rawValue), ResticTag.plan.says(plan.rawValue), bitmap.map(ResticTag.bitmap.says)]
         do {
-            try await write(files, of: machine.id, tags.compactMap(\.self), after: last?.id, asOf: date, at: path)
+            try await write(files, of: machine.id, tags.compactMap(\.self), after: parent?.id, asOf: date, at: path)
             if let problem = files.problem { throw problem }
             return files.readByteCount
         } catch {
-            // Where a piece could not be read restic makes a backup without it. That cannot be forgotten while others write, nor at all where a
-            // server only appends.
+            // Where a piece could not be read restic makes a backup without it.
             if let id = (error as? ResticError)?.incompleteBackup {
-                let note = PieceFolder(files: ["void.txt": Array("The backup \(id) lacks a part of a disk.\n".utf8)], asOf: date)
-                try await Task { try await write(note, of: machine.id, [ResticTag.voids.says(id)], asOf: date, at: path) }.value
+                try await Task { try await declareVoid(id, of: machine.id, at: path) }.value
             }
             throw files.problem ?? error
         }
@@ -137,103 +190,29 @@ public struct ResticRepository: Sendable {
     ) async throws {
         let calls = FileCalls(about: path)
         let mount = try await calls.run { try ReadOnlyMount(files, at: path) }
+        let tags = tags + [ResticTag.bytes.says("\(files.byteCount)")] + (cluster.map { [ResticTag.cluster.says($0.uuidString)] } ?? [])
         let arguments =
             ["backup", "--json", "--quiet", "--host", subject.uuidString, "--ignore-inode", "--time", ResticSnapshot.text(of: date)]
             + tags.flatMap { ["--tag", $0] } + (parent.map { ["--parent", $0] } ?? ["--force"]) + ["."]
-        let outcome = await Result { () async throws in try await restic.run(arguments, in: path, whileRises: { files.questionCount }) }
+        let outcome = await Result { () async throws in
+            try await restic.runWhileProgressing(arguments, in: path, count: { files.questionCount })
+        }
         await Self.clearAway(calls) { mount.end() }
         _ = try ResticSnapshot.id(inSummary: try outcome.get())
     }
 
     /// Backups are gone, and their room can be taken back: ``prune()``. Refused while somebody uses the repository.
     public func forget(_ ids: [String]) async throws {
-        // What was left locked by a process that has ended.
-        try await restic.run(["unlock"])
         // A command line has its limits.
         for start in stride(from: 0, to: ids.count, by: 500) { try await restic.run(["forget"] + ids[start..<min(start + 500, ids.count)]) }
     }
 
     /// Gives back the room of what no backup has any more. Refused while somebody writes into the repository.
-    public func prune() async throws { try await restic.run(["prune"], within: .seconds(36_000)) }
-
-    // MARK: What is in a backup
-
-    /// A backup that can be read.
-    public struct OpenBackup: Sendable {
-        /// The machine's, as it was written down.
-        public let definition: String
-        fileprivate let folder: String
-
-        /// - Parameter byteCount: As the definition says.
-        public func disk(_ name: String, byteCount: UInt64) async throws -> PiecedDisk {
-            try await PiecedDisk(folder: folder + "/" + name, byteCount: byteCount)
-        }
-
-        /// All that a definition names, by their names.
-        public func disks(of definition: VMDefinition) async throws -> [String: PiecedDisk] {
-            var disks: [String: PiecedDisk] = [:]
-            for one in definition.disks { disks[one.name] = try await disk(one.name, byteCount: one.byteCount) }
-            return disks
-        }
-
-        /// Those of its UEFI, with what its TPM kept; nil where it had none.
-        public func variables() async throws -> [UInt8]? {
-            let path = folder + "/" + PieceFolder.variablesName
-            return try await FileCalls(about: path).run(within: .seconds(120)) {
-                access(path, F_OK) != 0 && errno == ENOENT ? nil : [UInt8](try Data(contentsOf: URL(filePath: path)))
-            }
-        }
-    }
-
-    /// Opens a backup for as long as `body` runs.
-    ///
-    /// - Parameter path: A folder for that time; nobody else uses it.
-    public func reading<Result: Sendable>(
-        _ backup: Backup, at path: String, _ body: @escaping @Sendable (OpenBackup) async throws -> Result
-    ) async throws -> Result {
-        let calls = FileCalls(about: path)
-        try await calls.run {
-            umount2(path, Int32(MNT_DETACH))
-            try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
-        }
-        let folder = path + "/ids/" + backup.id.prefix(8)
-        let outcome = await Swift.Result { () async throws in
-            try await withThrowingTaskGroup(of: Result?.self) { group in
-                group.addTask { [restic] in
-                    // Until it is cancelled.
-                    try await restic.run(["mount", path], within: .seconds(36_000))
-                    throw ResticError("restic shows \(self.location) no more")
-                }
-                group.addTask {
-                    let definition = try await Self.text(folder + "/" + PieceFolder.definitionName, calls)
-                    return try await body(OpenBackup(definition: definition, folder: folder))
-                }
-                defer { group.cancelAll() }
-                while let ended = try await group.next() { if let result = ended { return result } }
-                throw CancellationError()
-            }
-        }
-        await Self.clearAway(calls) {
-            umount2(path, Int32(MNT_DETACH))
-            rmdir(path)
-        }
-        return try outcome.get()
-    }
+    public func prune() async throws { try await restic.runWhileProgressing(["prune"]) }
 
     /// In a task of its own: one that is cancelled does nothing with files any more. What stays mounted goes with the next backup there.
-    private static func clearAway(_ calls: FileCalls, _ work: @escaping @Sendable () -> Void) async {
+    static func clearAway(_ calls: FileCalls, _ work: @escaping @Sendable () -> Void) async {
         let task = Task<Void, Never> { _ = try? await calls.run(work) }
         await task.value
-    }
-
-    /// A file that is there once restic has read what the repository has.
-    private static func text(_ path: String, _ calls: FileCalls) async throws -> String {
-        let end = ContinuousClock.now + .seconds(300)
-        while true {
-            let text = try await calls.run(within: .seconds(120)) { try? String(contentsOfFile: path, encoding: .utf8) }
-            if let text { return text }
-            guard ContinuousClock.now < end else { throw ResticError("the backup is not shown within 5 minutes") }
-            try await Task.sleep(for: .milliseconds(50))
-        }
     }
 }

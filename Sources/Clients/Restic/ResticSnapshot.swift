@@ -30,13 +30,25 @@ struct ResticSnapshot: Decodable {
         date.formatted(Date.ISO8601FormatStyle(dateTimeSeparator: .space).year().month().day().time(includingFractionalSeconds: false))
     }
 
-    /// `2026-12-24T17:40:59.761538Z`: in UTC, as restic runs, to the second.
-    var date: Date? { try? Date(String(time.prefix { $0 != "." && $0 != "Z" }) + "Z", strategy: .iso8601) }
+    var date: Date? { Self.date(time) }
+
+    /// Parses `2026-12-24T17:40:59.761538Z` or `2026-12-24T18:40:59+01:00`, to the second.
+    static func date(_ text: String) -> Date? {
+        guard let match = text.wholeMatch(of: /([0-9T:-]{19})(?:\.\d+)?(?:Z|([+-])(\d\d):(\d\d))/),
+            let shown = try? Date(String(match.1) + "Z", strategy: .iso8601)
+        else { return nil }
+        let offset = (match.3.flatMap { Double($0) } ?? 0) * 3_600 + (match.4.flatMap { Double($0) } ?? 0) * 60
+        return shown + (match.2 == "-" ? offset : -offset)
+    }
 }
 
 /// What the tags of a snapshot say: `machine=web1`. People read them, too (Docs/backups.md).
 enum ResticTag: String {
     case machine, plan, bitmap
+    /// The ID of the cluster that made the snapshot.
+    case cluster
+    /// The total size of the files that a complete snapshot has.
+    case bytes
     /// What it holds, where that is no machine: ``ResticRepository/Document/Kind``.
     case document
     /// The snapshot with this ID lacks something, and counts for nothing.
@@ -53,19 +65,23 @@ extension ResticSnapshot {
 
     private func name<Name: OperatorName>(_ tag: ResticTag) -> Name? { self[tag].flatMap { try? Name($0) } }
 
+    private var cluster: UUID? { self[.cluster].flatMap(UUID.init) }
+
     /// nil for what is none, or another program's.
     var backup: ResticRepository.Backup? {
         guard let machineID = UUID(uuidString: hostname), let date, let machine: VMName = name(.machine),
             let plan: BackupPlanName = name(.plan)
         else { return nil }
-        return .init(id: id, date: date, machine: machine, machineID: machineID, plan: plan, bitmap: self[.bitmap])
+        return .init(
+            id: id, date: date, machine: machine, machineID: machineID, plan: plan, bitmap: self[.bitmap], cluster: cluster,
+            byteCount: self[.bytes].flatMap { UInt64($0) })
     }
 
     var document: ResticRepository.Document? {
         guard let subject = UUID(uuidString: hostname), let date, let kind = self[.document].flatMap(ResticRepository.Document.Kind.init),
             let plan: BackupPlanName = name(.plan)
         else { return nil }
-        return .init(id: id, date: date, kind: kind, subject: subject, plan: plan)
+        return .init(id: id, date: date, kind: kind, subject: subject, plan: plan, cluster: cluster)
     }
 }
 

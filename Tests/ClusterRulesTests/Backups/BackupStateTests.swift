@@ -225,7 +225,8 @@ struct BackupStateTests {
         "What cannot be meant is refused",
         arguments: [
             plan(folder: "nas"), plan(folder: "/"), plan(folder: "/a\nb"), plan(machines: []), plan(folder: "rest:nas"),
-            plan(folder: "rest:https://anna:fir@nas/apus"), plan(folder: "s3:nas/apus"),
+            plan(folder: "rest:https://anna:fir@nas/apus"), plan(folder: "s3:nas/apus"), plan(folder: "s3:https://nas"),
+            plan(folder: "sftp:-oProxyCommand=x:/apus"), plan(folder: "sftp:a b@nas:/apus"), plan(folder: "b2:apus"),
         ])
     func mistakes(plan: BackupPlan) throws {
         var state = try cluster()

@@ -61,7 +61,7 @@ struct ScheduleTests {
         // As it happens: each night one more, and then what is old goes.
         while now <= Self.moment("2026-08-05 01:30") {
             kept.append(now)
-            let expired = Set(keep.expired(kept, Self.london))
+            let expired = Set(keep.expired(kept, at: now, Self.london))
             kept = kept.indices.filter { !expired.contains($0) }.map { kept[$0] }
             now = WallTime(milliseconds: now.rawValue + 86_400_000)
         }
@@ -79,17 +79,18 @@ struct ScheduleTests {
     @Test("A machine that is backed up no more keeps its last ones; the newest stays whatever is wanted")
     func counted() {
         let times = ["2020-01-01 00:00", "2020-01-01 12:00", "2021-05-01 00:00"].map(Self.moment)
-        #expect(BackupRetention(days: 2).expired(times, Self.london) == [0])
-        #expect(BackupRetention(days: 1).expired(times, Self.london) == [0, 1])
-        #expect(BackupRetention(years: 9).expired(times, Self.london) == [0])
-        #expect(BackupRetention(weeks: 1).expired([], Self.london).isEmpty)
+        let now = Self.moment("2026-01-01 00:00")
+        #expect(BackupRetention(days: 2).expired(times, at: now, Self.london) == [0])
+        #expect(BackupRetention(days: 1).expired(times, at: now, Self.london) == [0, 1])
+        #expect(BackupRetention(years: 9).expired(times, at: now, Self.london) == [0])
+        #expect(BackupRetention(weeks: 1).expired([], at: now, Self.london).isEmpty)
     }
 
     @Test(
         "What is kept is written in one way",
-        arguments: ["", "7", "d", "7d,", "7d,8d", "0d", "-1d", "7d 4w", "7h", "1001d", "99999999999999999999d"])
+        arguments: ["", "7", "d", "7d,", "7d,8d", "0d", "-1d", "7d 4w", "7x", "1001d", "99999999999999999999d"])
     func wrongRetention(text: String) { #expect(BackupRetention(text) == nil) }
 
-    @Test("and read back as it was", arguments: ["7d,4w,12m", "1y", "30d"])
+    @Test("and read back as it was", arguments: ["7d,4w,12m", "48h,7d", "1y", "30d"])
     func text(text: String) throws { #expect(try #require(BackupRetention(text)).description == text) }
 }

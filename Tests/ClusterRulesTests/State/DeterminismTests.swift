@@ -159,7 +159,9 @@ struct DeterminismTests {
             let plan = BackupPlanName(unchecked: "plan\(number % 2)")
             let changes: [BackupChange] = [
                 .setKey(key: Secret("k")), .removePlan(plan: plan), .beginRun(plan: plan, due: WallTime(milliseconds: 1)),
-                .endRun(plan: plan, problem: nil),
+                .endRun(plan: plan, problem: nil), .removeRepository(location: "/b"),
+                .setRepository(location: "/b", repository: BackupRepository(id: "\(number % 2)"), login: nil),
+                .recordCheck(location: "/b", check: RepositoryCheck(at: WallTime(milliseconds: 3), problem: number == 1 ? "p" : nil)),
                 .recordBackup(plan: plan, machine: name, madeAt: WallTime(milliseconds: 2), problem: nil),
                 .setPlan(
                     plan: BackupPlan(

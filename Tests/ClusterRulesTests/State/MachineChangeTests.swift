@@ -62,6 +62,50 @@ struct MachineChangeTests {
         }
     }
 
+    @Test("A deleted VM is restored beside its copy, under another name and with a new MAC address")
+    func restoredBesideCopy() throws {
+        var state = try cluster()
+        try order(.raiseLevel(level: ClusterState.repositoryLevel), &state)
+        let shared = try #require(MACAddress("52:54:00:00:00:0a"))
+        let unique = try #require(MACAddress("52:54:00:00:00:0b"))
+        let fresh = try #require(MACAddress("52:54:00:00:00:0c"))
+        var machine = StateFixture.machine("web")
+        machine.definition.interfaces = [
+            VMInterface(name: "lan", mac: shared, bridge: "br0"), VMInterface(name: "dmz", mac: unique, bridge: "br1"),
+        ]
+        machine.definition.cloudInit = CloudInit(network: "macaddress: 52:54:00:00:00:0A")
+        try order(.changeMachine(machine: machine), &state)
+        try order(.shelveMachine(machine: web, epoch: 3), &state)
+        var copy = StateFixture.machine("web", number: 8)
+        copy.definition.interfaces = [VMInterface(name: "lan", mac: shared, bridge: "br0")]
+        try order(.addMachine(machine: copy, owner: one, epoch: 1), &state)
+
+        let id = machine.definition.id
+        #expect(throws: CommandRejection.machineNameUsed(web)) { try order(.restoreMachine(id: id, name: web, owner: one), &state) }
+        let old = VMName(unchecked: "web-old")
+        try order(.restoreMachine(id: id, name: old, owner: one, macAddresses: ["lan": fresh]), &state)
+        let restored = try #require(state.machines[old]).machine
+        #expect(restored.definition.id == id && restored.extents == machine.extents)
+        #expect(restored.definition.interfaces.map(\.mac) == [fresh, unique])
+        #expect(restored.definition.cloudInit?.network == "macaddress: lan")
+        #expect(restored.namedExtents.map(\.name) == ["web-old/root"])
+        #expect(state.machines[web]?.machine == copy)
+    }
+
+    @Test("Restoring a deleted VM needs level 11 only with new MAC addresses")
+    func restoreLevel() throws {
+        let id = StateFixture.machine("web").definition.id
+        let plain = ClusterCommand.restoreMachine(id: id, name: web, owner: one)
+        #expect(plain.level == 4)
+        let json = String(decoding: try JSONEncoder().encode(plain), as: UTF8.self)
+        #expect(!json.contains("macAddresses"))
+        let mac = try #require(MACAddress("52:54:00:00:00:0c"))
+        let command = ClusterCommand.restoreMachine(id: id, name: web, owner: one, macAddresses: ["lan": mac])
+        #expect(command.level == ClusterState.repositoryLevel)
+        let proposal = CommandProposal(time: WallTime(milliseconds: 9), command: command)
+        #expect(try ClusterCoding.proposal(from: ClusterCoding.bytes(of: proposal)) == proposal)
+    }
+
     @Test("Once its room is taken back a deleted machine cannot be restored")
     func discarded() throws {
         var state = try cluster()

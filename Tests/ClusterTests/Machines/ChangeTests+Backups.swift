@@ -23,6 +23,7 @@ extension ChangeTests {
         plan.isVerified = false
         func end() async {
             _ = try? await client.removeBackupPlan(Self.nightly)
+            _ = try? await client.removeRepository(RemoveRepositoryRequest(location: plan.repository))
             try? FileManager.default.removeItem(atPath: folder)
             // Other tests count what was deleted.
             for deleted in (try? await client.deletedMachines()) ?? [] { try? await client.discardMachine(deleted.definition.id) }
@@ -84,9 +85,9 @@ extension ChangeTests {
             let read = try Self.readMiB(of: machine, on: Self.n2).last
             #expect(whole == 64 && read.map { (1...16).contains($0) } == true, "\(whole.debugDescription), \(read.debugDescription)")
             #expect(try machine.processes(on: Self.n2) == process)
-            // Two of one day are one too many.
+            // Backups of the last 24 hours are kept although the plan keeps one a day.
             let kept = try await client.keptBackups(of: machine.name)
-            #expect(kept.count == 1 && kept.first?.machine == machine.name, "\(kept)")
+            #expect(kept.count == 2 && kept.first?.machine == machine.name, "\(kept)")
 
             try await verify(machine, client.waiting(.seconds(200)))
 

@@ -7,6 +7,8 @@ public protocol BackupPlanOperations: Sendable {
     func backupPlans() async throws(APIError) -> [BackupPlanStatus]
     /// One that has the name already is replaced. Its repository is made, unless it is there.
     func setBackupPlan(_ request: SetBackupPlanRequest) async throws(APIError) -> [BackupPlanStatus]
+    /// Reports which existing backups a plan would delete. Changes nothing.
+    func previewBackupPlan(_ request: SetBackupPlanRequest) async throws(APIError) -> BackupPlanPreview
     /// What it has made stays.
     func removeBackupPlan(_ name: BackupPlanName) async throws(APIError) -> [BackupPlanStatus]
     /// Begins a run now; it goes on by itself.
@@ -15,6 +17,8 @@ public protocol BackupPlanOperations: Sendable {
     func backupKey() async throws(APIError) -> BackupKey
     /// What there is of a machine, or was when it had that name, the newest first.
     func keptBackups(of machine: VMName) async throws(APIError) -> [KeptBackup]
+    /// Finds the backup that a restore would use. Refuses an ambiguous name.
+    func selectBackup(_ selection: BackupSelection) async throws(APIError) -> KeptBackup
     /// Makes a machine of a backup.
     func restoreBackup(_ request: RestoreBackupRequest) async throws(APIError) -> VMStatus
     /// Copies files out of a backup, into a folder of this node.
@@ -28,10 +32,14 @@ public protocol BackupPlanOperations: Sendable {
 public struct SetBackupPlanRequest: Hashable, Sendable, Codable {
     /// Without a time zone it has that of the node that is asked.
     public var plan: BackupPlan
-    /// Of a repository that another cluster has made. Only before this cluster has a key of its own.
+    /// The key of the repository. It is tried before it is stored.
     public var key: Secret?
     /// For a server. Without it the one stays that was given for this repository before.
     public var login: BackupLogin?
+    /// True lets the plan prune the backups that other clusters made under its name.
+    public var adopts: Bool?
+    /// True accepts a new or different repository at a location that the cluster knows.
+    public var replacesRepository: Bool?
     public init(plan: BackupPlan, key: Secret? = nil, login: BackupLogin? = nil) {
         self.login = login
         self.plan = plan
@@ -39,8 +47,44 @@ public struct SetBackupPlanRequest: Hashable, Sendable, Codable {
     }
 }
 
+/// What ``SetBackupPlanRequest`` would do to existing backups.
+public struct BackupPlanPreview: Hashable, Sendable, Codable {
+    /// The backups that the next run would delete because of the change, oldest first.
+    public var deleted: [KeptBackup]
+    /// The number of backups that other clusters made under the plan's name, and that the plan does not prune.
+    public var foreignCount: Int
+
+    /// Creates a preview.
+    public init(deleted: [KeptBackup], foreignCount: Int) {
+        self.deleted = deleted
+        self.foreignCount = foreignCount
+    }
+}
+
+/// Selects one backup of a VM.
+public struct BackupSelection: Hashable, Sendable, Codable {
+    /// The current or a former name of the VM.
+    public var machine: VMName
+    /// Selects the newest backup at or before this time.
+    public var at: Date?
+    /// Selects a backup by its ID, or by at least 8 characters of it.
+    public var id: String?
+    /// Selects the VM if several have had the name.
+    public var machineID: UUID?
+
+    /// Creates a selection; by default of the newest backup.
+    public init(machine: VMName, at: Date? = nil, id: String? = nil, machineID: UUID? = nil) {
+        self.machine = machine
+        self.at = at
+        self.id = id
+        self.machineID = machineID
+    }
+}
+
 public struct BackupKey: Hashable, Sendable, Codable {
     public var key: Secret
+    /// The keys of the repositories that do not use ``key``, by location; nil for none.
+    public var repositories: [String: Secret]?
     public init(key: Secret) { self.key = key }
 }
 
@@ -55,6 +99,8 @@ public struct BackupPlanStatus: Hashable, Sendable, Codable {
     /// When the cluster's configuration was backed up last, and why the last run did not do it.
     public var configurationBackedUpAt: Date?
     public var configurationProblem: String?
+    /// The plan's repository, with its warnings and its last check.
+    public var repository: RepositoryStatus?
 
     /// The last run, or the one under way.
     public struct Run: Hashable, Sendable, Codable {
@@ -80,7 +126,7 @@ public struct BackupPlanStatus: Hashable, Sendable, Codable {
         public var backedUpAt: Date?
         /// Why the last run made none.
         public var problem: String?
-        /// The last run made none, or there has been none for two days.
+        /// The last run made none, or the newest one is overdue.
         public var isLate: Bool
         /// Why its guest's file systems were not frozen for the newest backup.
         public var unfrozen: String?
@@ -111,6 +157,14 @@ public struct KeptBackup: Hashable, Sendable, Codable {
     /// As it was called then.
     public var machine: VMName
     public var plan: BackupPlanName
+    /// The UUID of the VM.
+    public var machineID: UUID?
+    /// The location of the repository.
+    public var repository: String?
+    /// True if the last check found the backup damaged.
+    public var isDamaged: Bool?
+    /// `17bd3c92 (web1, 2026-12-24T01:30:02Z)`
+    public var summary: String { "\(id.prefix(8)) (\(machine), \(date.formatted(.iso8601)))" }
     public init(id: String, date: Date, machine: VMName, plan: BackupPlanName) {
         self.id = id
         self.date = date
@@ -124,6 +178,8 @@ public struct RestoreBackupRequest: Hashable, Sendable, Codable {
     public var machine: VMName
     /// The newest backup that is not younger; nil for the newest.
     public var at: Date?
+    /// A backup ID; see ``BackupSelection/id``.
+    public var id: String?
     /// What it is to be called; nil for the name that it had.
     public var name: VMName?
     /// A Cluster Shared Volume by its label; nil picks the one with the most room.
@@ -143,6 +199,8 @@ public struct RestoreFilesRequest: Hashable, Sendable, Codable {
     /// As of ``RestoreBackupRequest``.
     public var machine: VMName
     public var at: Date?
+    /// A backup ID; see ``BackupSelection/id``.
+    public var id: String?
     /// Of files and folders as the guest calls them: `/etc/nginx`, `C:\Users\anna`.
     public var paths: [String]
     /// Full path on the node that is asked; empty, or not there yet.
@@ -177,6 +235,8 @@ public struct VerifyBackupRequest: Hashable, Sendable, Codable {
     /// As of ``RestoreBackupRequest``.
     public var machine: VMName
     public var at: Date?
+    /// A backup ID; see ``BackupSelection/id``.
+    public var id: String?
     /// A TCP port that has to answer; nil when the guest's agent or one of ``usualPorts`` will do.
     public var port: Int?
     /// The IPv4 address of its first adapter; nil for the one in its definition, else it gets one by DHCP.

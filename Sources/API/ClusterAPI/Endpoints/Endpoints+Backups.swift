@@ -2,11 +2,14 @@ import ClusterModel
 
 /// Machines that are backed up by themselves.
 extension Endpoints {
+    /// The deadline of calls whose duration depends on the amount of data. The node ends them when they make no progress.
+    private static let transferDeadline = Duration.seconds(30 * 86_400)
+
     public static let backupPlans = Endpoint<NoContent, [BackupPlanStatus]>(
         .get, "/v1/cluster/backups", "Plans by which machines are backed up, and what came of them", for: .operators, deadline: .seconds(5))
     public static let setBackupPlan = Endpoint<SetBackupPlanRequest, [BackupPlanStatus]>(
-        .post, "/v1/cluster/backups", "Have machines backed up every day, in place of the plan of that name", for: .operators,
-        role: .administrator, deadline: .seconds(120), maxRequestBytes: 1 << 20)
+        .post, "/v1/cluster/backups", "Create or replace a backup plan", for: .operators,
+        role: .administrator, deadline: .seconds(600), maxRequestBytes: 1 << 20)
     public static let removeBackupPlan = Endpoint<NoContent, [BackupPlanStatus]>(
         .delete, "/v1/cluster/backups/{name}", "Back up nothing by a plan any more; what it has made stays", for: .operators,
         role: .administrator, deadline: .seconds(30))
@@ -21,10 +24,10 @@ extension Endpoints {
     )
     public static let restoreBackup = Endpoint<RestoreBackupRequest, VMStatus>(
         .post, "/v1/cluster/backups/restore", "Make a machine of a backup that a plan has made", for: .operators,
-        role: .administrator, deadline: .seconds(36_000), mayBeLeft: true)
+        role: .administrator, deadline: transferDeadline, mayBeLeft: true)
     public static let restoreFiles = Endpoint<RestoreFilesRequest, RestoredFiles>(
         .post, "/v1/cluster/backups/restore-files", "Copy files out of a backup, into a folder of this node", for: .operators,
-        role: .administrator, deadline: .seconds(36_000))
+        role: .administrator, deadline: transferDeadline)
     public static let verifyBackup = Endpoint<VerifyBackupRequest, BackupVerification>(
         .post, "/v1/cluster/backups/verify", "Start a backup in a network of its own, and wait for its guest to answer", for: .operators,
         role: .administrator, deadline: .seconds(4_500))
@@ -33,11 +36,44 @@ extension Endpoints {
         for: .operators, role: .operator, deadline: .seconds(120))
     public static let backUpByPlan = Endpoint<NoContent, NoContent>(
         .post, "/v1/peer/machines/{name}/backups/{plan}", "Back up a machine that this node owns by a plan", for: .peers,
-        deadline: .seconds(36_000), isRepeatable: true)
+        deadline: transferDeadline, isRepeatable: true)
+    /// See ``BackupPlanOperations/previewBackupPlan(_:)``.
+    public static let previewBackupPlan = Endpoint<SetBackupPlanRequest, BackupPlanPreview>(
+        .post, "/v1/cluster/backups/preview", "List the existing backups that a new or changed plan would delete", for: .operators,
+        role: .administrator, deadline: .seconds(600), isRepeatable: true, maxRequestBytes: 1 << 20)
+    /// See ``BackupPlanOperations/selectBackup(_:)``.
+    public static let selectBackup = Endpoint<BackupSelection, KeptBackup>(
+        .post, "/v1/cluster/backups/select", "Find the backup that a restore would use", for: .operators, role: .administrator,
+        deadline: .seconds(600), isRepeatable: true)
+    /// See ``RepositoryOperations/repositories()``.
+    public static let repositories = Endpoint<NoContent, [RepositoryStatus]>(
+        .get, "/v1/cluster/repositories", "List the backup repositories and their check results", for: .operators, deadline: .seconds(5))
+    /// See ``RepositoryOperations/addRepository(_:)``.
+    public static let addRepository = Endpoint<RepositoryAccess, RepositoryStatus>(
+        .post, "/v1/cluster/repositories", "Add an existing backup repository", for: .operators, role: .administrator,
+        deadline: .seconds(600))
+    /// See ``RepositoryOperations/removeRepository(_:)``.
+    public static let removeRepository = Endpoint<RemoveRepositoryRequest, [RepositoryStatus]>(
+        .post, "/v1/cluster/repositories/remove", "Remove a backup repository from the cluster; its data stays", for: .operators,
+        role: .administrator, deadline: .seconds(30))
+    /// See ``RepositoryOperations/checkRepository(_:)``.
+    public static let checkRepository = Endpoint<CheckRepositoryRequest, RepositoryStatus>(
+        .post, "/v1/cluster/repositories/check", "Check a backup repository for damage", for: .operators, role: .administrator,
+        deadline: transferDeadline)
+    /// See ``RepositoryOperations/recoverCluster(_:)``.
+    public static let recoverCluster = Endpoint<RecoverClusterRequest, ClusterChange>(
+        .post, "/v1/cluster/repositories/recover", "Restore the configuration and all VMs of a lost cluster from a repository",
+        for: .operators, role: .administrator, deadline: .seconds(600))
+    /// See ``RepositoryOperations/probeRepository(_:)``.
+    public static let probeRepository = Endpoint<RepositoryAccess, RepositoryProbe>(
+        .post, "/v1/peer/repositories/probe", "Report which repository this node finds at a location", for: .peers,
+        deadline: .seconds(90), isRepeatable: true)
 
     static let ofBackups: [EndpointDescription] = [
         backupPlans.description, setBackupPlan.description, removeBackupPlan.description, runBackupPlan.description, backupKey.description,
         keptBackups.description, restoreBackup.description, restoreFiles.description, verifyBackup.description,
-        lastVerification.description, backUpByPlan.description,
+        lastVerification.description, backUpByPlan.description, previewBackupPlan.description, selectBackup.description,
+        repositories.description, addRepository.description, removeRepository.description, checkRepository.description,
+        recoverCluster.description, probeRepository.description,
     ]
 }

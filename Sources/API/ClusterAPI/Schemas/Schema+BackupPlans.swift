@@ -4,7 +4,8 @@ extension BackupPlanName: Described { public static var schema: Schema { .operat
 extension BackupPlan: Described {
     public static var notes: [String: Note] {
         [
-            "repository": "full path of a folder that is the same on every node, or rest:https://HOST/PATH",
+            "repository": "an absolute path that is the same on every node, or an address that starts with rest:, s3: or sftp:",
+            "intervalMinutes": "the time between runs, at least 15 and a divisor of a day; absent for one run a day",
             "isAppendOnly": "true where the server lets nodes delete nothing, so that they remove no old backups",
             "isVerified": "false when its backups are not started every week",
             "machines": "absent for all",
@@ -18,13 +19,21 @@ extension BackupRetention: Described {
     public static var notes: [String: Note] { ["days": "the newest backup of each of so many days that have one; so the others"] }
 }
 extension SetBackupPlanRequest: Described {
-    public static var notes: [String: Note] { ["key": "of a repository that another cluster has made", "login": "for a server"] }
+    public static var notes: [String: Note] {
+        [
+            "key": "the key of the repository, if the cluster does not have it", "login": "for a REST or S3 server",
+            "adopts": "true lets the plan prune backups that other clusters made under its name",
+            "replacesRepository": "true accepts a new or different repository at a known location",
+        ]
+    }
 }
 extension BackupLogin: Described {}
 extension BackupOrigin: Described {
     public static var notes: [String: Note] { ["id": "restic's"] }
 }
-extension BackupKey: Described {}
+extension BackupKey: Described {
+    public static var notes: [String: Note] { ["repositories": "the keys of the repositories that use another key, by location"] }
+}
 extension BackupPlanStatus: Described {
     public static var notes: [String: Note] {
         [
@@ -45,7 +54,7 @@ extension BackupPlanStatus.Machine: Described {
     public static var notes: [String: Note] {
         [
             "backedUpAt": "when it was as its newest backup has it", "problem": "why the last run made none",
-            "isLate": "the last run made none, or there has been none for two days",
+            "isLate": "the last run made none, or the newest one is overdue",
             "unfrozen": "why its guest's file systems were not frozen for the newest backup",
             "verifiedAt": "when a backup of it was last started", "verificationProblem": "why its guest did not answer then",
         ]
@@ -91,5 +100,45 @@ extension BackupVerification: Described {
             "seconds": "until its guest answered, or was given up", "answeredBy": "its agent, or a port; absent when there was a problem",
             "screen": "what its screen showed in the end, as PNG",
         ]
+    }
+}
+extension BackupPlanPreview: Described {
+    public static var notes: [String: Note] {
+        [
+            "deleted": "the backups that the next run would delete because of the change",
+            "foreignCount": "backups that other clusters made under the plan's name; they are not pruned",
+        ]
+    }
+}
+extension BackupSelection: Described {
+    public static var notes: [String: Note] {
+        [
+            "at": "selects the newest backup at or before this time", "id": "a backup ID, or at least 8 characters of it",
+            "machineID": "selects the VM if several have had the name",
+        ]
+    }
+}
+extension RepositoryStatus: Described {
+    public static var notes: [String: Note] {
+        [
+            "checkedPart": "the part of the data that the last check read, of 28; absent if it read all data",
+            "findings": "what the last check found; absent if it passed",
+        ]
+    }
+}
+extension RepositoryStatus.Damaged: Described {
+    public static var notes: [String: Note] { ["machine": "absent for a backup of the configuration"] }
+}
+extension RepositoryAccess: Described {}
+extension RepositoryProbe: Described {}
+extension RemoveRepositoryRequest: Described {}
+extension CheckRepositoryRequest: Described {
+    public static var notes: [String: Note] {
+        ["readsAllData": "true reads all data instead of the next part", "forget": "IDs of damaged backups to delete before the check"]
+    }
+}
+extension RecoverClusterRequest: Described {
+    public static var notes: [String: Note] {
+        ["cluster": "the name or ID of the lost cluster, if the repository has several", "start": "true starts the VMs that were running"]
     }
 }

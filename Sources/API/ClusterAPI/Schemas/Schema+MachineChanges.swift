@@ -35,7 +35,11 @@ extension MachineSnapshot: Described {
 
 extension DeletedMachineStatus: Described { public static var notes: [String: Note] { ["byteCount": "of all its disks"] } }
 
-extension RestoreMachineRequest: Described { public static var notes: [String: Note] { ["name": "without it the name that it had"] } }
+extension RestoreMachineRequest: Described {
+    public static var notes: [String: Note] {
+        ["name": "absent: the VM's former name. Under a different name, network adapters whose MAC address is in use get a new one"]
+    }
+}
 
 extension AddImageRequest: Described {
     public static var notes: [String: Note] {

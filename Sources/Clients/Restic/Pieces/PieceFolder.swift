@@ -109,6 +109,10 @@ final class PieceFolder: MountedFiles {
         self.progress = progress
     }
 
+    /// The total size of all files.
+    var byteCount: UInt64 {
+        smallFiles.reduce(0) { $0 + UInt64($1.bytes.count) } + disks.reduce(0) { $0 + $1.reader.byteCount + UInt64($1.pieceCount * 8) }
+    }
     /// The first that went wrong with a disk: restic only hears that there was an error.
     var problem: (any Error)? { state.withLock { $0.problem } }
     /// How much was read to know what has changed.

@@ -5,38 +5,40 @@ import Foundation
 public final class PiecedDisk: ImageBytes {
     public let byteCount: UInt64
     public let blockByteCount = 512
-    private let folder: String
-    private let calls: FileCalls
+    /// Whole pieces: restic decrypts a blob once for each reader that needs a part of it at the same time.
+    public let sequentialReadSize = PieceLayout.pieceByteCount
+    private let name: String
+    private let mount: SnapshotMount
     /// By the number of the piece: those of nothing but zeros are known by their time.
     private let isZero: [Bool]
-    /// restic tries for a minute and a half to read from a repository that has gone away.
-    private static let patience = Duration.seconds(120)
 
     /// - Parameters:
-    ///   - folder: Of this disk.
+    ///   - name: The name of the disk.
+    ///   - mount: The backup.
     ///   - byteCount: As the machine's definition says.
     /// - Throws: ``ImageProblem`` when the backup has less or more of it.
-    init(folder: String, byteCount: UInt64) async throws {
-        self.folder = folder
+    init(_ name: String, in mount: SnapshotMount, byteCount: UInt64) async throws {
+        self.name = name
+        self.mount = mount
         self.byteCount = byteCount
-        calls = FileCalls(about: folder)
         let count = PieceLayout.pieceCount(of: byteCount)
-        let last = count > 0 ? folder + "/" + PieceLayout.path(ofPiece: count - 1) : folder
-        let isWhole = try await calls.run(within: Self.patience) {
+        let last = count > 0 ? name + "/" + PieceLayout.path(ofPiece: count - 1) : name
+        let isWhole = try await mount.read { folder in
             var facts = stat()
-            guard stat(last, &facts) == 0 else { return false }
+            guard stat(folder + "/" + last, &facts) == 0 else { return false }
             return count == 0 || UInt64(facts.st_size) == byteCount - UInt64(count - 1) * UInt64(PieceLayout.pieceByteCount)
         }
-        let times = try await calls.run(within: Self.patience) {
-            PieceTime.list([UInt8](try Data(contentsOf: URL(filePath: PieceFolder.timesName(of: folder)))))
+        let times = try await mount.read { folder in
+            PieceTime.list([UInt8](try Data(contentsOf: URL(filePath: folder + "/" + PieceFolder.timesName(of: name)))))
         }
-        guard isWhole, times.count == count else { throw ImageProblem(folder, "is not as large as the machine's definition says.") }
+        guard isWhole, times.count == count else { throw ImageProblem(name, "is not as large as the machine's definition says.") }
         let zeros = PieceTime.zeros(PieceLayout.pieceByteCount)
         isZero = times.map { $0 == zeros }
     }
 
     public func read(at offset: UInt64, count: Int) async throws -> [UInt8] {
-        try await calls.run(within: Self.patience) { [folder] in
+        try await mount.read { [name] snapshot in
+            let folder = snapshot + "/" + name
             var bytes = [UInt8](repeating: 0, count: count)
             var done = 0
             while done < count {
@@ -59,7 +61,10 @@ public final class PiecedDisk: ImageBytes {
                 let got = file < 0 ? -1 : pread(file, buffer.baseAddress.map { $0 + done }, count - done, off_t(start + done))
                 if got < 0, file >= 0, errno == EINTR { continue }
                 guard got > 0 else {
-                    throw ImageProblem(path, "cannot be read: \(got < 0 ? String(cString: strerror(errno)) : "it is too short").")
+                    throw ImageProblem(
+                        path,
+                        "cannot be read: \(got < 0 ? String(cString: strerror(errno)) : "it is too short"). Check the repository: apus backup check --all-data"
+                    )
                 }
                 done += got
             }
@@ -82,5 +87,5 @@ public final class PiecedDisk: ImageBytes {
     public func write(_ bytes: [UInt8], at offset: UInt64) async throws { throw readOnly }
     public func zero(at offset: UInt64, count: UInt64) async throws { throw readOnly }
     public func synchronize() async throws {}
-    private var readOnly: ImageProblem { ImageProblem(folder, "is only read, and was to be written.") }
+    private var readOnly: ImageProblem { ImageProblem(name, "is only read, and was to be written.") }
 }

@@ -89,7 +89,11 @@ actor BackupCoordinator: MachinePart {
         do {
             guard let id = await registry.state?.machines[turn.machine]?.machine.definition.id else { return }
             let repository = try await repository(of: turn.plan)
-            guard let backup = try await repository.backups(of: id).last(where: { $0.plan == turn.plan }) else {
+            guard
+                let backup = try await repository.backups(of: id).last(where: {
+                    $0.plan == turn.plan && !WallTime($0.date).isAhead(of: WallTime(Date()))
+                })
+            else {
                 throw APIError(.notFound, "\(repository.location) has no backup of it.")
             }
             _ = try await machines.verifier.verify(
@@ -100,7 +104,7 @@ actor BackupCoordinator: MachinePart {
         }
     }
 
-    /// The configuration is backed up, too. Then what is old goes, and its room.
+    /// The configuration is backed up, too. Then the repository is checked, and expired backups are pruned.
     private func finish(_ name: BackupPlanName) async {
         defer { underWay.finishing.remove(name) }
         let steps = [
@@ -122,35 +126,65 @@ actor BackupCoordinator: MachinePart {
     private func backUpConfiguration(by plan: BackupPlan, _ state: ClusterState) async throws {
         guard let backup = ClusterBackup(of: state) else { return }
         let file = try ClusterBackupFile(backup, madeAt: Date(), apusVersion: ApusVersion.current)
-        try await repository(at: plan.repository).add(
+        try await repository(of: plan.name).add(
             .configuration, APICoding.readableEncoder.encode(file), of: backup.cluster.id, by: plan.name,
             at: configuration.directories.runtime + "/configuration-\(plan.name)")
     }
 
-    private func tidy(after plan: BackupPlan, _ state: ClusterState) async throws {
-        // What is old now is old after the next run, too.
-        guard plan.isAppendOnly != true, !state.isRead(plan.repository) else { return }
-        guard let clock = plan.clock else { throw APIError(.failed, "\(node) does not know the time zone \(plan.timeZone).", node: node) }
-        let repository = try await repository(at: plan.repository)
+    private func tidy(after plan: BackupPlan, _ former: ClusterState) async throws {
+        let location = plan.repository
+        if former.hasLevel(ClusterState.repositoryLevel),
+            RepositoryCheck.isDue(after: former.backups?.repositories?[location]?.check, at: WallTime(Date()))
+        {
+            try await machines.checker.check(CheckRepositoryRequest(location: location))
+        }
+        // The check can take hours, in which the plan can change. Backups that expire now are also expired after the next run.
+        guard let state = await registry.state, let record = state.backups?.plans[plan.name], let cluster = state.identity?.id,
+            record.plan.repository == location, record.plan.isAppendOnly != true, !state.isRead(location)
+        else { return }
+        // An expired backup can be the last intact one.
+        guard state.backups?.repositories?[location]?.check?.hasPassed != false else {
+            throw APIError(.failed, "Nothing is pruned until the repository passes its check.", node: node)
+        }
+        guard let clock = record.plan.clock else {
+            throw APIError(.failed, "\(node) does not know the time zone \(record.plan.timeZone).", node: node)
+        }
+        let repository = try await repository(of: plan.name)
         let contents = try await repository.contents()
-        func expired(_ series: [(id: String, date: Date, subject: UUID)], by keep: BackupRetention) -> [String] {
-            Dictionary(grouping: series, by: \.subject).values.flatMap { own in
-                keep.expired(own.map { WallTime($0.date) }, clock).map { own[$0].id }
-            }
+        func expired(_ backups: [PrunableBackup], keep: BackupRetention? = nil) -> Set<String> {
+            record.expired(backups, keep: keep, of: cluster, at: WallTime(Date()), clock)
         }
-        func documents(_ kind: ResticRepository.Document.Kind) -> [(id: String, date: Date, subject: UUID)] {
-            contents.documents.filter { $0.plan == plan.name && $0.kind == kind }.map { ($0.id, $0.date, $0.subject) }
-        }
-        let old =
-            expired(contents.backups.filter { $0.plan == plan.name }.map { ($0.id, $0.date, $0.machineID) }, by: plan.keep)
-            + expired(documents(.configuration), by: plan.keep) + expired(documents(.verification), by: BackupRetention(days: 1))
-            + contents.void
+        let backups = contents.backups.filter { $0.plan == plan.name }
+        // A truncated backup must not take the place of a complete one. That can happen only where something expires.
+        let candidates = expired(backups.map(\.prunable))
+        let subjects = Set(backups.filter { candidates.contains($0.id) }.map(\.machineID))
+        let truncated = await truncatedBackups(among: backups.filter { subjects.contains($0.machineID) }, in: repository)
+        let old = expired(backups.filter { !truncated.contains($0.id) }.map(\.prunable))
+            .union(expired(contents.prunable(.configuration, by: plan.name)))
+            .union(expired(contents.prunable(.verification, by: plan.name), keep: BackupRetention(days: 1)))
+            .union(contents.void)
         // As it is now: somebody may have started a machine from one meanwhile.
-        let needed = await registry.state?.neededBackups(in: plan.repository) ?? []
-        let gone = old.filter { !needed.contains($0) }
+        let gone = old.subtracting(await registry.state?.neededBackups(in: location) ?? [])
         guard !gone.isEmpty else { return }
-        try await repository.forget(gone)
+        try await repository.forget(gone.sorted())
         try await repository.prune()
+    }
+}
+
+extension ResticRepository.Backup {
+    var prunable: PrunableBackup { PrunableBackup(id: id, subject: machineID, madeAt: WallTime(date), owner: cluster) }
+}
+
+extension ResticRepository.Contents {
+    /// The documents of one kind that carry the name of a plan.
+    func prunable(_ kind: ResticRepository.Document.Kind, by plan: BackupPlanName) -> [PrunableBackup] {
+        documents.filter { $0.plan == plan && $0.kind == kind }
+            .map { PrunableBackup(id: $0.id, subject: $0.subject, madeAt: WallTime($0.date), owner: $0.cluster) }
+    }
+
+    /// The backups of VMs and of the configuration that carry the name of a plan.
+    func prunable(by plan: BackupPlanName) -> [PrunableBackup] {
+        backups.filter { $0.plan == plan }.map(\.prunable) + prunable(.configuration, by: plan)
     }
 }
 

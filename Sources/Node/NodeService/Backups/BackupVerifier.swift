@@ -35,7 +35,10 @@ actor BackupVerifier: MachinePart {
             let verification = try await repository.reading(backup, at: place) { try await self.boot($0, found.kept, request) }
             try await repository.add(
                 .verification, APICoding.encoder.encode(verification), of: backup.machineID, by: backup.plan, at: place)
-            if request.at == nil, await registry.state?.machines[request.machine]?.backups?[backup.plan] != nil {
+            let machine = await registry.state?.machines[request.machine]
+            if request.at == nil, request.id == nil, machine?.machine.definition.id == backup.machineID,
+                machine?.backups?[backup.plan] != nil
+            {
                 let change = BackupChange.recordVerification(plan: backup.plan, machine: request.machine, problem: verification.problem)
                 try await registry.settle(.changeBackups(change: change), requestedBy: Requester.name) { _ in true }
             }

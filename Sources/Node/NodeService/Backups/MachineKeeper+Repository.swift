@@ -70,7 +70,9 @@ extension MachineKeeper {
             let place = configuration.directories.runtime + "/backups/" + definition.id.uuidString
             let text = VMDefinitionFile.yaml(of: definition)
             do {
-                let last = try await repository.backups(of: definition.id).last
+                try FileManager.default.createDirectory(
+                    atPath: configuration.directories.runtime + "/backups", withIntermediateDirectories: true)
+                let last = try await parentBackup(of: definition.id, in: repository, at: place)
                 // A plan has a family of its own: another one may write into another repository, and its last backup is another one.
                 let family = "backup.\(plan)."
                 let notes = LocalMachine.ChangeNotes(last: last?.bitmap, next: family + UUID().uuidString, family: family)
@@ -87,14 +89,24 @@ extension MachineKeeper {
                     logger.info("backed up", metadata: ["vm": "\(definition.name)", "plan": "\(plan)", "read": "\(count >> 20) MiB"])
                     return Made(date: date, unfrozen: unfrozen)
                 }
-                try FileManager.default.createDirectory(
-                    atPath: configuration.directories.runtime + "/backups", withIntermediateDirectories: true)
                 guard let local, !definition.disks.isEmpty else { return try await showing(machine, at: place) { try await add($0, nil) } }
                 let made = try await yielding { () async throws in try await showing(local, notes, add) }
                 guard let made else { throw error(.refused, "\(name) was ended while it was copied.") }
                 return made
             } catch { throw translate(error, while: "Backing up \(name)") }
         }
+    }
+
+    /// The backup that the next one is compared with; nil if the disks must be read and stored completely.
+    ///
+    /// Truncated backups are declared void here, so that only the newest backup of a VM is ever unproven.
+    private func parentBackup(of id: UUID, in repository: ResticRepository, at place: String) async throws -> ResticRepository.Backup? {
+        let now = WallTime(Date())
+        let backups = try await repository.backups(of: id).filter { !WallTime($0.date).isAhead(of: now) }
+        let truncated = await truncatedBackups(among: backups, in: repository)
+        for backup in truncated { try await repository.declareVoid(backup, of: id, at: place) }
+        let damaged = await registry.state?.backups?.damagedBackups(in: repository.location) ?? []
+        return backups.last { !truncated.contains($0.id) }.flatMap { damaged.contains($0.id) ? nil : $0 }
     }
 
     /// The disks of a machine that is stopped.

@@ -9,27 +9,77 @@ struct FoundBackup: Sendable {
     var repository: ResticRepository
     var backup: ResticRepository.Backup
 
-    var kept: KeptBackup { KeptBackup(id: backup.id, date: backup.date, machine: backup.machine, plan: backup.plan) }
+    /// Whether the last check of the repository found it damaged.
+    var isDamaged = false
+
+    var kept: KeptBackup {
+        var kept = KeptBackup(id: backup.id, date: backup.date, machine: backup.machine, plan: backup.plan)
+        (kept.machineID, kept.repository, kept.isDamaged) = (backup.machineID, repository.location, isDamaged ? true : nil)
+        return kept
+    }
 }
 
 extension MachinePart {
-    /// Where a plan writes to.
+    /// The repository that a plan writes to. Refuses another repository at its location, such as one below an unmounted share.
     nonisolated func repository(of plan: BackupPlanName) async throws(APIError) -> ResticRepository {
         guard let location = await registry.state?.backups?.plans[plan]?.plan.repository else {
             throw error(.notFound, "There is no backup plan \(plan). See: apus backup list")
         }
-        return try await repository(at: location)
+        return try await identifiedRepository(at: location)
     }
 
-    /// - Parameter login: In place of the one that the cluster has for it.
-    nonisolated func repository(at location: String, login: BackupLogin? = nil) async throws(APIError) -> ResticRepository {
-        guard let backups = await registry.state?.backups else {
-            throw error(
-                .notFound, "The cluster has no key for \(location). Give it one: apus backup add NAME --to \(location) --key-file -")
+    /// A known repository, after a test that it is the one that the cluster has recorded. Records the ID of an older plan's repository.
+    nonisolated func identifiedRepository(at location: String) async throws(APIError) -> ResticRepository {
+        let repository = try await repository(at: location)
+        do {
+            let id = try await repository.open()
+            guard let state = await registry.state, state.hasLevel(ClusterState.repositoryLevel) else { return repository }
+            var record = state.backups?.repositories?[location] ?? BackupRepository(id: nil)
+            if let known = record.id {
+                guard known == id else { throw otherRepository(at: location, id, insteadOf: known) }
+            } else {
+                record.id = id
+                let change = BackupChange.setRepository(location: location, repository: record, login: nil)
+                try await registry.settle(.changeBackups(change: change), requestedBy: nil) {
+                    $0.backups?.repositories?[location]?.id == id
+                }
+            }
+            return repository
+        } catch { throw translate(error, while: "Opening the repository") }
+    }
+
+    nonisolated func otherRepository(at location: String, _ id: String, insteadOf known: String) -> APIError {
+        error(
+            .refused,
+            "\(node) finds repository \(id.prefix(8)) in \(location), but the cluster uses repository \(known.prefix(8)). Check that the "
+                + "right share is mounted. To change to this repository, run `apus backup add` with --new-repository.")
+    }
+
+    /// - Parameters:
+    ///   - location: A path or an address.
+    ///   - key: In place of the one that the cluster has for it.
+    ///   - login: The same.
+    nonisolated func repository(
+        at location: String, key: Secret? = nil, login: BackupLogin? = nil
+    ) async throws(APIError) -> ResticRepository {
+        let state = await registry.state
+        guard let key = key ?? state?.backups?.key(of: location) else {
+            throw error(.notFound, "The cluster has no key for \(location). Add it: apus backup repository add \(location) --key-file -")
         }
+        let login = login ?? state?.backups?.logins?[location]
+        guard login != nil || RepositoryLocation(location).kind != .s3 else {
+            throw error(
+                .invalid, "An S3 repository needs a login. Give the access key with --user and the secret key with --password-file.")
+        }
+        let ssh = URL(filePath: configuration.directories.identity).deletingLastPathComponent().path + "/ssh_config"
         return ResticRepository(
-            location: location, key: backups.key, login: login ?? backups.logins?[location],
-            cache: configuration.directories.state + "/restic")
+            location: location, key: key, login: login,
+            cache: configuration.directories.state + "/restic", cluster: state?.identity?.id,
+            sshConfiguration: FileManager.default.fileExists(atPath: ssh) ? ssh : nil
+        ) { [registry] host in
+            let names = [host.lowercased(), String(host.lowercased().prefix { $0 != "." })]
+            return await registry.state?.nodes.values.first { names.contains($0.name.rawValue.lowercased()) }?.presence.isHarmless == true
+        }
     }
 
     /// Where the backup is mounted that a machine is made of.

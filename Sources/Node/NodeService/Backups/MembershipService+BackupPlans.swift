@@ -14,46 +14,70 @@ extension MembershipService: BackupPlanOperations {
     }
 
     public func setBackupPlan(_ request: SetBackupPlanRequest) async throws(APIError) -> [BackupPlanStatus] {
+        let state = try await openState()
+        var record = try proposedRecord(request, in: state)
+        let location = record.plan.repository
+        try await attach(
+            RepositoryAccess(location: location, key: request.key, login: request.login), mayCreate: true,
+            replaces: request.replacesRepository == true)
+        if request.adopts == true {
+            do { record.adopt(try await repository(at: location).contents().prunable(by: record.plan.name)) } catch {
+                throw translate(error, while: "Listing the backups to adopt")
+            }
+        }
+        let owners = state.hasLevel(ClusterState.repositoryLevel) ? record.effectiveAdoptedOwners : nil
+        try await change(.changeBackups(change: .setPlan(plan: record.plan, login: request.login, adoptedOwners: owners)))
+        return try await backupPlans()
+    }
+
+    public func previewBackupPlan(_ request: SetBackupPlanRequest) async throws(APIError) -> BackupPlanPreview {
+        let state = try await openState()
+        var record = try proposedRecord(request, in: state)
+        let (plan, nothing) = (record.plan, BackupPlanPreview(deleted: [], foreignCount: 0))
+        guard request.key != nil || state.backups != nil, let cluster = state.identity?.id, let clock = plan.clock else { return nothing }
+        let repository = try await repository(at: plan.repository, key: request.key, login: request.login)
+        let contents: ResticRepository.Contents
+        do { contents = try await repository.contents() } catch {
+            if (error as? ResticError)?.kind == .noRepository { return nothing }
+            throw translate(error, while: "Listing the backups in \(plan.repository)")
+        }
+        if request.adopts == true { record.adopt(contents.prunable(by: plan.name)) }
+        let backups = contents.backups.filter { $0.plan == plan.name }
+        func expired(by record: BackupPlanRecord) -> Set<String> {
+            let machines = state.machines.values.map(\.machine.definition).filter(record.plan.includes).map(\.id)
+            return record.expiredTomorrow(backups.map(\.prunable), backingUp: machines, of: cluster, at: WallTime(Date()), clock)
+        }
+        var deleted = expired(by: record)
+        if let former = state.backups?.plans[plan.name], former.plan.repository == plan.repository { deleted.subtract(expired(by: former)) }
+        return BackupPlanPreview(
+            deleted: backups.filter { deleted.contains($0.id) }.map { FoundBackup(repository: repository, backup: $0).kept },
+            foreignCount: backups.count { !record.owners(with: cluster).contains($0.prunable.owner) })
+    }
+
+    /// Validates a request and returns the record that the plan would have.
+    private func proposedRecord(_ request: SetBackupPlanRequest, in state: ClusterState) throws(APIError) -> BackupPlanRecord {
         var plan = request.plan
         if plan.timeZone.isEmpty { plan.timeZone = TimeZone.current.identifier }
         if let mistake = plan.mistake { throw error(.invalid, mistake) }
         guard plan.clock != nil else {
             throw error(.invalid, "\"\(plan.timeZone)\" is no time zone; they have names such as Europe/Berlin.")
         }
-        guard BackupPlan.isServer(plan.repository) || request.login == nil && plan.isAppendOnly != true else {
-            throw error(.invalid, "A user, and that nothing is deleted, are for a server: rest:https://HOST:PORT/PATH.")
+        guard plan.isAppendOnly != true || RepositoryLocation(plan.repository).kind != .directory else {
+            throw error(.invalid, "Only a repository on a server can be append-only.")
         }
-        let state = try await openState()
-        if let strangers = plan.machines?.filter({ state.machines[$0] == nil }), let first = strangers.min() {
-            throw error(.notFound, "There is no virtual machine \(first). See: apus vm list")
+        let former = state.backups?.plans[plan.name]
+        // A plan keeps the name of a deleted VM, which can be restored.
+        if let unknown = plan.machines?.filter({ state.machines[$0] == nil && former?.plan.machines?.contains($0) != true }).min() {
+            throw error(.notFound, "There is no virtual machine \(unknown). See: apus vm list")
         }
-        let command = ClusterCommand.changeBackups(change: .setPlan(plan: plan, login: request.login))
-        if let obstacle = state.obstacle(to: command) { throw error(.refused, obstacle) }
-        // First the key, then what is encrypted with it, then the plan: whatever breaks off, the next order finds its way.
-        try await settleKey(request.key)
-        do { try await repository(at: plan.repository, login: request.login).make() } catch {
-            throw translate(error, while: "Making the repository")
+        let change = BackupChange.setPlan(plan: plan, adoptedOwners: request.adopts == true ? [] : nil)
+        if let obstacle = state.obstacle(to: .changeBackups(change: change)) { throw error(.refused, obstacle) }
+        var record = BackupPlanRecord(plan: plan, since: WallTime(Date()))
+        if state.hasLevel(ClusterState.repositoryLevel) {
+            let isSameRepository = former?.plan.repository == plan.repository && request.replacesRepository != true
+            record.adoptedOwners = isSameRepository ? former?.adoptedOwners : []
         }
-        try await change(command)
-        return try await backupPlans()
-    }
-
-    /// The cluster has a key from now on.
-    ///
-    /// - Parameter wanted: Of a repository that is there.
-    private func settleKey(_ wanted: Secret?) async throws(APIError) {
-        if try await memberView().state.backups == nil {
-            // Somebody else may be quicker.
-            do throws(APIError) { try await change(.changeBackups(change: .setKey(key: wanted ?? .newBackupKey()))) } catch {
-                if try await memberView().state.backups == nil { throw error }
-            }
-        }
-        guard let key = try await memberView().state.backups?.key else {
-            throw error(.timeout, "The key of the backups is not known yet. Try again.")
-        }
-        guard wanted == nil || wanted == key else {
-            throw error(.refused, "The cluster has a key for its backups already, and it is another one. See: apus backup key")
-        }
+        return record
     }
 
     public func removeBackupPlan(_ name: BackupPlanName) async throws(APIError) -> [BackupPlanStatus] {
@@ -67,48 +91,26 @@ extension MembershipService: BackupPlanOperations {
     }
 
     public func backupKey() async throws(APIError) -> BackupKey {
-        guard let key = try await memberView().state.backups?.key else {
+        guard let backups = try await memberView().state.backups else {
             throw error(.notFound, "There is none before the first backup plan. Make one: apus backup add --help")
         }
-        return BackupKey(key: key)
+        var reply = BackupKey(key: backups.key)
+        reply.repositories = backups.repositories.map { $0.compactMapValues(\.key) }.flatMap { $0.isEmpty ? nil : $0 }
+        return reply
     }
 
     // MARK: What there is
 
-    public func keptBackups(of machine: VMName) async throws(APIError) -> [KeptBackup] { try await found(machine).map(\.kept) }
-
-    /// The newest first. Of a name that a machine has now they are that machine's, whatever it was called then, and those that were made under that
-    /// name: it may have been restored from them.
-    ///
-    /// A repository that does not answer is left out as long as another one has some: that may be the very reason to look.
-    private func found(_ machine: VMName) async throws(APIError) -> [FoundBackup] {
-        let state = try await memberView().state
-        guard let backups = state.backups else {
-            throw error(.notFound, "There is no backup plan. Make one: apus backup add --help")
-        }
-        let id = state.machines[machine]?.machine.definition.id
-        var (found, problem): ([FoundBackup], APIError?) = ([], nil)
-        for location in Set(backups.plans.values.map(\.plan.repository)).sorted() {
-            let repository = try await repository(at: location)
-            do {
-                found += try await repository.backups().filter { $0.machineID == id || $0.machine == machine }
-                    .map { FoundBackup(repository: repository, backup: $0) }
-            } catch {
-                problem = translate(error, while: "Looking for backups")
-                tell(machine, "Backups of \(machine) in \(location) are left out, and may be newer than the others: \(error)", .warning)
-            }
-        }
-        if found.isEmpty, let problem { throw problem }
-        return found.sorted { $0.backup.date > $1.backup.date }
+    public func keptBackups(of machine: VMName) async throws(APIError) -> [KeptBackup] {
+        try await backups(named: machine, in: memberView().state).map(\.kept)
     }
 
-    /// - Parameter moment: nil for the newest.
-    private func backup(of machine: VMName, at moment: Date?) async throws(APIError) -> FoundBackup {
-        guard let found = try await found(machine).first(where: { $0.backup.date <= moment ?? .distantFuture }) else {
-            let when = moment.map { " of \($0.formatted(.iso8601)) or before" } ?? ""
-            throw error(.notFound, "There is no backup of \(machine)\(when). See: apus backup list \(machine)")
-        }
-        return found
+    public func selectBackup(_ selection: BackupSelection) async throws(APIError) -> KeptBackup {
+        try await backup(selection, in: memberView().state).kept
+    }
+
+    private func backup(of machine: VMName, at moment: Date?, id: String?) async throws(APIError) -> FoundBackup {
+        try await backup(BackupSelection(machine: machine, at: moment, id: id), in: memberView().state)
     }
 
     public func restoreBackup(_ request: RestoreBackupRequest) async throws(APIError) -> VMStatus {
@@ -118,9 +120,9 @@ extension MembershipService: BackupPlanOperations {
             throw error(
                 .refused,
                 "There is a virtual machine \(name). Have the backup beside it: apus backup restore \(request.machine) --as \(name)-old. Or delete it "
-                    + "first; `apus vm restore` could bring it back.")
+                    + "first; `apus vm restore \(name) --as NEW-NAME` can undelete it later.")
         }
-        let found = try await backup(of: request.machine, at: request.at)
+        let found = try await backup(of: request.machine, at: request.at, id: request.id)
         guard request.start == true else {
             return try await machines.maker.create(name, from: found, volume: request.volume, isLazy: false)
         }
@@ -140,16 +142,16 @@ extension MembershipService: BackupPlanOperations {
             throw error(
                 .invalid, "Two of the paths end in the same name, under which each would lie in \(request.folder). Give an order for each.")
         }
-        return try await machines.fileRestorer.restore(backup(of: request.machine, at: request.at), request)
+        return try await machines.fileRestorer.restore(backup(of: request.machine, at: request.at, id: request.id), request)
     }
 
     public func verifyBackup(_ request: VerifyBackupRequest) async throws(APIError) -> BackupVerification {
         if let mistake = request.mistake { throw error(.invalid, mistake) }
-        return try await machines.verifier.verify(backup(of: request.machine, at: request.at), request)
+        return try await machines.verifier.verify(backup(of: request.machine, at: request.at, id: request.id), request)
     }
 
     public func lastVerification(of machine: VMName) async throws(APIError) -> BackupVerification {
-        let found = try await found(machine)
+        let found = try await backups(named: machine, in: memberView().state)
         var all: [(repository: ResticRepository, document: ResticRepository.Document)] = []
         do {
             for same in Dictionary(grouping: found, by: \.repository.location).values {
@@ -171,7 +173,7 @@ extension ClusterState {
         let (plan, time) = (record.plan, WallTime(now))
         let isUnderWay = record.run.map { $0.endedAt == nil } ?? false
         var status = BackupPlanStatus(
-            plan: plan, nextAt: isUnderWay ? nil : plan.clock.map { DailyTime(minute: plan.minute).next(after: time, $0).date },
+            plan: plan, nextAt: isUnderWay ? nil : plan.clock.map { plan.nextDue(after: time, $0).date },
             run: record.run.map {
                 .init(
                     beganAt: $0.beganAt.date, endedAt: $0.endedAt?.date, doneCount: $0.doneCount, leftCount: $0.left.count,
@@ -188,16 +190,7 @@ extension ClusterState {
                     return status
                 })
         (status.configurationBackedUpAt, status.configurationProblem) = (record.configuration?.madeAt?.date, record.configuration?.problem)
+        status.repository = self.status(ofRepository: plan.repository)
         return status
-    }
-}
-
-extension Secret {
-    /// 160 bits in groups that people can read to each other, without letters that look like others (Crockford's Base32).
-    fileprivate static func newBackupKey() -> Secret {
-        let letters = Array("0123456789abcdefghjkmnpqrstvwxyz")
-        var generator = SystemRandomNumberGenerator()
-        let groups = (0..<8).map { _ in String((0..<4).compactMap { _ in letters.randomElement(using: &generator) }) }
-        return Secret(groups.joined(separator: "-"))
     }
 }

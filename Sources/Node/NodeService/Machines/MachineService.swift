@@ -7,6 +7,7 @@ import Membership
 import MigrationRules
 import NodeClient
 import QEMU
+import VMDefinitions
 
 /// What a node answers about machines: it finds the keeper of the one that is asked for, here or on the node that owns it.
 package struct MachineService: MachinePart {
@@ -15,6 +16,7 @@ package struct MachineService: MachinePart {
     let images: ImageLibrary
     let verifier: BackupVerifier
     let fileRestorer: FileRestorer
+    let checker: RepositoryChecker
     let follower: ClusterFollower
     let loads: ClusterLoads
     let earlyDiscards = EarlyDiscards()
@@ -39,6 +41,7 @@ package struct MachineService: MachinePart {
         images = ImageLibrary(tools: tools)
         verifier = BackupVerifier(tools: tools)
         fileRestorer = FileRestorer(tools: tools)
+        checker = RepositoryChecker(tools: tools)
         follower = ClusterFollower(tools: tools, volumes: volumes, maker: maker, images: images)
         loads = ClusterLoads(tools: tools)
         // Before anybody can ask: a node that does not know yet what it received must not say that it knows nothing of it.
@@ -268,14 +271,40 @@ extension MachineService: OperatorOperations {
             let deleted = state.deletedMachines?.first(where: { $0.machine.definition.id == id })
         else { throw error(.notFound, "That machine cannot be had back. See: apus vm list --deleted") }
         let name = request.name ?? deleted.machine.name
-        if let conflict = macConflict(of: deleted.machine.definition, among: state.machines.values.map(\.machine)) {
-            throw error(.refused, "\(conflict)")
+        let definition = deleted.machine.definition
+        let others = state.machines.values.map(\.machine)
+        // The UUID is unambiguous when several deleted VMs had the same name.
+        let advice = "apus vm restore \(id.uuidString.lowercased()) --as NEW-NAME"
+        guard state.machines[name] == nil else {
+            throw error(.refused, "A VM named \(name) already exists. Restore the deleted VM under another name: \(advice)")
         }
+        if name == definition.name, let conflict = macConflict(of: definition, among: others) {
+            throw error(
+                .refused,
+                "VM \(conflict.other) uses the MAC address \(conflict.address) of the deleted VM \(name). "
+                    + "Restore \(name) under another name, which gives it a new MAC address: \(advice)")
+        }
+        if name != definition.name {
+            // The name is part of each extent's name, whose length is limited.
+            var renamed = definition
+            renamed.name = name
+            do throws(DefinitionErrors) { try DefinitionRules.check(renamed) } catch let problems {
+                throw self.error(.invalid, "The deleted VM cannot be restored as \(name): \(problems)")
+            }
+        }
+        let command = ClusterCommand.restoreMachine(
+            id: id, name: name, owner: own, macAddresses: replacementMACAddresses(for: definition, among: others))
         do {
-            try await registry.settle(.restoreMachine(id: id, name: name, owner: own), requestedBy: requester) {
+            try await registry.settle(command, requestedBy: requester) {
                 $0.machines[name]?.machine.definition.id == id
             }
         } catch { throw translate(error, while: "Restoring \(name)") }
+        if name != definition.name {
+            do { _ = try await sharedRoom.change(.tidy(machine: name)) } catch {
+                // The extents are renamed when the volume's table is next written.
+                logger.info("the extents keep their names for now", metadata: ["vm": "\(name)", "reason": "\(error)"])
+            }
+        }
         await follower.takeUp(name)
         return try await machine(name)
     }

@@ -40,6 +40,6 @@ extension MembershipService: BackupOperations {
                     + "so say it with --former-nodes-are-off.")
         }
         return ClusterRestoration(
-            file: file, request: request, machines: machines, port: configuration.apiPort, requester: requester)
+            file: file, startsMachines: request.start == true, machines: machines, port: configuration.apiPort, requester: requester)
     }
 }

@@ -12,12 +12,13 @@ import SharedDisks
 /// again, as is one that lacked a volume.
 struct ClusterRestoration: Sendable {
     let file: ClusterBackupFile
-    let request: RestoreClusterRequest
+    /// Whether the VMs that were running are started.
+    let startsMachines: Bool
     let machines: MachineService
     let port: Int
     let requester: String
 
-    private var backup: ClusterBackup { file.configuration }
+    var backup: ClusterBackup { file.configuration }
     var former: FormerCluster { FormerCluster(backup: backup, storage: machines.storage, port: port) }
     /// What the history says of each change.
     private var by: String { "\(requester), from the backup of \(backup.cluster.name)" }
@@ -41,13 +42,14 @@ struct ClusterRestoration: Sendable {
             if isFirst { try await restoreSettings() }
         }
         try await restorePeople()
-        let started = request.start == true ? try await start(report) : nil
-        let sentences = try await summary(plan, started)
-        try await note(sentences, plan)
+        let plans = try await restorePlans(backup.backupPlans ?? [])
+        let started = startsMachines ? try await start(report) : nil
+        let sentences = try await summary(plan, started) + plans.restored + plans.missing
+        try await note(sentences, isComplete: plan.waiting.isEmpty && plan.left.isEmpty && plans.missing.isEmpty)
         return sentences.joined(separator: "\n")
     }
 
-    private func state() async throws(APIError) -> ClusterState {
+    func state() async throws(APIError) -> ClusterState {
         guard let view = await machines.registry.view, view.standing.isCurrent else {
             throw APIError(
                 .unreachable, "This node has no quorum now. Order it again when `apus cluster status` says that changes are accepted.")
@@ -67,7 +69,7 @@ struct ClusterRestoration: Sendable {
         RestorePlan(backup, readings: try await machines.storage.readings(), in: try await state())
     }
 
-    private func order(_ command: ClusterCommand, isDone: @Sendable (ClusterState) -> Bool) async throws {
+    func order(_ command: ClusterCommand, isDone: @Sendable (ClusterState) -> Bool) async throws {
         try await machines.registry.settle(command, requestedBy: by, isDone: isDone)
     }
 
@@ -87,10 +89,8 @@ struct ClusterRestoration: Sendable {
         for (name, image) in plan.images.sorted(by: { $0.key < $1.key }) {
             try await order(.setImage(name: name, image: image)) { $0.images?[name] == image }
         }
+        try await restoreNetworks()
         let state = try await state()
-        for network in file.configuration.networks ?? [] where state.machineNetworks?[network.name] == nil {
-            try await order(.setNetwork(network: network)) { $0.machineNetworks?[network.name] == network }
-        }
         guard let own = machines.registry.nodeID else { return }
         // Before those that are there now: they may have the same names.
         for machine in plan.deletedMachines where state.machines[machine.name] == nil {
@@ -118,7 +118,35 @@ struct ClusterRestoration: Sendable {
 
     // MARK: People and settings
 
-    private func restorePeople() async throws {
+    func restoreNetworks() async throws {
+        let state = try await state()
+        for network in backup.networks ?? [] where state.machineNetworks?[network.name] == nil {
+            try await order(.setNetwork(network: network)) { $0.machineNetworks?[network.name] == network }
+        }
+    }
+
+    /// Restores the plans whose repositories the cluster knows. The backup has no repository keys.
+    ///
+    /// - Returns: A sentence for each plan that was restored, and for each that was not.
+    func restorePlans(_ plans: [BackupPlan]) async throws -> (restored: [String], missing: [String]) {
+        let known = try await state().backups
+        var (restored, missing): ([String], [String]) = ([], [])
+        for plan in plans where known?.plans[plan.name] == nil {
+            guard known?.locations.contains(plan.repository) == true else {
+                missing.append(
+                    "The backup plan \(plan.name) is not restored, and its VMs are not backed up. Run `apus backup repository add "
+                        + "\(plan.repository) --key-file -`, then repeat the restore.")
+                continue
+            }
+            try await order(.changeBackups(change: .setPlan(plan: plan, adoptedOwners: []))) { $0.backups?.plans[plan.name]?.plan == plan }
+            restored.append(
+                "The backup plan \(plan.name) is restored. It prunes the former cluster's backups only after: apus backup add \(plan.name) --adopt"
+            )
+        }
+        return (restored, missing)
+    }
+
+    func restorePeople() async throws {
         let state = try await state()
         for user in backup.users where state.users?[user.name] == nil {
             try await order(.setUser(change: UserChange(bringing: user))) { $0.users?[user.name] != nil }
@@ -134,7 +162,7 @@ struct ClusterRestoration: Sendable {
         }
     }
 
-    private func restoreSettings() async throws {
+    func restoreSettings() async throws {
         let (state, quorum) = (try await state(), backup.quorum)
         if (state.quorum.isDynamic, state.quorum.secondsUntilStop) != (quorum.isDynamic, quorum.secondsUntilStop) {
             let options = ClusterCommand.setQuorumOptions(isDynamic: quorum.isDynamic, secondsUntilStop: quorum.secondsUntilStop)
@@ -162,7 +190,7 @@ struct ClusterRestoration: Sendable {
     }
 
     /// - Returns: Why some were not started: sentences.
-    private func start(_ report: @Sendable (String) async -> Void) async throws -> [String] {
+    func start(_ report: @Sendable (String) async -> Void) async throws -> [String] {
         var problems: [String] = []
         for (_, alike) in Dictionary(grouping: toStart(try await state()), by: \.rank).sorted(by: { $0.key < $1.key }) {
             problems += await alike.map(\.name).mapAtOnce(start).values.compactMap(\.self)
@@ -211,15 +239,14 @@ struct ClusterRestoration: Sendable {
         return sentences
     }
 
-    private static func list(_ names: [String]) -> String {
+    static func list(_ names: [String]) -> String {
         let most = 50
         return names.prefix(most).joined(separator: ", ") + (names.count > most ? " and \(names.count - most) more" : "")
     }
 
-    private func note(_ sentences: [String], _ plan: RestorePlan) async throws {
-        let isWhole = plan.waiting.isEmpty && plan.left.isEmpty
+    func note(_ sentences: [String], isComplete: Bool) async throws {
         let note = EventNote(
-            node: nil, severity: isWhole ? .information : .warning, cause: nil, sentence: sentences.joined(separator: " "))
+            node: nil, severity: isComplete ? .information : .warning, cause: nil, sentence: sentences.joined(separator: " "))
         try await order(.noteEvent(note: note)) { $0.history.last?.sentence == note.sentence }
     }
 }

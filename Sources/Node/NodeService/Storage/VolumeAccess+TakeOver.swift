@@ -75,7 +75,10 @@ extension VolumeAccess {
         let key = ReservationKey(NodeReservationKey(cluster: member.clusterID, node: member.nodeID, epoch: try nextEpoch()))
         try await reservations.registerIgnoringExisting(key, until: end)
         taken.append(Taken(label: label, reservations: reservations, key: key))
-        for victim in old { try await reservations.preempt(ReservationKey(victim), key: key, until: end) }
+        // On a host of the former cluster, the new key has replaced its old one. PREEMPT of a key that is gone is a reservation conflict.
+        for victim in old.intersection(try await Self.keys(reservations, until: end)) {
+            try await reservations.preempt(ReservationKey(victim), key: key, until: end)
+        }
         if try await reservations.reservation(until: end).holder == nil { try await reservations.reserve(key, until: end) }
         // What was sent before may be on its way.
         try await reservations.barrier(until: end)

@@ -9,7 +9,7 @@ struct BackupCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "backup", abstract: "Machines that are backed up by themselves, and brought back.",
         discussion: """
-            A plan says which machines are backed up every day, into a repository of restic: encrypted, and only what has changed. The cluster carries it \
+            A plan says which machines are backed up and when, into a repository of restic: encrypted, and only what has changed. The cluster carries it \
             out, whichever nodes are up.
 
             EXAMPLES
@@ -21,98 +21,8 @@ struct BackupCommand: AsyncParsableCommand {
             """,
         subcommands: [
             AddPlan.self, ListPlans.self, ShowPlan.self, RunPlan.self, RemovePlan.self, RestoreBackup.self, VerifyBackup.self,
-            ShowBackupKey.self,
+            CheckRepository.self, RecoverCluster.self, RepositoryCommand.self, ShowBackupKey.self,
         ])
-}
-
-struct AddPlan: RemoteCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "add", abstract: "Have machines backed up every day, or change how.",
-        discussion: """
-            The folder is a share that every node has mounted at the same place, and must be empty or not be there yet. Without --tag and names all \
-            machines are backed up, also those that are made later. Each run ends with the configuration of the cluster.
-
-            In place of a folder a REST server of restic can have the backups. One that only appends keeps them also from whoever has broken into \
-            the nodes.
-
-            What is kept counts backups: 7d,4w,12m is the newest of each of the last 7 days, 4 weeks and 12 months that have one.
-
-            The first plan makes the key of the cluster's backups and shows it. Keep it away from the nodes: when all of them are lost, nobody can read \
-            the backups without it.
-
-            EXAMPLES
-              apus backup add nightly --to /mnt/nas/apus
-              apus backup add shop --to /mnt/nas/apus --tag shop --at 12:00 --keep 3d
-              apus backup add two web1 web2 --to /mnt/elsewhere --at 03:00 --time-zone Europe/Berlin
-              apus backup add safe --to rest:https://vault.example.org/apus --user apus --password-file - --append-only
-            """)
-    @Argument(help: "The plan's name. One that is there is replaced.", transform: BackupPlanName.parse) var name: BackupPlanName
-    @Argument(help: "The machines; without any all.", completion: Completions.machines, transform: VMName.parse) var machines: [VMName] = []
-    @Option(
-        help: ArgumentHelp("The folder for the backups, the same on every node; or rest:URL.", valueName: "place"), completion: .directory)
-    var to: String
-    @Option(help: "When they begin. (default: 01:30)", transform: Self.minute) var at: Int?
-    @Option(
-        help: "How many backups are kept of each machine: days, weeks, months and years. (default: 7d,4w,12m)", transform: Self.retention)
-    var keep: BackupRetention?
-    @Option(help: "Only machines with this tag.", transform: MachineTag.parse) var tag: MachineTag?
-    @Option(help: ArgumentHelp("Whose clocks count. (default: that of the node)", valueName: "zone")) var timeZone: String?
-    @Option(
-        help: ArgumentHelp(
-            "File with the key of a repository that another cluster has made; - reads it from standard input.", valueName: "path"),
-        completion: .file())
-    var keyFile: String?
-    @Option(help: ArgumentHelp("As whom the nodes sign in at the server.", valueName: "name")) var user: String?
-    @Option(help: ArgumentHelp("File with the password for that; - reads it from standard input.", valueName: "path"), completion: .file())
-    var passwordFile: String?
-    @Flag(help: "The server lets the nodes delete nothing, so old backups are removed there.") var appendOnly = false
-    @Flag(help: "Do not start each machine's backup once a week to see that it works.") var noVerify = false
-    @OptionGroup var connection: ConnectionOptions
-
-    func validate() throws {
-        guard (user == nil) == (passwordFile == nil) else { throw ValidationError("--user and --password-file go together.") }
-        if appendOnly, keep != nil { throw ValidationError("With --append-only the server decides what is kept. Leave --keep out.") }
-    }
-
-    static func minute(_ text: String) throws -> Int {
-        guard let minute = Moment.minute(text) else { throw ValidationError("\"\(text)\" is no time of the day. Write it as 01:30.") }
-        return minute
-    }
-    static func retention(_ text: String) throws -> BackupRetention {
-        guard let keep = BackupRetention(text) else {
-            throw ValidationError("\"\(text)\" does not say what is kept. Write 7d,4w,12m for 7 days, 4 weeks and 12 months.")
-        }
-        return keep
-    }
-
-    func run(asking client: NodeClient) async throws {
-        // What looks like another address is refused as that, and not taken for a folder.
-        let isAddress = to.prefixMatch(of: /[a-z0-9]+:/) != nil
-        var plan = BackupPlan(
-            name: name, repository: isAddress ? to : try connection.pathOnNode(to), machines: machines.isEmpty ? nil : machines, tag: tag,
-            minute: at ?? 90,
-            timeZone: timeZone ?? "", keep: keep ?? BackupRetention(days: 7, weeks: 4, months: 12))
-        (plan.isAppendOnly, plan.isVerified) = (appendOnly ? true : nil, noVerify ? false : nil)
-        let login = try passwordFile.map { BackupLogin(user: user ?? "", password: try PasswordFile.read($0)) }
-        let isFirst = try await client.backupPlans().isEmpty
-        let plans = try await client.setBackupPlan(
-            SetBackupPlanRequest(plan: plan, key: try keyFile.map { try PasswordFile.read($0) }, login: login))
-        guard let status = plans.first(where: { $0.plan.name == name }) else { throw Self.unknown(name) }
-        // Only an administrator is shown it, and nobody else makes a plan.
-        let key = isFirst && !connection.json ? try await client.backupKey().key.exposed : nil
-        try show(status) {
-            let next = status.nextAt.map { " They begin \(Units.time($0)), or now with: apus backup run \(name)" } ?? ""
-            return "\(name) backs up \(status.plan.scope) every day at \(status.plan.time).\(next)"
-                + (key.map {
-                    "\n\nKey of the backups, without which nobody can read them:\n  \($0)\nWrite it down and keep it away from the nodes. "
-                        + "`apus backup key` shows it again, as long as there is the cluster."
-                } ?? "")
-        }
-    }
-
-    static func unknown(_ name: BackupPlanName) -> CommandFailure {
-        CommandFailure(message: "There is no backup plan \(name). See: apus backup list")
-    }
 }
 
 struct ListPlans: RemoteCommand {
@@ -134,7 +44,7 @@ struct ListPlans: RemoteCommand {
             return try show(plans) { BackupText.plans(plans) }
         }
         let backups = try await client.keptBackups(of: machine)
-        try show(backups) { BackupText.backups(backups, of: machine) }
+        try show(backups) { BackupText.backups(backups, none: "There is no backup of \(machine).") }
     }
 }
 
@@ -201,6 +111,10 @@ struct RunPlan: RemoteCommand {
         let missing =
             status.machines.filter { $0.problem != nil }.map(\.name.rawValue)
             + (status.configurationProblem == nil ? [] : ["the configuration"])
+        if missing.isEmpty, let findings = status.repository?.findings {
+            throw CommandFailure(
+                message: connection.json ? nil : "The repository failed its check. \(findings) See: apus backup repository list")
+        }
         if !missing.isEmpty {
             throw CommandFailure(message: connection.json ? nil : "There is no new backup of \(missing.joined(separator: ", ")).")
         }
@@ -230,13 +144,23 @@ struct ShowBackupKey: RemoteCommand {
         discussion: """
             Whoever has it can read all backups, with restic alone; without it nobody can. The history says who was shown it.
 
-            EXAMPLE
+            EXAMPLES
               apus backup key
+              apus backup key /mnt/old-nas/apus
             """)
+    @Argument(help: "Show the key of this repository. (default: the key of new repositories)") var location: String?
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        let key = try await client.backupKey()
+        let keys = try await client.backupKey()
+        guard let location else {
+            for other in (keys.repositories ?? [:]).keys.sorted() {
+                Console.progress("\(other) has another key. See: apus backup key \(other)\n")
+            }
+            return try show(keys) { keys.key.exposed }
+        }
+        let known = try await client.repository(at: connection.repositoryLocation(location)).location
+        let key = BackupKey(key: keys.repositories?[known] ?? keys.key)
         try show(key) { key.key.exposed }
     }
 }

@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import Foundation
 
 enum BackupText {
     static func plans(_ plans: [BackupPlanStatus]) -> String {
@@ -7,9 +8,10 @@ enum BackupText {
         for status in plans {
             let late = status.machines.count(where: \.isLate)
             table.add(
-                status.plan.name.rawValue, "\(status.machines.count)", status.plan.repository, status.plan.time, keeps(status.plan),
+                status.plan.name.rawValue, "\(status.machines.count)", status.plan.repository,
+                status.plan.intervalMinutes == nil ? status.plan.time : status.plan.schedule, keeps(status.plan),
                 status.run.map { $0.endedAt == nil ? "now" : Units.time($0.beganAt) }, status.nextAt.map(Units.time),
-                late == 0 ? nil : "\(late) without a new backup")
+                status.repository?.findings != nil ? "the repository failed its check" : late == 0 ? nil : "\(late) without a new backup")
         }
         return table.text(none: "Nothing is backed up by itself. Make a plan: apus backup add --help")
     }
@@ -22,29 +24,56 @@ enum BackupText {
             run.endedAt.map { "\(Units.time(run.beganAt)) to \(Units.time($0)), \(run.doneCount) backups" }
                 ?? "since \(Units.time(run.beganAt)), \(run.doneCount) backups, \(run.leftCount) to come"
         }
-        let facts = Table.list([
-            ("Plan", plan.name.rawValue), ("Backs up", plan.scope), ("To", plan.repository),
-            ("Every day at", "\(plan.time) (\(plan.timeZone))"),
-            ("Keeps", keeps(plan)), ("Last run", last ?? "never"), ("Not removed", run?.problem),
-            ("Configuration", status.configurationProblem ?? status.configurationBackedUpAt.map(Units.time)),
-            ("Next run", status.nextAt.map(Units.time)),
-        ])
+        let facts = Table.list(
+            [
+                ("Plan", plan.name.rawValue), ("Backs up", plan.scope), ("To", plan.repository),
+                plan.intervalMinutes == nil
+                    ? ("Every day at", "\(plan.time) (\(plan.timeZone))") : ("Schedule", "\(plan.schedule) (\(plan.timeZone))"),
+                ("Keeps", keeps(plan)), ("Last run", last ?? "never"), ("Not removed", run?.problem),
+                ("Configuration", status.configurationProblem ?? status.configurationBackedUpAt.map(Units.time)),
+                ("Next run", status.nextAt.map(Units.time)),
+            ] + (status.repository.map(health) ?? []))
         var table = Table("MACHINE", "LAST BACKUP", "VERIFIED", "NOTE")
         for machine in status.machines {
             table.add(
                 machine.name.rawValue, machine.backedUpAt.map(Units.time),
                 machine.verificationProblem == nil ? machine.verifiedAt.map(Units.time) : "no",
-                machine.problem ?? (machine.isLate ? "There has been no new one for two days." : nil) ?? machine.verificationProblem
+                machine.problem ?? (machine.isLate ? "The next backup is overdue." : nil) ?? machine.verificationProblem
                     ?? machine.unfrozen.map { "Not frozen. \($0)" })
         }
         return facts + "\n\n" + table.text(none: "It has no machines now.")
     }
 
-    static func backups(_ backups: [KeptBackup], of machine: VMName) -> String {
-        var table = Table("AS IT WAS AT", "MACHINE", "PLAN", "RESTIC")
-        for backup in backups {
-            table.add(Units.time(backup.date), backup.machine.rawValue, backup.plan.rawValue, String(backup.id.prefix(8)))
+    static func backups(_ backups: [KeptBackup], none: String) -> String {
+        // The ID stays the last column, which scripts read.
+        let (hasSeveralVMs, hasSeveralPlaces) = (Set(backups.map(\.machineID)).count > 1, Set(backups.map(\.repository)).count > 1)
+        let hasDamage = backups.contains { $0.isDamaged == true }
+        func optional(_ uuid: String?, _ repository: String?, _ state: String?) -> [String?] {
+            [(hasSeveralVMs, uuid), (hasSeveralPlaces, repository), (hasDamage, state)].filter(\.0).map(\.1)
         }
-        return table.text(none: "There is no backup of \(machine).")
+        let rows: [[String?]] = backups.map { backup in
+            let more = optional(backup.machineID?.uuidString.lowercased(), backup.repository, backup.isDamaged == true ? "damaged" : nil)
+            return [Units.time(backup.date), backup.machine.rawValue, backup.plan.rawValue] + more + [String(backup.id.prefix(8))]
+        }
+        let headings = ["AS IT WAS AT", "MACHINE", "PLAN"] + optional("UUID", "REPOSITORY", "STATE").compactMap(\.self) + ["ID"]
+        return rows.isEmpty ? none : Table.text(headings, rows)
+    }
+
+    static func repository(_ status: RepositoryStatus) -> String {
+        let plans = status.plans.isEmpty ? "none" : status.plans.map(\.rawValue).joined(separator: ", ")
+        let facts = Table.list(
+            [("Repository", status.location), ("ID", status.id.map { String($0.prefix(8)) }), ("Plans", plans)] + health(status))
+        let rows: [[String?]] = status.damaged.map {
+            [Units.time($0.date), $0.machine?.rawValue ?? "(configuration)", String($0.id.prefix(8))]
+        }
+        return rows.isEmpty ? facts : facts + "\n\n" + Table.text(["DAMAGED BACKUP", "MACHINE", "ID"], rows)
+    }
+
+    private static func health(_ status: RepositoryStatus) -> [(String, String?)] {
+        let data = status.checkedPart.map { "part \($0) of \(RepositoryCheck.partCount) of the data" } ?? "all data"
+        let check = status.checkedAt.map {
+            "\(Units.time($0)), " + (status.findings.map { "failed. \($0)" } ?? "passed (structure and \(data))")
+        }
+        return [("Last check", check ?? "never")] + status.warnings.map { ("Warning", $0) }
     }
 }

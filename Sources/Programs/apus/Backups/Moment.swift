@@ -12,7 +12,15 @@ enum Moment {
     }
 
     /// `18:00` today, `yesterday 18:00`, `2026-12-24 18:00`; without a time the end of the day; or ISO 8601 with a time zone.
+    ///
+    /// A time means the end of its minute, so that it includes the backup that a list shows with that time.
     static func date(_ text: String, now: Date, _ calendar: Calendar) -> Date? {
+        // Foundation turns month 24 into December of the next year.
+        if let match = text.prefixMatch(of: /(\d+)-(\d+)-(\d+)/) {
+            guard DateComponents(year: Int(match.1), month: Int(match.2) ?? 0, day: Int(match.3) ?? 0).isValidDate(in: calendar) else {
+                return nil
+            }
+        }
         if let date = try? Date(text, strategy: .iso8601) { return date }
         var words = text.lowercased().split { $0 == " " || $0 == "t" && text.first?.isNumber == true }
         guard (1...2).contains(words.count) else { return nil }
@@ -32,7 +40,7 @@ enum Moment {
             day = DateComponents(year: year, month: month, day: number)
         }
         guard words.count < 2 else { return nil }
-        (day.hour, day.minute, day.second) = time.map { ($0 / 60, $0 % 60, 0) } ?? (23, 59, 59)
+        (day.hour, day.minute, day.second) = time.map { ($0 / 60, $0 % 60, 59) } ?? (23, 59, 59)
         guard let date = calendar.date(from: day), calendar.component(.day, from: date) == day.day else { return nil }
         return date
     }

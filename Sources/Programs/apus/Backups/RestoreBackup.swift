@@ -8,6 +8,27 @@ import NodeClient
 struct BackupChoice: ParsableArguments {
     @Argument(help: "The machine, as it is called or was.", completion: Completions.machines, transform: VMName.parse) var machine: VMName
     @Option(help: "As it was then, or before that. (default: as in the newest backup)", transform: Self.moment) var at: Date?
+    @Option(help: "Select the backup with this ID, as `apus backup list` shows it.") var id: String?
+    @Option(help: "Select the VM with this UUID, if several have had the name.", transform: Self.machineID) var uuid: UUID?
+
+    func validate() throws {
+        if id != nil, at != nil { throw ValidationError("--id and --at cannot be combined.") }
+    }
+
+    /// Finds the backup and reports it on standard error.
+    func select(asking client: NodeClient) async throws -> KeptBackup {
+        let backup = try await client.selectBackup(BackupSelection(machine: machine, at: at, id: id, machineID: uuid))
+        let damage = backup.isDamaged == true ? " The last check found it damaged." : ""
+        Console.progress(
+            "Using backup \(backup.id.prefix(8)) of \(backup.machine) from \(Units.time(backup.date)) in \(backup.repository ?? "-").\(damage)\n"
+        )
+        return backup
+    }
+
+    static func machineID(_ text: String) throws -> UUID {
+        guard let id = UUID(uuidString: text) else { throw ValidationError("\"\(text)\" is not a UUID. See: apus backup list NAME") }
+        return id
+    }
 
     static func moment(_ text: String) throws -> Date {
         guard let date = Moment.date(text, now: Date(), .current) else {
@@ -32,6 +53,7 @@ struct RestoreBackup: RemoteCommand {
             EXAMPLES
               apus backup restore web1
               apus backup restore web1 --as web1-old --at "yesterday 18:00" --stopped
+              apus backup restore web1 --id 17bd3c92
               apus backup restore web1 --files /etc/nginx --files /var/www --to /root/web1
               apus backup restore dc1 --files 'C:\\Users\\anna' --to /root/anna
             """)
@@ -55,9 +77,12 @@ struct RestoreBackup: RemoteCommand {
     }
 
     func run(asking client: NodeClient) async throws {
-        if let to { return try await copyFiles(to: try connection.pathOnNode(to), client) }
+        let selected = try await backup.select(asking: client)
+        if let to { return try await copyFiles(of: selected, to: try connection.pathOnNode(to), client) }
         let name = new ?? backup.machine
-        let request = RestoreBackupRequest(machine: backup.machine, at: backup.at, name: new, volume: volume, start: !stopped)
+        var choice = RestoreBackupRequest(machine: selected.machine, name: name, volume: volume, start: !stopped)
+        choice.id = selected.id
+        let request = choice
         let status = try await CreateMachine.showingProgress(of: name, asking: client) { try await client.restoreBackup(request) }
         try show(status) {
             stopped
@@ -66,10 +91,11 @@ struct RestoreBackup: RemoteCommand {
         }
     }
 
-    private func copyFiles(to folder: String, _ client: NodeClient) async throws {
+    private func copyFiles(of selected: KeptBackup, to folder: String, _ client: NodeClient) async throws {
         if Console.isWatched { Console.progress("A guest of its own reads the disks; it takes some seconds to start.\n") }
-        let done = try await client.restoreFiles(
-            RestoreFilesRequest(machine: backup.machine, at: backup.at, paths: files, folder: folder, fileSystem: fileSystem))
+        var request = RestoreFilesRequest(machine: selected.machine, paths: files, folder: folder, fileSystem: fileSystem)
+        request.id = selected.id
+        let done = try await client.restoreFiles(request)
         try show(done) { "\(done.folder) on \(done.node) has the files as they were at \(Units.time(done.backup.date))." }
     }
 }

@@ -38,12 +38,17 @@ struct VerifyBackup: RemoteCommand {
 
     func validate() throws {
         if let mistake = request.mistake { throw ValidationError(mistake) }
-        if last, request != VerifyBackupRequest(machine: backup.machine) {
+        if last, request != VerifyBackupRequest(machine: backup.machine) || backup.id != nil || backup.uuid != nil {
             throw ValidationError("--last goes with no option but --screen.")
         }
     }
 
     func run(asking client: NodeClient) async throws {
+        var request = request
+        if backup.id != nil || backup.uuid != nil {
+            let selected = try await backup.select(asking: client)
+            (request.machine, request.id) = (selected.machine, selected.id)
+        }
         if !last, Console.isWatched { Console.progress("The backup is started, and its guest is waited for.\n") }
         let report = try await last ? client.lastVerification(of: backup.machine) : client.verifyBackup(request)
         if let screen {

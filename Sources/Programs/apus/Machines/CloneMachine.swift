@@ -43,13 +43,16 @@ struct RestoreMachine: RemoteCommand {
             A deleted machine's disks are kept until somebody needs their room. When several had \
             the same name, the one that was deleted last comes back; the UUID chooses another.
 
+            Use --as if another VM has its name or one of its MAC addresses, for example a copy \
+            restored from a backup. Network adapters whose MAC address is in use then get a new one.
+
             EXAMPLES
               apus vm list --deleted
               apus vm restore web
-              apus vm restore web --name web-old
+              apus vm restore web --as web-old
             """)
     @Argument(help: "The name that it had, or its UUID.") var machine: String
-    @Option(help: "Another name for it.", transform: VMName.parse) var name: VMName?
+    @Option(name: [.customLong("as"), .customLong("name")], help: "Another name for it.", transform: VMName.parse) var name: VMName?
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
@@ -59,7 +62,10 @@ struct RestoreMachine: RemoteCommand {
             throw CommandFailure(message: "There is no deleted machine \(machine) that can be had back. See: apus vm list --deleted")
         }
         let status = try await client.restoreMachine(found.definition.id, RestoreMachineRequest(name: name))
-        try show(status) { "\(status.machine.name) is there again. Start it with: apus vm start \(status.machine.name)" }
+        let formerAddresses = found.definition.interfaces.map(\.mac)
+        let changed = status.machine.definition.interfaces.filter { !formerAddresses.contains($0.mac) }
+        let note = changed.map { " Network adapter \($0.name) has the new MAC address \($0.mac)." }.joined()
+        try show(status) { "\(status.machine.name) is there again.\(note) Start it with: apus vm start \(status.machine.name)" }
     }
 
     static func text(_ machines: [DeletedMachineStatus]) -> String {

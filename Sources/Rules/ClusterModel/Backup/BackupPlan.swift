@@ -12,9 +12,11 @@ public struct BackupPlan: Hashable, Sendable, Codable {
     /// More would be a mistake of whoever makes them.
     public static let mostInCluster = 64
     public static let minutesOfDay = 24 * 60
+    /// The shortest time between runs.
+    public static let shortestIntervalMinutes = 15
 
     public var name: BackupPlanName
-    /// Full path of a folder that is the same on every node, or a REST server of restic: `rest:https://HOST/PATH`.
+    /// The location of the repository; see ``RepositoryLocation``.
     public var repository: String
     /// nil for all that ``tag`` leaves.
     public var machines: [VMName]?
@@ -29,6 +31,8 @@ public struct BackupPlan: Hashable, Sendable, Codable {
     public var isAppendOnly: Bool?
     /// False when its backups are not started every week to see that they work. nil for true.
     public var isVerified: Bool?
+    /// The time between runs in minutes, counted from ``minute``. It divides a day. nil for one run a day.
+    public var intervalMinutes: Int?
 
     public init(
         name: BackupPlanName, repository: String, machines: [VMName]? = nil, tag: MachineTag? = nil, minute: Int, timeZone: String,
@@ -47,18 +51,17 @@ public struct BackupPlan: Hashable, Sendable, Codable {
         machines?.contains(machine.name) != false && (tag.map { machine.tags?.contains($0) == true } ?? true)
     }
 
-    /// Whether a ``repository`` is no folder.
-    public static func isServer(_ repository: String) -> Bool { repository.hasPrefix("rest:") }
+    /// The configuration level that the plan needs.
+    public var level: Int {
+        let isReleasedKind = [.directory, .rest].contains(RepositoryLocation(repository).kind)
+        return isReleasedKind && intervalMinutes == nil && keep.hours == nil ? 8 : ClusterState.repositoryLevel
+    }
 
     /// What cannot be meant; nil when all is well.
     public var mistake: String? {
-        if Self.isServer(repository) {
-            if repository.contains("@") { return "Leave user and password out of the address, which every user is shown: use --user." }
-            if repository.wholeMatch(of: #/rest:https?://[^\s/]+(/\S*)?/#) == nil {
-                return "Name the server as rest:https://HOST:PORT/PATH."
-            }
-        } else if !repository.hasPrefix("/") || !repository.isOneLine || repository == "/" {
-            return "Name the folder for the backups by its full path, or a server as rest:https://HOST:PORT/PATH."
+        if let mistake = RepositoryLocation(repository).mistake { return mistake }
+        if let intervalMinutes, intervalMinutes < Self.shortestIntervalMinutes || !Self.minutesOfDay.isMultiple(of: intervalMinutes) {
+            return "The interval must be at least \(Self.shortestIntervalMinutes) minutes and divide a day, such as 30min, 1h or 6h."
         }
         if !(0..<Self.minutesOfDay).contains(minute) { return "A plan begins between 00:00 and 23:59." }
         if !timeZone.isOneLine { return "A time zone has a name such as Europe/Berlin." }
@@ -68,6 +71,11 @@ public struct BackupPlan: Hashable, Sendable, Codable {
 
     /// `01:30`
     public var time: String { [minute / 60, minute % 60].map { $0 < 10 ? "0\($0)" : "\($0)" }.joined(separator: ":") }
+    /// `every day at 01:30`, `every 4 h from 01:30`
+    public var schedule: String {
+        guard let intervalMinutes else { return "every day at \(time)" }
+        return "every \(intervalMinutes.isMultiple(of: 60) ? "\(intervalMinutes / 60) h" : "\(intervalMinutes) min") from \(time)"
+    }
     /// `all machines`, `machines with the tag shop`, `web1, web2`.
     public var scope: String {
         let names = machines.map { $0.map(\.rawValue).joined(separator: ", ") }
@@ -97,15 +105,18 @@ public struct BackupOrigin: Hashable, Sendable, Codable {
     }
 }
 
-/// How many backups of each machine are kept: the newest of each of the last days, weeks, months and years that have any.
+/// How many backups of each machine are kept: the newest of each of the last hours, days, weeks, months and years that have any.
 ///
 /// They are counted, not dated: a machine that is backed up no more keeps its last ones.
 public struct BackupRetention: Hashable, Sendable, Codable, CustomStringConvertible {
+    /// nil for none.
+    public var hours: Int?
     public var days: Int
     public var weeks: Int
     public var months: Int
     public var years: Int
-    public init(days: Int = 0, weeks: Int = 0, months: Int = 0, years: Int = 0) {
+    public init(hours: Int? = nil, days: Int = 0, weeks: Int = 0, months: Int = 0, years: Int = 0) {
+        self.hours = hours
         self.days = days
         self.weeks = weeks
         self.months = months
@@ -116,9 +127,10 @@ public struct BackupRetention: Hashable, Sendable, Codable, CustomStringConverti
     public init?(_ text: String) {
         self.init()
         var seen: Set<Character> = []
-        for part in text.split(separator: ",", omittingEmptySubsequences: false) {
+        for part in text.lowercased().split(separator: ",", omittingEmptySubsequences: false) {
             guard let unit = part.last, let count = Int(part.dropLast()), seen.insert(unit).inserted else { return nil }
             switch unit {
+            case "h": hours = count == 0 ? nil : count
             case "d": days = count
             case "w": weeks = count
             case "m": months = count
@@ -130,11 +142,12 @@ public struct BackupRetention: Hashable, Sendable, Codable, CustomStringConverti
     }
 
     public var description: String {
-        [(days, "d"), (weeks, "w"), (months, "m"), (years, "y")].filter { $0.0 > 0 }.map { "\($0.0)\($0.1)" }.joined(separator: ",")
+        [(hours ?? 0, "h"), (days, "d"), (weeks, "w"), (months, "m"), (years, "y")].filter { $0.0 > 0 }.map { "\($0.0)\($0.1)" }.joined(
+            separator: ",")
     }
 
     var mistake: String? {
-        let counts = [days, weeks, months, years]
+        let counts = [hours ?? 0, days, weeks, months, years]
         return counts.allSatisfy((0...1_000).contains) && counts.contains { $0 > 0 }
             ? nil : "Say how many backups are kept, for instance of 7 days, 4 weeks and 12 months: 7d,4w,12m"
     }

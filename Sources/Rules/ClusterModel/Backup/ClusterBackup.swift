@@ -22,6 +22,8 @@ public struct ClusterBackup: Hashable, Sendable, Codable {
     public var signOn: SignOnProvider?
     /// The same.
     public var networks: [ClusterNetwork]?
+    /// The same. Repository keys and logins are not included.
+    public var backupPlans: [BackupPlan]?
 
     /// - Returns: nil before the cluster was formed, and after its end.
     public init?(of state: ClusterState) {
@@ -43,6 +45,7 @@ public struct ClusterBackup: Hashable, Sendable, Codable {
         receivers = (state.receivers ?? [:]).values.map(\.receiver).sorted { $0.name < $1.name }
         signOn = state.signOn
         networks = state.machineNetworks.flatMap { $0.isEmpty ? nil : $0.values.sorted { $0.name < $1.name } }
+        backupPlans = state.backups.flatMap { $0.plans.isEmpty ? nil : $0.plans.values.map(\.plan).sorted { $0.name < $1.name } }
         users = (state.users ?? [:]).values.sorted { $0.name < $1.name }
     }
 }

@@ -1,10 +1,12 @@
 /// What the cluster knows of backups that are made by themselves.
 public struct PlannedBackups: Hashable, Sendable, Codable {
-    /// What the repositories are encrypted with. It stays when the last plan goes: the backups are still there.
+    /// The key of new repositories. It stays when the last plan goes: the backups are still there.
     public var key: Secret
     public var plans: [BackupPlanName: BackupPlanRecord] = [:]
     /// By ``BackupPlan/repository``; nil for none. They stay when a plan goes: a machine may still be read from there.
     public var logins: [String: BackupLogin]?
+    /// By location. nil before level 11.
+    public var repositories: [String: BackupRepository]?
     public init(key: Secret) { self.key = key }
 }
 
@@ -17,6 +19,10 @@ public struct BackupPlanRecord: Hashable, Sendable, Codable {
     public var run: BackupRun?
     /// Of the cluster's configuration, which each run ends with; nil before the first one.
     public var configuration: BackupRecord?
+    /// The other owners whose backups the plan prunes: cluster IDs, and ``unknownOwner``. nil for a plan from before level 11.
+    public var adoptedOwners: [String]?
+    /// The owner of backups that were made before backups named their cluster.
+    public static let unknownOwner = "unknown"
     public init(plan: BackupPlan, since: WallTime, run: BackupRun? = nil) {
         self.plan = plan
         self.since = since
@@ -78,7 +84,7 @@ public enum BackupChange: Hashable, Sendable, Codable {
     case setKey(key: Secret)
     /// In place of the plan of that name, or a new one. Only when there is a key.
     /// Without a login its repository keeps the one that it has.
-    case setPlan(plan: BackupPlan, login: BackupLogin? = nil)
+    case setPlan(plan: BackupPlan, login: BackupLogin? = nil, adoptedOwners: [String]? = nil)
     /// What it has made stays.
     case removePlan(plan: BackupPlanName)
     case beginRun(plan: BackupPlanName, due: WallTime)
@@ -91,4 +97,19 @@ public enum BackupChange: Hashable, Sendable, Codable {
     /// A machine's disks have all of the backup that it was started from, durably.
     case endRestore(machine: VMName, origin: BackupOrigin)
     case endRun(plan: BackupPlanName, problem: String?)
+    /// Adds a repository or updates its record. Its check result stays unless the ID changes.
+    case setRepository(location: String, repository: BackupRepository, login: BackupLogin?)
+    /// Forgets a repository and its key. Refused while a plan or a VM uses it.
+    case removeRepository(location: String)
+    /// Stores the result of an integrity check.
+    case recordCheck(location: String, check: RepositoryCheck)
+
+    /// The configuration level that the change needs.
+    public var level: Int {
+        switch self {
+        case .setPlan(let plan, _, nil): plan.level
+        case .setPlan, .setRepository, .removeRepository, .recordCheck: ClusterState.repositoryLevel
+        case .setKey, .removePlan, .beginRun, .recordBackup, .recordConfiguration, .recordVerification, .endRestore, .endRun: 8
+        }
+    }
 }

@@ -75,7 +75,8 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
     /// Deletes a machine and keeps its room, so that it can be had back. `epoch` as of ``removeMachine(machine:epoch:)``. From level 4 on.
     case shelveMachine(machine: VMName, epoch: UInt64)
     /// Makes a deleted machine one again, under its name or another. From level 4 on.
-    case restoreMachine(id: UUID, name: VMName, owner: NodeID)
+    /// `macAddresses` replaces the addresses of network adapters, by adapter name; that is from level 11 on.
+    case restoreMachine(id: UUID, name: VMName, owner: NodeID, macAddresses: [String: MACAddress]? = nil)
     /// A deleted machine's room is taken back: it cannot be restored any more. From level 4 on.
     case discardMachine(id: UUID)
     /// It has no room any more. From level 4 on.
@@ -142,13 +143,15 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
         case .setUser(let change): change.level
         case .removeUser, .addAccessToken, .removeAccessToken: 3
         case .planMachine(_, let definition): max(4, definition?.level ?? 1)
-        case .renameMachine, .shelveMachine, .restoreMachine, .discardMachine, .forgetMachine, .setImage, .removeImage: 4
+        case .restoreMachine(_, _, _, let macAddresses): macAddresses == nil ? 4 : ClusterState.repositoryLevel
+        case .renameMachine, .shelveMachine, .discardMachine, .forgetMachine, .setImage, .removeImage: 4
         case .addMachine(let machine, _, _), .changeMachine(let machine): machine.level
         case .beginUpdate(let update): update.level
         case .nodeUpdated, .endUpdate: 5
         case .setMemoryPromise: 6
         case .endSession, .takeProof, .setSignOn, .renewAuthority: 7
-        case .changeBackups, .setNetwork, .removeNetwork: 8
+        case .setNetwork, .removeNetwork: 8
+        case .changeBackups(let change): change.level
         case .nodeLate, .setIsolated, .requestFence, .setResilience: ClusterState.isolationLevel
         default: 1
         }

@@ -52,8 +52,11 @@ public struct BackupDuties: Hashable, Sendable {
         for record in records {
             let plan = record.plan
             guard let run = record.run, run.endedAt == nil else {
-                guard let due = offset(plan).map({ DailyTime(minute: plan.minute).last(at: now, $0) }) else { continue }
-                if due > record.since, due > record.run?.due ?? record.since { toBegin[plan.name] = due }
+                guard let due = offset(plan).map({ plan.lastDue(at: now, $0) }) else { continue }
+                // A time from a clock that was ahead must not suspend the plan until that time has come.
+                let earlier = [record.since, record.run?.due].compactMap(\.self)
+                    .filter { !(state.hasLevel(ClusterState.repositoryLevel) && $0.isAhead(of: now)) }
+                if earlier.allSatisfy({ due > $0 }) { toBegin[plan.name] = due }
                 continue
             }
             let machines = left(run)
@@ -66,7 +69,7 @@ public struct BackupDuties: Hashable, Sendable {
                 let owner = state.nodes[machine.owner]
                 // One that is drained is left by its machines.
                 if owner?.presence != .up || owner?.service == .draining {
-                    if now.rawValue - run.beganAt.rawValue > Self.patience {
+                    if now.rawValue - run.beganAt.rawValue > Self.patience || run.beganAt.isAhead(of: now) {
                         toGiveUp[order] =
                             "\(state.name(of: machine.owner)) owns it and is \(owner?.presence == .up ? "being drained" : "down")."
                     }
@@ -89,7 +92,8 @@ public struct BackupDuties: Hashable, Sendable {
                 guard let own = machine.backups?[plan.name], own.madeAt != nil, plan.includes(machine.machine.definition),
                     !resting.contains(order)
                 else { return nil }
-                let since = own.verification.map { $0.at.rawValue + ($0.problem == nil ? 7 : 1) * DailyTime.day } ?? 0
+                let last = own.verification.flatMap { $0.at.isAhead(of: now) ? nil : $0 }
+                let since = last.map { $0.at.rawValue + ($0.problem == nil ? 7 : 1) * DailyTime.day } ?? 0
                 return since <= now.rawValue ? (since, order) : nil
             }
         }
@@ -98,9 +102,6 @@ public struct BackupDuties: Hashable, Sendable {
 }
 
 extension ClusterState {
-    /// How old the newest backup of a machine may be, in milliseconds: a day, and the time that a run takes.
-    private static let latestBackup: Int64 = 2 * DailyTime.day
-
     /// What is wrong with backups, each a sentence. As long as there is no plan nobody counts on any.
     public func backupWarnings(at now: WallTime) -> [String] {
         guard let plans = backups?.plans.values.map(\.plan), !plans.isEmpty else { return [] }
@@ -112,7 +113,10 @@ extension ClusterState {
             return ["\(first.name)\(others) \(text)"]
         }
         let stray = whole.filter { machine in !plans.contains { $0.includes(machine.machine.definition) } }
-        return sentence(stray, "belong\(stray.count == 1 ? "s" : "") to no backup plan. See: apus backup list")
+        let failedChecks = (backups?.repositories ?? [:]).sorted { $0.key < $1.key }.compactMap { location, repository in
+            repository.check?.findings.map { "The backup repository \(location) failed its check. \($0) See: apus backup repository list" }
+        }
+        return failedChecks + sentence(stray, "belong\(stray.count == 1 ? "s" : "") to no backup plan. See: apus backup list")
             + plans.sorted { $0.name < $1.name }.flatMap { plan in
                 let late = whole.filter { plan.includes($0.machine.definition) && isBackupLate(of: $0, by: plan.name, at: now) }
                 let doubted = whole.filter { plan.isVerified != false && $0.backups?[plan.name]?.verification?.problem != nil }
@@ -147,6 +151,8 @@ extension ClusterState {
         if record?.problem != nil { return true }
         // One that has none yet is newer than the last run.
         let since = record?.madeAt ?? known?.run?.beganAt ?? known?.since ?? now
-        return now.rawValue - since.rawValue > Self.latestBackup
+        // One interval until the next run, and time for that run.
+        let interval = Int64(known?.plan.intervalMinutes ?? BackupPlan.minutesOfDay) * 60_000
+        return now.rawValue - since.rawValue > interval + max(interval, DailyTime.day / 4) || since.isAhead(of: now)
     }
 }

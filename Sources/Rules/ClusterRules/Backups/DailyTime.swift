@@ -41,3 +41,20 @@ public struct DailyTime: Hashable, Sendable {
         return before.rawValue + offset(before) == shown || after.rawValue + offset(after) != shown ? before : after
     }
 }
+
+extension BackupPlan {
+    /// The last time at or before `now` at which a run was due.
+    public func lastDue(at now: WallTime, _ offset: @escaping ClockOffset) -> WallTime {
+        startTimes.reduce(WallTime(milliseconds: .min)) { max($0, $1.last(at: now, offset)) }
+    }
+
+    /// The first time after `now` at which a run is due.
+    public func nextDue(after now: WallTime, _ offset: @escaping ClockOffset) -> WallTime {
+        startTimes.reduce(WallTime(milliseconds: .max)) { min($0, $1.next(after: now, offset)) }
+    }
+
+    private var startTimes: [DailyTime] {
+        let interval = intervalMinutes ?? Self.minutesOfDay
+        return stride(from: minute % interval, to: Self.minutesOfDay, by: interval).map(DailyTime.init)
+    }
+}

@@ -77,7 +77,8 @@ public func apply(
     case .planMachine(let name, let definition): try state.planMachine(definition, of: name, at: place)
     case .renameMachine(let name, let new): try state.renameMachine(name, to: new, at: place)
     case .shelveMachine(let name, let epoch): try state.shelveMachine(name, epoch: epoch, at: place)
-    case .restoreMachine(let id, let name, let owner): try state.restoreMachine(id, as: name, owner: owner, at: place)
+    case .restoreMachine(let id, let name, let owner, let macAddresses):
+        try state.restoreMachine(id, as: name, owner: owner, macAddresses: macAddresses ?? [:], at: place)
     case .discardMachine(let id): try state.discardMachine(id)
     case .forgetMachine(let id): state.dropDeletedMachines { $0.machine.definition.id == id }
     case .setImage(let name, let image): try state.setImage(image, named: name, at: place)

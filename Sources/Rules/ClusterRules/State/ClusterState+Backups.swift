@@ -7,9 +7,14 @@ extension ClusterState {
         case .setKey(let key):
             guard backups == nil else { throw .invalidSetting("The cluster has a key for its backups already. See: apus backup key") }
             backups = PlannedBackups(key: key)
-        case .setPlan(let plan, let login): try setBackupPlan(plan, login, at: place)
+        case .setPlan(let plan, let login, let adoptedOwners):
+            try setBackupPlan(plan, login, at: place)
+            if let adoptedOwners { backups?.plans[plan.name]?.adoptedOwners = adoptedOwners }
+        case .setRepository(let location, let repository, let login): try setRepository(repository, at: location, login, place)
+        case .removeRepository(let location): try removeRepository(at: location, place)
+        case .recordCheck(let location, let check): try recordCheck(check, of: location, place)
         case .removePlan(let name):
-            _ = try backupPlan(name)
+            rememberRepository(at: try backupPlan(name).plan.repository)
             backups?.plans[name] = nil
             forgetBackups(by: name)
             tell(.noted, "\(name) backs up nothing any more. What it has made stays where it is.", at: place)
@@ -51,12 +56,15 @@ extension ClusterState {
             throw .invalidSetting("A cluster has at most \(BackupPlan.mostInCluster) backup plans.")
         }
         // What lies elsewhere is no backup of this plan.
-        if let former, former.plan.repository != plan.repository { forgetBackups(by: plan.name) }
-        if let login { self.backups?.logins = (backups.logins ?? [:]).merging([plan.repository: login]) { $1 } }
+        if let former, former.plan.repository != plan.repository {
+            forgetBackups(by: plan.name)
+            rememberRepository(at: former.plan.repository)
+        }
+        setLogin(login, of: plan.repository)
         var record = self.backups?.plans[plan.name] ?? BackupPlanRecord(plan: plan, since: place.time)
         (record.plan, record.since) = (plan, place.time)
         self.backups?.plans[plan.name] = record
-        tell(.noted, "\(plan.name) backs up \(plan.scope) to \(plan.repository), every day at \(plan.time) (\(plan.timeZone)).", at: place)
+        tell(.noted, "\(plan.name) backs up \(plan.scope) to \(plan.repository), \(plan.schedule) (\(plan.timeZone)).", at: place)
     }
 
     private mutating func beginBackups(by name: BackupPlanName, due: WallTime, at place: CommandPlace) throws(CommandRejection) {
@@ -64,7 +72,8 @@ extension ClusterState {
         if let run = record.run {
             guard run.endedAt != nil else { throw .invalidSetting("\(name) is making backups already. See: apus backup show \(name)") }
             // Two nodes that lead one after the other may both have found that it was time.
-            guard run.due < due else { throw .invalidSetting("\(name) has made these backups already.") }
+            let wasClockAhead = hasLevel(Self.repositoryLevel) && run.due.isAhead(of: place.time)
+            guard run.due < due || wasClockAhead else { throw .invalidSetting("\(name) has made these backups already.") }
         }
         let left = machines.values.filter { $0.machine.isIncomplete != true && record.plan.includes($0.machine.definition) }.map(\.name)
         backups?.plans[name]?.run = BackupRun(due: due, beganAt: place.time, left: left.sorted())

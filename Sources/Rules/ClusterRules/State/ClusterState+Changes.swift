@@ -48,7 +48,9 @@ extension ClusterState {
         tell(.machineRemoved, .information, machine.owner, of: name, "\(name) was deleted.", at: place)
     }
 
-    mutating func restoreMachine(_ id: UUID, as name: VMName, owner: NodeID, at place: CommandPlace) throws(CommandRejection) {
+    mutating func restoreMachine(
+        _ id: UUID, as name: VMName, owner: NodeID, macAddresses: [String: MACAddress], at place: CommandPlace
+    ) throws(CommandRejection) {
         let node = try member(owner)
         guard let deleted = deletedMachines?.first(where: { $0.machine.definition.id == id }), deleted.isDiscarded != true,
             deleted.epoch < .max
@@ -56,10 +58,20 @@ extension ClusterState {
         guard machines[name] == nil else { throw .machineNameUsed(name) }
         var machine = deleted.machine
         machine.definition.name = name
+        var message = "\(name), which was deleted, is there again, on \(node.name)."
+        for (index, interface) in deleted.machine.definition.interfaces.enumerated() {
+            guard let mac = macAddresses[interface.name] else { continue }
+            machine.definition.interfaces[index].mac = mac
+            // cloud-init selects adapters by MAC address, and accepts the adapter's name in its place.
+            let network = machine.definition.cloudInit?.network
+            machine.definition.cloudInit?.network = network?.replacingOccurrences(
+                of: interface.mac.description, with: interface.name, options: .caseInsensitive)
+            message += " Network adapter \(interface.name) has the new MAC address \(mac)."
+        }
         machine.definition.emptyDrives { images?[$0]?.digest == nil }
         machines[name] = ClusterMachine(machine: machine, owner: owner, epoch: deleted.epoch + 1, desired: .stopped, policy: deleted.policy)
         dropDeletedMachines { $0.machine.definition.id == id }
-        tell(.machineAdded, .information, owner, of: name, "\(name), which was deleted, is there again, on \(node.name).", at: place)
+        tell(.machineAdded, .information, owner, of: name, message, at: place)
     }
 
     mutating func discardMachine(_ id: UUID) throws(CommandRejection) {

@@ -1,4 +1,6 @@
 import ClusterModel
+import Foundation
+import VMDefinitions
 
 /// Two machines with one MAC address: switches send frames for both to the one that spoke last.
 package struct MACConflict: Hashable, Sendable, CustomStringConvertible {
@@ -21,4 +23,19 @@ package func macConflict(of definition: VMDefinition, among machines: [VirtualMa
         }
     }
     return nil
+}
+
+/// New MAC addresses for the adapters of a definition whose address another VM has, by adapter name; nil if there is no conflict.
+package func replacementMACAddresses(for definition: VMDefinition, among machines: [VirtualMachine]) -> [String: MACAddress]? {
+    let others = Set(machines.filter { $0.definition.id != definition.id }.flatMap { $0.definition.interfaces.map(\.mac) })
+    var used = others.union(definition.interfaces.map(\.mac))
+    var replacements: [String: MACAddress] = [:]
+    for interface in definition.interfaces where others.contains(interface.mac) {
+        var mac = interface.mac
+        // The VM's own UUID would derive the address that is in use.
+        while used.contains(mac) { mac = MACAddress.derived(machine: UUID(), adapter: interface.name) }
+        used.insert(mac)
+        replacements[interface.name] = mac
+    }
+    return replacements.isEmpty ? nil : replacements
 }

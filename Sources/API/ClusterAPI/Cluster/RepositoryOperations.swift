@@ -1,0 +1,139 @@
+import ClusterModel
+import Foundation
+
+/// Backup repositories, and disaster recovery from them.
+public protocol RepositoryOperations: Sendable {
+    /// Lists the repositories by location.
+    func repositories() async throws(APIError) -> [RepositoryStatus]
+    /// Makes an existing repository known to the cluster. Writes nothing to it.
+    func addRepository(_ access: RepositoryAccess) async throws(APIError) -> RepositoryStatus
+    /// Forgets a repository and its key. Its data stays.
+    func removeRepository(_ request: RemoveRepositoryRequest) async throws(APIError) -> [RepositoryStatus]
+    /// Checks a repository on this node and repairs its index. Damage is a result, not an error.
+    func checkRepository(_ request: CheckRepositoryRequest) async throws(APIError) -> RepositoryStatus
+    /// Restores the configuration, the VMs and the plans that a repository has of another cluster. Safe to repeat.
+    func recoverCluster(_ request: RecoverClusterRequest) async throws(APIError) -> ClusterChange
+    /// Reports what this node finds at a location.
+    func probeRepository(_ access: RepositoryAccess) async throws(APIError) -> RepositoryProbe
+}
+
+/// A repository that the cluster knows.
+public struct RepositoryStatus: Hashable, Sendable, Codable {
+    /// A path or an address.
+    public var location: String
+    /// restic's ID of the repository.
+    public var id: String?
+    /// The plans that write to it.
+    public var plans: [BackupPlanName]
+    /// Problems of the location, such as a node that does not see it.
+    public var warnings: [String]
+    /// When the last check ended.
+    public var checkedAt: Date?
+    /// The part of the data that the last check read; nil if it read all data.
+    public var checkedPart: Int?
+    /// What the last check found; nil if it passed.
+    public var findings: String?
+    /// The backups that cannot be restored, newest first.
+    public var damaged: [Damaged]
+
+    /// A backup that cannot be restored.
+    public struct Damaged: Hashable, Sendable, Codable {
+        /// The backup ID.
+        public var id: String
+        /// The name of the VM; nil for a backup of the configuration.
+        public var machine: VMName?
+        /// When the backup was made.
+        public var date: Date
+    }
+
+    /// Describes the repository at `location` from its record.
+    public init(location: String, record: BackupRepository?, plans: [BackupPlanName]) {
+        self.location = location
+        self.plans = plans
+        id = record?.id
+        warnings = record?.warnings ?? []
+        checkedAt = record?.check?.at.date
+        checkedPart = record?.check?.part
+        findings = record?.check?.findings
+        damaged = record?.check?.damaged.map { Damaged(id: $0.id, machine: $0.machine, date: $0.madeAt.date) } ?? []
+    }
+}
+
+/// A location and its credentials.
+public struct RepositoryAccess: Hashable, Sendable, Codable {
+    /// A path or an address.
+    public var location: String
+    /// The encryption key; nil for the key that the cluster has for the location.
+    public var key: Secret?
+    /// The login at a REST or S3 server; nil for the stored one.
+    public var login: BackupLogin?
+
+    /// Creates the request.
+    public init(location: String, key: Secret? = nil, login: BackupLogin? = nil) {
+        self.location = location
+        self.key = key
+        self.login = login
+    }
+}
+
+/// What one node finds at a location.
+public struct RepositoryProbe: Hashable, Sendable, Codable {
+    /// The ID of the repository; nil if the node cannot open one.
+    public var id: String?
+    /// Why the node cannot open it.
+    public var problem: String?
+    /// True if the location has a repository with another key.
+    public var hasOtherKey: Bool
+    /// True if the location is a directory on a local file system.
+    public var isLocal: Bool
+
+    /// Creates the reply.
+    public init(id: String?, problem: String?, hasOtherKey: Bool, isLocal: Bool) {
+        self.id = id
+        self.problem = problem
+        self.hasOtherKey = hasOtherKey
+        self.isLocal = isLocal
+    }
+}
+
+/// The body of ``Endpoints/removeRepository``.
+public struct RemoveRepositoryRequest: Hashable, Sendable, Codable {
+    /// The location of the repository.
+    public var location: String
+    /// Creates the request.
+    public init(location: String) { self.location = location }
+}
+
+/// The body of ``Endpoints/checkRepository``.
+public struct CheckRepositoryRequest: Hashable, Sendable, Codable {
+    /// The location of the repository.
+    public var location: String
+    /// True reads all data instead of the next part.
+    public var readsAllData: Bool?
+    /// IDs of damaged backups to delete before the check.
+    public var forget: [String]?
+
+    /// Creates the request.
+    public init(location: String, readsAllData: Bool? = nil, forget: [String]? = nil) {
+        self.location = location
+        self.readsAllData = readsAllData
+        self.forget = forget
+    }
+}
+
+/// The body of ``Endpoints/recoverCluster``.
+public struct RecoverClusterRequest: Hashable, Sendable, Codable {
+    /// The location of a repository that the cluster knows.
+    public var location: String
+    /// The name or the ID of the lost cluster, if the repository has backups of several.
+    public var cluster: String?
+    /// True starts the VMs that were running at the time of the backup.
+    public var start: Bool?
+
+    /// Creates the request.
+    public init(location: String, cluster: String? = nil, start: Bool? = nil) {
+        self.location = location
+        self.cluster = cluster
+        self.start = start
+    }
+}

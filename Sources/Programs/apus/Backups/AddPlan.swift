@@ -1,0 +1,140 @@
+import ArgumentParser
+import ClusterAPI
+import ClusterModel
+import Foundation
+import NodeClient
+
+struct AddPlan: RemoteCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "add", abstract: "Create a backup plan, or change one.",
+        discussion: """
+            When you change a plan, options that you omit keep their value. If a change would delete existing backups, the command lists them \
+            and asks first.
+
+            The repository is a directory on a share that all nodes mount at the same path, a restic REST server, an S3 bucket or an SFTP \
+            server. Without --tag and VM names, the plan backs up all VMs, including future ones. Each run also backs up the cluster \
+            configuration and checks the repository.
+
+            --keep 7d,4w,12m keeps the newest backup of each of the last 7 days, 4 weeks and 12 months that have one. Backups of the last 24 \
+            hours are always kept.
+
+            The first plan generates the encryption key and shows it. Store it outside the cluster: you cannot restore anything without it.
+
+            EXAMPLES
+              apus backup add nightly --to /mnt/nas/apus
+              apus backup add nightly --at 03:00
+              apus backup add shop --to /mnt/nas/apus --tag shop --every 1h --keep 48h,7d
+              apus backup add safe --to rest:https://vault.example.org/apus --user apus --password-file - --append-only
+              apus backup add cloud web1 web2 --to s3:https://s3.example.org/backups/apus --user ACCESS-KEY --password-file -
+              apus backup add offsite --to sftp:backup@vault.example.org:/srv/apus
+            """)
+    @Argument(help: "The name of the plan.", transform: BackupPlanName.parse) var name: BackupPlanName
+    @Argument(help: "The VMs to back up. (default: all)", completion: Completions.machines, transform: VMName.parse) var machines:
+        [VMName] = []
+    @Option(
+        help: ArgumentHelp("The repository: a directory, or a rest:, s3: or sftp: address.", valueName: "location"), completion: .directory)
+    var to: String?
+    @Option(help: "The start time. (default: 01:30)", transform: Self.minute) var at: Int?
+    @Option(
+        help: ArgumentHelp("The time between runs, such as 30min or 4h. (default: 1d)", valueName: "interval"), transform: Self.interval)
+    var every: Int?
+    @Option(help: "How many hourly, daily, weekly, monthly and yearly backups to keep. (default: 7d,4w,12m)", transform: Self.retention)
+    var keep: BackupRetention?
+    @Option(help: "Back up only the VMs with this tag.", transform: MachineTag.parse) var tag: MachineTag?
+    @Flag(help: "Remove the VM names and the tag from the plan, so that it backs up all VMs.") var all = false
+    @Option(help: ArgumentHelp("The time zone of the schedule. (default: the node's)", valueName: "zone")) var timeZone: String?
+    @OptionGroup var credentials: RepositoryCredentials
+    @Flag(inversion: .prefixedNo, help: "The server permits no deletions, so the plan does not prune.") var appendOnly: Bool?
+    @Flag(inversion: .prefixedNo, help: "Boot the backup of each VM once a week to test it. (default: --verify)") var verify: Bool?
+    @Flag(help: "Also prune the backups that other clusters made under this plan's name.") var adopt = false
+    @Flag(help: "Accept a new or different repository at a location that the cluster already uses.") var newRepository = false
+    @Flag(help: "Do not ask before a change that deletes backups.") var yes = false
+    @OptionGroup var connection: ConnectionOptions
+
+    func validate() throws {
+        if appendOnly == true, keep != nil {
+            throw ValidationError("With --append-only the server decides what is kept. Leave --keep out.")
+        }
+        if all, !machines.isEmpty || tag != nil { throw ValidationError("--all cannot be combined with VM names or --tag.") }
+    }
+
+    static func minute(_ text: String) throws -> Int {
+        guard let minute = Moment.minute(text) else { throw ValidationError("\"\(text)\" is no time of the day. Write it as 01:30.") }
+        return minute
+    }
+    static func interval(_ text: String) throws -> Int {
+        guard let match = text.lowercased().wholeMatch(of: /([0-9]{1,4}) ?(min|h|d)/), let count = Int(match.1) else {
+            throw ValidationError("\"\(text)\" is not an interval. Write 30min, 1h or 1d.")
+        }
+        return count * (match.2 == "d" ? BackupPlan.minutesOfDay : match.2 == "h" ? 60 : 1)
+    }
+    static func retention(_ text: String) throws -> BackupRetention {
+        guard let keep = BackupRetention(text) else {
+            throw ValidationError("\"\(text)\" does not say what is kept. Write 7d,4w,12m for 7 days, 4 weeks and 12 months.")
+        }
+        return keep
+    }
+
+    func run(asking client: NodeClient) async throws {
+        let plans = try await client.backupPlans()
+        let plan = try plan(changing: plans.first { $0.plan.name == name }?.plan)
+        let access = try credentials.access(to: plan.repository)
+        var request = SetBackupPlanRequest(plan: plan, key: access.key, login: access.login)
+        (request.adopts, request.replacesRepository) = (adopt ? true : nil, newRepository ? true : nil)
+        let preview = try await client.previewBackupPlan(request)
+        try confirmDeletion(of: preview.deleted)
+        guard let status = try await client.setBackupPlan(request).first(where: { $0.plan.name == name }) else { throw Self.unknown(name) }
+        for warning in status.repository?.warnings ?? [] { Console.progress("Warning: \(warning)\n") }
+        var key: String?
+        if plans.isEmpty, access.key == nil, !connection.json {
+            let keys = try await client.backupKey()
+            key = (keys.repositories?[plan.repository] ?? keys.key).exposed
+        }
+        try show(status) {
+            let next = status.nextAt.map { " The next run starts \(Units.time($0)). To start one now: apus backup run \(name)" } ?? ""
+            let foreign =
+                "\nThe plan does not prune the \(preview.foreignCount) backups that other clusters made. To change that, use --adopt."
+            return "\(name) backs up \(status.plan.scope) \(status.plan.schedule).\(next)" + (preview.foreignCount > 0 ? foreign : "")
+                + (key.map {
+                    "\n\nKey of the backups, without which nobody can read them:\n  \($0)\nWrite it down and keep it away from the nodes. "
+                        + "`apus backup key` shows it again, as long as there is the cluster."
+                } ?? "")
+        }
+    }
+
+    /// The existing plan, or a default one, with the given options applied.
+    private func plan(changing former: BackupPlan?) throws -> BackupPlan {
+        guard let location = try to.map(connection.repositoryLocation) ?? former?.repository else {
+            throw ValidationError("There is no backup plan \(name) yet. Give its repository with --to.")
+        }
+        var plan =
+            former
+            ?? BackupPlan(name: name, repository: location, minute: 90, timeZone: "", keep: BackupRetention(days: 7, weeks: 4, months: 12))
+        plan.repository = location
+        // Names and the tag are one selection: combining new names with an old tag would silently exclude VMs.
+        if all || !machines.isEmpty || tag != nil { (plan.machines, plan.tag) = (machines.isEmpty ? nil : machines, tag) }
+        (plan.minute, plan.timeZone, plan.keep) = (at ?? plan.minute, timeZone ?? plan.timeZone, keep ?? plan.keep)
+        if let every { plan.intervalMinutes = every == BackupPlan.minutesOfDay ? nil : every }
+        if let appendOnly { plan.isAppendOnly = appendOnly ? true : nil }
+        if let verify { plan.isVerified = verify ? nil : false }
+        if keep != nil, plan.isAppendOnly == true {
+            throw ValidationError("\(name) is append-only and does not prune. Add --no-append-only, or leave --keep out.")
+        }
+        return plan
+    }
+
+    private func confirmDeletion(of backups: [KeptBackup]) throws {
+        guard !backups.isEmpty else { return }
+        let list = "With this change, the next runs delete these backups:\n" + BackupText.backups(backups, none: "")
+        Console.progress(list + "\n")
+        guard !yes else { return }
+        let question = Question(
+            text: "Change the plan and delete \(backups.count) backups?", refusal: "The plan was not changed.", warning: list)
+        // A script that states the retention has named what it deletes.
+        try keep != nil && !adopt ? question.confirm() : question.confirmExplicitly()
+    }
+
+    static func unknown(_ name: BackupPlanName) -> CommandFailure {
+        CommandFailure(message: "There is no backup plan \(name). See: apus backup list")
+    }
+}

@@ -1,0 +1,71 @@
+import ClusterModel
+
+/// The records of backup repositories.
+extension ClusterState {
+    mutating func setRepository(
+        _ repository: BackupRepository, at location: String, _ login: BackupLogin?, _ place: CommandPlace
+    ) throws(CommandRejection) {
+        if let mistake = RepositoryLocation(location).mistake { throw .invalidSetting(mistake) }
+        guard let backups else { throw .invalidSetting("The cluster has no backup key yet. Add the repository again.") }
+        let isNew = !backups.locations.contains(location)
+        guard !isNew || backups.locations.count < Self.mostRepositories else {
+            throw .invalidSetting("A cluster has at most \(Self.mostRepositories) backup repositories. See: apus backup repository remove")
+        }
+        var record = repository
+        if let former = backups.repositories?[location], former.id == nil || former.id == repository.id { record.check = former.check }
+        store(record, at: location)
+        setLogin(login, of: location)
+        if isNew { tell(.noted, "The backup repository \(location) was added.", at: place) }
+    }
+
+    mutating func removeRepository(at location: String, _ place: CommandPlace) throws(CommandRejection) {
+        try requireRepository(at: location)
+        if let plan = backups?.plans.values.filter({ $0.plan.repository == location }).map(\.plan.name).min() {
+            throw .invalidSetting("The backup plan \(plan) writes to \(location). Change or remove the plan first.")
+        }
+        guard neededBackups(in: location).isEmpty else {
+            throw .invalidSetting("A VM is still being restored from \(location). Wait until the restore is complete.")
+        }
+        backups?.repositories?[location] = nil
+        backups?.logins?[location] = nil
+        tell(.noted, "The backup repository \(location) was removed from the cluster. Its data was not deleted.", at: place)
+    }
+
+    mutating func recordCheck(_ check: RepositoryCheck, of location: String, _ place: CommandPlace) throws(CommandRejection) {
+        try requireRepository(at: location)
+        var record = backups?.repositories?[location] ?? BackupRepository(id: nil)
+        if let findings = check.findings {
+            if findings != record.check?.findings {
+                tell(.noted, .warning, "The backup repository \(location) failed its check.", cause: findings, at: place)
+            }
+        } else if record.check?.hasPassed == false {
+            tell(.noted, "The backup repository \(location) passed its check again.", at: place)
+        }
+        record.check = check
+        store(record, at: location)
+    }
+
+    /// Keeps the repository of a plan from before level 11 known when the plan leaves it.
+    mutating func rememberRepository(at location: String) {
+        if hasLevel(Self.repositoryLevel), backups?.repositories?[location] == nil { store(BackupRepository(id: nil), at: location) }
+    }
+
+    mutating func setLogin(_ login: BackupLogin?, of location: String) {
+        guard let login else { return }
+        let logins = backups?.logins ?? [:]
+        backups?.logins = logins.merging([location: login]) { $1 }
+    }
+
+    private static let mostRepositories = 2 * BackupPlan.mostInCluster
+
+    private func requireRepository(at location: String) throws(CommandRejection) {
+        guard backups?.locations.contains(location) == true else {
+            throw .invalidSetting("The cluster has no backup repository \(location). See: apus backup repository list")
+        }
+    }
+
+    private mutating func store(_ record: BackupRepository, at location: String) {
+        let records = backups?.repositories ?? [:]
+        backups?.repositories = records.merging([location: record]) { $1 }
+    }
+}
