@@ -6,6 +6,8 @@ import Testing
 struct ConsoleCoverageTests {
     /// What does the same on the console's pages: words that stand there.
     private static let places = [
+        "backup add": "Create a plan…", "backup check": "Check repository…", "backup key": "Show the encryption key",
+        "backup list": "Backups of", "backup restore": "Restore as a new VM",
         "backup remove": "Remove the plan…", "backup run": "Back up now", "backup show": "Last backup",
         "cluster backup": "Save the configuration", "cluster balance": "Use the nodes more evenly…", "cluster create": "Form the cluster",
         "cluster destroy": "End the cluster…", "cluster fencing": "How lost nodes are fenced",

@@ -1,26 +1,70 @@
 import { ask } from '../parts/question.js'
+import { go, pageOf } from '../state/address.js'
 import { route } from '../state/calls.js'
 import { order } from '../state/orders.js'
 import { refusal } from '../state/session.js'
 
 /**
+ * The actions of the Backups page that need no selected plan.
+ * @param {Session | null | undefined} session
+ * @returns {Action[]}
+ */
+export function generalBackupActions(session) {
+  const reason = refusal(session, 'administrator')
+  return [
+    { label: 'Create a plan…', key: 'n', to: pageOf('create-backup-plan'), reason },
+    { label: 'Restore a VM…', key: 'r', run: restoreByName, reason },
+    { label: 'Show the encryption key', to: pageOf('backup-key'), reason },
+  ]
+}
+
+/**
  * What can be done with a plan by which machines are backed up.
  * @param {BackupPlanStatus} status
  * @param {Session | null | undefined} session
+ * @param {Order[]} orders the requests of this browser tab
  * @param {() => void} reload called after a change
  * @returns {Action[][]}
  */
-export function backupActions({ plan: { name, repository }, run }, session, reload) {
+export function backupActions({ plan: { name, repository }, run }, session, orders, reload) {
   const isUnderWay = run && !run.endedAt ? 'It makes its backups now.' : undefined
+  const isChecking = orders.some(({ title, problem }) => title === checkTitle(repository) && !problem)
   return [
     [{
       label: 'Back up now', key: 'b', run: () => order(`Beginning the backups of ${name}`, 'POST', route('cluster', 'backups', name, 'run')).then(reload),
       reason: refusal(session, 'operator') ?? isUnderWay,
+    }, {
+      label: 'Edit the plan…', key: 'e', to: pageOf('backups', name, 'edit'), reason: refusal(session, 'administrator'),
+    }, {
+      label: 'Check repository…', run: () => check(repository).then(reload),
+      reason: refusal(session, 'administrator') ?? (isChecking ? 'A check is in progress.' : undefined),
     }],
     [{
       label: 'Remove the plan…', run: () => remove(name, repository).then(reload), isDangerous: true, reason: refusal(session, 'administrator'),
     }],
   ]
+}
+
+async function restoreByName() {
+  const name = await ask({
+    title: 'Restore a VM', yes: 'Find backup', field: { label: 'VM name' },
+    text: 'Enter the name of an existing or a deleted VM. The next page shows its newest backup.',
+  })
+  if (name !== undefined) go(pageOf('machines', name.trim(), 'restore'))
+}
+
+/** @param {string} location */
+const checkTitle = location => `Checking the repository ${location}`
+
+/** @param {string} location */
+async function check(location) {
+  let readsAllData = false
+  const yes = await ask({
+    title: 'Check the repository?', yes: 'Start check',
+    text: `The check looks for damaged backups in ${location}. It can take hours; keep this browser tab open. The result appears on this page.`,
+    choice: { label: 'Read all data instead of the next part', set: isOn => { readsAllData = isOn } },
+  })
+  if (yes !== undefined) await order(checkTitle(location), 'POST', route('cluster', 'repositories', 'check'), { location, readsAllData })
 }
 
 /** @param {string} name @param {string} repository */

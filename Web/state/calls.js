@@ -131,6 +131,27 @@ export function useAnswer(path, again, body) {
 }
 
 /**
+ * Like `useAnswer`, for a GET that can take minutes. Leaving the view cancels the request, which frees one of the browser's six connections.
+ * @template T
+ * @param {string | undefined} path undefined sends no request
+ * @param {unknown} [again] a new value repeats the request
+ * @returns {Answer<T>}
+ */
+export function useSlowAnswer(path, again) {
+  const [state, setState] = useState(/** @type {{ path?: string, answer?: T, problem?: string }} */ ({}))
+  useEffect(() => {
+    if (!path) return
+    const request = new AbortController()
+    setState(last => ({ ...last, problem: undefined }))
+    send('GET', path, undefined, request.signal).then(valueOf).then(
+      answer => request.signal.aborted || setState({ path, answer }),
+      problem => request.signal.aborted || setState({ path, problem: reasonOf(problem) }))
+    return () => request.abort()
+  }, [path, again])
+  return state.path === path ? state : {}
+}
+
+/**
  * The latest value of something that goes on, until it ended. Looked for again when the connection breaks.
  * @template T
  * @param {string | undefined} path

@@ -110,3 +110,9 @@ test('An image is called after its file', () => {
   assert.equal(imageNameOf('/srv/a-very-long-name-of-an-image--that-ends.img.xz'), 'a-very-long-name-of-an-image')
   assert.equal(quoted('/srv/it\'s here.iso'), "'/srv/it'\\''s here.iso'")
 })
+
+test('Editing and cloning a VM preserve freezesForBackup', () => {
+  const unfrozen = { ...definition, freezesForBackup: false }
+  assert.equal(changed({ ...formOf(machine()), vcpus: 4 }, unfrozen).freezesForBackup, false)
+  assert.equal(copyOf(unfrozen, 'web2').freezesForBackup, false)
+})

@@ -8,16 +8,27 @@ interface AccessTokenReply {
   token: string  // for the header Authorization: Bearer, at the port of a node's console; told this once
 }
 
+interface BackupKey {
+  key: string
+  repositories?: Record<string, string>  // the keys of the repositories that use another key, by location
+}
+
 interface BackupPlan {
+  intervalMinutes?: number  // the time between runs, at least 15 and a divisor of a day; absent for one run a day
   isAppendOnly?: boolean  // true where the server lets nodes delete nothing, so that they remove no old backups
   isVerified?: boolean  // false when its backups are not started every week
-  keep: { days: number, months: number, weeks: number, years: number }
+  keep: { days: number, hours?: number, months: number, weeks: number, years: number }
   machines?: string[]  // absent for all
   minute: number  // when it begins every day, in minutes after midnight
   name: string
-  repository: string  // full path of a folder that is the same on every node, or rest:https://HOST/PATH
+  repository: string  // an absolute path that is the same on every node, or an address that starts with rest:, s3: or sftp:
   tag?: string  // only machines that have it
   timeZone: string  // whose clocks count, for instance Europe/Berlin; in requests also empty: the node's
+}
+
+interface BackupPlanPreview {
+  deleted: KeptBackup[]  // the backups that the next run would delete because of the change
+  foreignCount: number  // backups that other clusters made under the plan's name; they are not pruned
 }
 
 interface BackupPlanStatus {
@@ -26,12 +37,13 @@ interface BackupPlanStatus {
   machines: { backedUpAt?: string, isLate: boolean, name: string, problem?: string, unfrozen?: string, verificationProblem?: string, verifiedAt?: string }[]  // those that it backs up now
   nextAt?: string  // when it begins the next time
   plan: BackupPlan
+  repository?: RepositoryStatus
   run?: { beganAt: string, doneCount: number, endedAt?: string, leftCount: number, problem?: string }  // the last one, or the one under way
 }
 
 interface BackupVerification {
   answeredBy?: string  // its agent, or a port; absent when there was a problem
-  backup: { date: string, id: string, machine: string, plan: string }
+  backup: KeptBackup
   node: string
   problem?: string
   screen?: string  // what its screen showed in the end, as PNG
@@ -204,6 +216,16 @@ interface ImageStatus {
   note?: string  // how far it is, while it is not whole
   usedBy: string[]  // machines that have it in a drive
   volume: string
+}
+
+interface KeptBackup {
+  date: string  // when the machine was as it has it
+  id: string  // restic's
+  isDamaged?: boolean
+  machine: string  // as it was called then
+  machineID?: string
+  plan: string
+  repository?: string
 }
 
 interface KeptReport {
@@ -416,6 +438,31 @@ interface ReceiverStatus {
   sentUpTo: number  // events up to this number were sent, or were before its time
 }
 
+interface RepositoryStatus {
+  checkedAt?: string
+  checkedPart?: number  // the part of the data that the last check read, of 28; absent if it read all data
+  damaged: { date: string, id: string, machine?: string }[]
+  findings?: string  // what the last check found; absent if it passed
+  id?: string
+  location: string
+  plans: string[]
+  warnings: string[]
+}
+
+interface RestoredFiles {
+  backup: KeptBackup
+  folder: string
+  node: string
+}
+
+interface SetBackupPlanRequest {
+  adopts?: boolean  // true lets the plan prune backups that other clusters made under its name
+  key?: string  // the key of the repository, if the cluster does not have it
+  login?: { password: string, user: string }  // for a REST or S3 server
+  plan: BackupPlan
+  replacesRepository?: boolean  // true accepts a new or different repository at a known location
+}
+
 interface SharedDiskStatus {
   blockByteCount: number
   byteCount: number
@@ -461,6 +508,7 @@ interface VMDefinition {
   description?: string  // what it is there for, in words
   disks: VMDisk[]  // in boot order
   firmware: { bios: {} } | { uefi: {} } | { kernel: { commandLine: string, initrd?: string, path: string } }
+  freezesForBackup?: boolean  // whether the guest agent freezes the guest's file systems for a backup; absent means true
   guest?: 'windows'  // the system that it is made for, where that wants devices of its own
   id: string  // SMBIOS system UUID of the machine
   interfaces: VMInterface[]

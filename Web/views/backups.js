@@ -1,6 +1,6 @@
-import { backupActions } from '../actions/backups.js'
+import { backupActions, generalBackupActions } from '../actions/backups.js'
 import { Page } from '../frame/page.js'
-import { h, useState } from '../parts/element.js'
+import { h, together, useState } from '../parts/element.js'
 import { Heading, heads } from '../parts/heading.js'
 import { useNow } from '../parts/now.js'
 import { ConditionText } from '../parts/sign.js'
@@ -8,7 +8,8 @@ import { pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
 import { refusal } from '../state/session.js'
 import { useStore } from '../state/store.js'
-import { bad, good, moving, waiting } from '../words/conditions.js'
+import { retentionOf, scheduleOf } from '../words/backups.js'
+import { bad, good, moving, waiting, warning } from '../words/conditions.js'
 import { counted, grouped } from '../words/numbers.js'
 import { moment } from '../words/times.js'
 
@@ -17,6 +18,7 @@ const pauseBetweenLooks = 5000
 /** Plans by which machines are backed up, and what came of them. */
 export function Backups() {
   const session = useStore(state => state.session)
+  const orders = useStore(state => state.orders)
   const [changes, setChanges] = useState(0)
   const [name, setName] = useState('')
   const [pictured, setPictured] = useState('')
@@ -26,23 +28,25 @@ export function Backups() {
   return h(Page, {
     title: 'Backups', subject: chosen?.plan.name ?? 'Backups', shell: chosen ? `apus backup show ${chosen.plan.name}` : 'apus backup list',
     note: chosen || !plans?.length ? undefined : 'Select a plan to see its machines.',
-    actions: chosen ? backupActions(chosen, session, () => setChanges(changes => changes + 1)) : [],
+    actions: [...chosen ? backupActions(chosen, session, orders, () => setChanges(changes => changes + 1)) : [], generalBackupActions(session)],
   },
-    h(Heading, { title: 'Backups', note: 'Plans by which machines are backed up every day.' }),
+    h(Heading, { title: 'Backups', note: 'Backup plans back up VMs on a schedule.' }),
     !plans && h('p.quiet', problem ?? 'The plans are being read.'),
-    plans?.length === 0 && h('p', 'Nothing is backed up by itself yet. A plan is made on a node: ',
-      h('code', 'apus backup add nightly --to /mnt/nas/apus')),
+    plans?.length === 0 && h('p', 'The cluster has no backup plan.'),
     Boolean(plans?.length) && h('table.choose',
-      heads({ '': '', Plan: '', To: 'less', 'Every day at': '', 'Last run': '', State: '' }),
+      heads({ '': '', Plan: '', To: 'less', Schedule: '', 'Last run': '', State: '' }),
       h('tbody', plans?.map(status => h('tr', { key: status.plan.name },
         h('td', h('input', {
           type: 'radio', name: 'plan', 'aria-label': status.plan.name, checked: status === chosen, onChange: () => setName(status.plan.name),
         })),
         h('th', { scope: 'row' }, h('b', status.plan.name), h('br'), h('small.quiet', counted(status.machines.length, 'machine'))),
         h('td.less', status.plan.repository),
-        h('td', timeOf(status.plan), h('br'), h('small.quiet', status.plan.timeZone)),
+        h('td', scheduleOf(status.plan), h('br'), h('small.quiet', status.plan.timeZone)),
         h('td', status.run ? moment(status.run.beganAt) : 'Never'),
-        h('td', h(ConditionText, { is: conditionOf(status) }), status.run?.problem && h('p.small.quiet', status.run.problem)))))),
+        h('td', h(ConditionText, { is: conditionOf(status) }), status.run?.problem && h('p.small.quiet', status.run.problem),
+          status.repository?.findings && h('p', h(ConditionText, { is: bad('Repository check failed') })),
+          Boolean(status.repository?.warnings.length) && h('p', h(ConditionText, { is: warning('Repository warning') }))))))),
+    chosen && h(Repository, { status: chosen }),
     chosen && h('section',
       h('h2.subhead', `Machines of ${chosen.plan.name}`),
       h('table',
@@ -62,6 +66,22 @@ export function Backups() {
 }
 
 /**
+ * The repository of a plan, with its warnings and the result of its last check.
+ * @param {{ status: BackupPlanStatus }} props
+ */
+const Repository = ({ status: { plan, repository } }) => h('section',
+  h('h2.subhead', `Repository of ${plan.name}`),
+  h('dl.facts',
+    h('dt', 'Location'), h('dd', h('bdi', plan.repository)),
+    h('dt', 'Retention'), h('dd', retentionOf(plan)),
+    h('dt', 'Last check'), h('dd', !repository?.checkedAt ? 'Never' : together(
+      h(ConditionText, { is: repository.findings ? bad('Failed') : good('Passed') }),
+      ` (${moment(repository.checkedAt)}, ${repository.checkedPart ? 'part of the data' : 'all data'})`,
+      repository.findings && h('p', h('bdi', repository.findings)))),
+    repository?.warnings.map((text, index) => h(React.Fragment, { key: index },
+      h('dt', h(ConditionText, { is: warning('Warning') })), h('dd', h('bdi', text))))))
+
+/**
  * What the guest of a backup showed when it was started the last time.
  * @param {{ machine: string }} props
  */
@@ -72,9 +92,6 @@ function VerifiedScreen({ machine }) {
     h('figcaption', `The screen of the backup of ${machine}, ${grouped(Math.round(report.seconds))} s after its start on ${report.node}`),
     report.screen && h('img', { src: `data:image/png;base64,${report.screen}`, alt: `What ${machine} showed`, style: { maxWidth: '100%' } }))
 }
-
-/** @param {BackupPlan} plan */
-const timeOf = ({ minute }) => [Math.floor(minute / 60), minute % 60].map(part => String(part).padStart(2, '0')).join(':')
 
 /** @param {BackupPlanStatus} status @returns {Condition} */
 function conditionOf({ run, machines }) {

@@ -16,6 +16,7 @@ import { machineCondition } from '../words/conditions.js'
 import { afterCrash, firmwareOf, sendersOf } from '../words/machine-fields.js'
 import { bandwidth, bytes, counted, listed, mebibytes, percent } from '../words/numbers.js'
 import { History } from './load-history.js'
+import { RecentBackups } from './machine-backups.js'
 import { Disks, Drives, NextStart } from './machine-parts.js'
 import { Missing } from './missing.js'
 import { MoveHistory } from './move-history.js'
@@ -62,6 +63,7 @@ export function Machine({ name }) {
         h('h2.subhead', 'Settings', h('a', { href: pageOf('machines', name, 'policy') }, 'Where and when it runs')),
         h(Settings, { machine })),
       h('section', h('h2.subhead', 'Events', h('a', { href: eventsAbout(name) }, `All about ${name}`)), h(EventList, { events }))),
+    !session?.seesSomeMachines && h(RecentBackups, { name }),
     h(MoveHistory, { migrations: migrations.filter(migration => migration.order.vm === name) }))
 }
 

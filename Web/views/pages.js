@@ -4,6 +4,8 @@ import { current } from '../state/store.js'
 import { AddImage } from '../wizards/add-image.js'
 import { AddNode } from '../wizards/add-node.js'
 import { AddVolume } from '../wizards/add-volume.js'
+import { EncryptionKeys } from '../wizards/backup-key.js'
+import { PlanEditor } from '../wizards/backup-plan.js'
 import { ChangeMachine } from '../wizards/change-machine.js'
 import { CloneMachine } from '../wizards/clone-machine.js'
 import { CreateCluster } from '../wizards/create-cluster.js'
@@ -17,6 +19,7 @@ import { Policy } from '../wizards/policy.js'
 import { Quorum } from '../wizards/quorum.js'
 import { AddReceiver, ChangeReceiver } from '../wizards/receiver.js'
 import { Restore } from '../wizards/restore.js'
+import { RestoreFiles, RestoreVM } from '../wizards/restore-backup.js'
 import { OwnSecondFactor } from '../wizards/second-factor.js'
 import { UpdateHosts } from '../wizards/update-hosts.js'
 import { AddUser, ChangeUser } from '../wizards/user.js'
@@ -28,6 +31,7 @@ import { DeletedMachines } from './deleted-machines.js'
 import { Events } from './events.js'
 import { FencingOrder } from './fencing-order.js'
 import { Machine } from './machine.js'
+import { MachineBackups } from './machine-backups.js'
 import { Machines } from './machines.js'
 import { Maintenance } from './maintenance.js'
 import { Forbidden, Missing, OfAll } from './missing.js'
@@ -64,6 +68,11 @@ const guarded = {
   'add-user': ['administrator', 'add users'],
   receivers: ['administrator', 'see who is told of events'],
   'add-receiver': ['administrator', 'change who is told of events'],
+  'create-backup-plan': ['administrator', 'create backup plans'],
+  'backups/edit': ['administrator', 'edit backup plans'],
+  'backup-key': ['administrator', 'see the encryption key of the backups'],
+  'machines/restore': ['administrator', 'restore VMs from backups'],
+  'machines/restore-files': ['administrator', 'restore files from backups'],
   'create-machine': ['operator', 'create machines'],
   'machines/change': ['operator', 'change machines'],
   'machines/clone': ['operator', 'clone machines'],
@@ -114,6 +123,11 @@ export function pageAt([place = '', name, part], query) {
       if (part === 'change') return h(ChangeMachine, { key, name })
       if (part === 'move-disks') return h(MoveDisks, { key, name })
       if (part === 'clone') return h(CloneMachine, { key, name })
+      if (part === 'backups') return h(MachineBackups, { key, name })
+      if (part === 'restore' || part === 'restore-files') {
+        const id = query.get('id') ?? undefined
+        return h(part === 'restore' ? RestoreVM : RestoreFiles, { key: `${key}/${id}`, name, id })
+      }
       if (part === 'screen') return h(ScreenPage, { key, name })
       if (part === 'serial') return h(SerialPage, { key, name })
       return part === 'policy' ? h(Policy, { key, name }) : h(Machine, { key, name })
@@ -128,7 +142,9 @@ export function pageAt([place = '', name, part], query) {
     case 'receivers': return name ? h(ChangeReceiver, { key, name }) : h(Receivers)
     case 'add-receiver': return h(AddReceiver)
     case 'fencing': return h(FencingOrder)
-    case 'backups': return h(Backups)
+    case 'backups': return part === 'edit' ? h(PlanEditor, { key, name }) : h(Backups)
+    case 'create-backup-plan': return h(PlanEditor, { key })
+    case 'backup-key': return h(EncryptionKeys)
     case 'balance': return h(Balance)
     case 'maintenance': return h(Maintenance)
     case 'restore': return h(Restore)

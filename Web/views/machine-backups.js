@@ -1,0 +1,78 @@
+import { Page } from '../frame/page.js'
+import { h, together, useState } from '../parts/element.js'
+import { Heading, heads } from '../parts/heading.js'
+import { ConditionText } from '../parts/sign.js'
+import { pageOf, withQuery } from '../state/address.js'
+import { isOfOtherMachine } from '../state/backups.js'
+import { route, useAnswer, useSlowAnswer } from '../state/calls.js'
+import { refusal } from '../state/session.js'
+import { useCluster, useStore } from '../state/store.js'
+import { backupTime, shortID } from '../words/backups.js'
+import { bad, warning } from '../words/conditions.js'
+import { counted } from '../words/numbers.js'
+
+const rowsOnMachinePage = 10
+
+/**
+ * The address of the form that restores a VM or files from a backup.
+ * @param {string} name
+ * @param {'restore' | 'restore-files'} form
+ * @param {KeptBackup} backup
+ */
+export const restorePage = (name, form, { id }) => withQuery(pageOf('machines', name, form), new URLSearchParams({ id }))
+
+/**
+ * The newest backups of a VM, as a section of its page.
+ * @param {{ name: string }} props
+ */
+export const RecentBackups = ({ name }) => h('section', h('h2.subhead', 'Backups'), h(BackupList, { name, limit: rowsOnMachinePage }))
+
+/**
+ * The page with all backups of an existing or a deleted VM.
+ * @param {{ name: string }} props
+ */
+export const MachineBackups = ({ name }) => h(Page, { title: `Backups of ${name}`, actions: [], shell: `apus backup list ${name}` },
+  h(Heading, { title: `Backups of ${name}` }), h(BackupList, { name }))
+
+/**
+ * Listing backups opens every repository, so the list is not polled. It reloads when the cluster reports a new backup of the VM.
+ * @param {{ name: string, limit?: number }} props
+ */
+function BackupList({ name, limit = Infinity }) {
+  const machine = useCluster().machines.get(name)
+  const mayRestore = useStore(state => !refusal(state.session, 'administrator'))
+  const [retries, setRetries] = useState(0)
+  const version = `${machine?.backedUpAt} ${retries}`
+  /** @type {Answer<RepositoryStatus[]>} */
+  const repositories = useAnswer(route('cluster', 'repositories'), version)
+  /** @type {Answer<KeptBackup[]>} */
+  const { answer: backups, problem = repositories.problem } =
+    useSlowAnswer(repositories.answer?.length ? route('machines', name, 'backups') : undefined, version)
+  if (problem) return h('p', h('bdi', problem), ' ', h('button.button.is-slim', { onClick: () => setRetries(retries + 1) }, 'Retry'))
+  if (repositories.answer?.length === 0) return h('p.quiet', 'The cluster has no backup repository.')
+  if (!backups) return h('p.quiet', 'The backups are being read.')
+  if (backups.length === 0) return h('p.quiet', `There are no backups of ${name}.`)
+  return together(
+    h('table', heads({ Created: '', Plan: 'less', ID: 'less', Notes: '', '': '' }),
+      h('tbody', backups.slice(0, limit).map(backup =>
+        h(BackupRow, { key: `${backup.repository} ${backup.id}`, name, backup, machine, mayRestore })))),
+    backups.length > limit && h('p', h('a', { href: pageOf('machines', name, 'backups') }, `Show all ${counted(backups.length, 'backup')}`)))
+}
+
+/** @param {{ name: string, backup: KeptBackup, machine?: VMStatus, mayRestore: boolean }} props machine: absent for a deleted VM */
+function BackupRow({ name, backup, machine, mayRestore }) {
+  const isOfOther = isOfOtherMachine(backup, machine)
+  /** @param {'restore' | 'restore-files'} form @param {string} label */
+  const link = (form, label) =>
+    h('a.button.is-slim', { href: restorePage(name, form, backup), 'aria-label': `${label} from ${backupTime(backup)}` }, `${label}…`)
+  return h('tr',
+    h('th', { scope: 'row' }, backupTime(backup)),
+    h('td.less', { title: backup.repository }, backup.plan),
+    h('td.less', h('code', shortID(backup))),
+    h('td',
+      backup.isDamaged && h('p', h(ConditionText, { is: bad('Damaged') })),
+      isOfOther && h('p', h(ConditionText, { is: warning('Different VM') })),
+      (isOfOther || !machine) && backup.machineID && h('p.small.quiet', `UUID ${backup.machineID}`),
+      backup.machine !== name && h('p.small.quiet', `Backed up as ${backup.machine}`)),
+    h('td', mayRestore && h('div.row', link('restore', 'Restore VM'), link('restore-files', 'Restore files'))))
+}

@@ -1,0 +1,22 @@
+import { h, together } from '../parts/element.js'
+import { pageOf } from '../state/address.js'
+import { route, useAnswer } from '../state/calls.js'
+import { Close, Wizard } from './wizard.js'
+
+/** Shows the encryption keys of the backup repositories. */
+export function EncryptionKeys() {
+  const { answer: keys, problem } = /** @type {Answer<BackupKey>} */ (useAnswer(route('cluster', 'backup-key')))
+  return h(Wizard, { title: 'Backups', cancel: pageOf('backups'), steps: [{
+    title: 'Encryption key', buttons: () => h(Close, { to: pageOf('backups') }),
+    show: () => !keys ? h('p.quiet', problem ?? 'The key is being read.') : together(
+      h('p', h('b', 'Store the key outside the cluster,'), ' for example in a password manager. ',
+        'If you lose all nodes, you cannot restore any backup without it.'),
+      h('p', 'Anyone who has the key and access to the repository can read the backups.'),
+      h(KeyLine, { label: 'Cluster key', value: keys.key }),
+      Object.entries(keys.repositories ?? {}).map(([location, value]) => h(KeyLine, { key: location, label: `Key of ${location}`, value }))),
+  }] })
+}
+
+/** @param {{ label: string, value: string }} props */
+const KeyLine = ({ label, value }) => h('p.shell-line', h('bdi', label), h('code', value),
+  navigator.clipboard && h('button.button.is-slim', { onClick: () => navigator.clipboard.writeText(value) }, 'Copy'))

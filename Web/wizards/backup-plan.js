@@ -1,0 +1,99 @@
+import { h, together, useEffect, useState } from '../parts/element.js'
+import { CheckField } from '../parts/fields.js'
+import { heads } from '../parts/heading.js'
+import { go, pageOf } from '../state/address.js'
+import { canSave, newPlanForm, planFormOf, planProblems, planRequestOf } from '../state/backup-plan.js'
+import { call, reasonOf, route, useAnswer } from '../state/calls.js'
+import { order } from '../state/orders.js'
+import { Missing } from '../views/missing.js'
+import { backupTime, shortID } from '../words/backups.js'
+import { inConsole } from '../words/commands.js'
+import { counted } from '../words/numbers.js'
+import { PlanFields } from './backup-plan-fields.js'
+import { Problem, Wizard, useStep } from './wizard.js'
+
+/** @typedef {import('../state/backup-plan.js').PlanForm} PlanForm */
+/** @typedef {{ request: SetBackupPlanRequest, preview: BackupPlanPreview, isConfirmed: boolean }} Review a request and its effect */
+
+/** @param {string | undefined} name */
+const titleOf = name => name ? `Edit ${name}` : 'Create a backup plan'
+
+/**
+ * Creates a backup plan, or edits the plan `name`.
+ * @param {{ name?: string }} props
+ */
+export function PlanEditor({ name }) {
+  const { answer: statuses, problem } = /** @type {Answer<BackupPlanStatus[]>} */ (useAnswer(route('cluster', 'backups')))
+  if (!statuses) {
+    const show = () => h('p.quiet', problem ?? 'The plans are being read.')
+    return h(Wizard, { title: titleOf(name), cancel: pageOf('backups'), steps: [{ title: 'Plan settings', isReady: false, show }] })
+  }
+  const plans = statuses.map(({ plan }) => plan)
+  const original = plans.find(plan => plan.name === name)
+  if (name && !original) return h(Missing, { what: 'backup plan', name })
+  return h(PlanWizard, { original, otherPlans: plans.filter(plan => plan !== original).map(plan => plan.name) })
+}
+
+/** @param {{ original?: BackupPlan, otherPlans: string[] }} props */
+function PlanWizard({ original, otherPlans }) {
+  const { goTo } = useStep()
+  const [form, setForm] = useState(original ? planFormOf(original) : newPlanForm)
+  const [review, setReview] = useState(/** @type {Review | undefined} */ (undefined))
+  const [error, setError] = useState('')
+  // The form is longer than the window, and the error is below it.
+  useEffect(() => { document.querySelector('.body .refused')?.scrollIntoView({ block: 'nearest' }) }, [error])
+
+  /** @param {Partial<PlanForm>} part */
+  const set = part => {
+    setForm({ ...form, ...part })
+    // A confirmation applies only to the settings that were previewed.
+    setReview(undefined)
+  }
+  /** @param {SetBackupPlanRequest} request */
+  const save = async request => {
+    setError('')
+    const isFirst = !original && otherPlans.length === 0
+    const saved = await order(`Saving the backup plan ${request.plan.name}`, 'POST', route('cluster', 'backups'), request, { refused: setError })
+    if (saved) go(pageOf(isFirst ? 'backup-key' : 'backups'))
+  }
+  const previewAndSave = async () => {
+    setError('')
+    const request = planRequestOf(form, original)
+    /** @type {BackupPlanPreview} */
+    let preview
+    try {
+      preview = await call('POST', route('cluster', 'backups', 'preview'), request)
+    } catch (problem) {
+      return setError(inConsole(reasonOf(problem)))
+    }
+    if (preview.deleted.length === 0 && preview.foreignCount === 0) return save(request)
+    setReview({ request, preview, isConfirmed: false })
+    goTo(2)
+  }
+
+  /** @type {import('./wizard.js').Step[]} */
+  const steps = [{
+    title: 'Plan settings', word: 'Save plan', next: previewAndSave, isReady: canSave(form, otherPlans),
+    show: () => together(h(PlanFields, { form, set, isNew: !original, problems: planProblems(form, otherPlans) }), h(Problem, { text: error })),
+  }]
+  if (review) steps.push({
+    title: 'Existing backups', word: 'Confirm and save', next: () => save(review.request),
+    isReady: review.isConfirmed || review.preview.deleted.length === 0,
+    show: () => together(h(Effects, { review, confirm: isConfirmed => setReview({ ...review, isConfirmed }) }), h(Problem, { text: error })),
+  })
+  return h(Wizard, { title: titleOf(original?.name), cancel: pageOf('backups'), steps })
+}
+
+/**
+ * Shows what saving the plan does to existing backups.
+ * @param {{ review: Review, confirm: (isConfirmed: boolean) => void }} props
+ */
+const Effects = ({ review: { preview: { deleted, foreignCount }, isConfirmed }, confirm }) => together(
+  foreignCount > 0 && h('p', `The repository has ${counted(foreignCount, 'backup')} that other clusters created under this plan name. `,
+    'The plan does not delete backups of other clusters unless you adopt them in the plan settings.'),
+  deleted.length > 0 && together(
+    h('p', `With these settings, the next run permanently deletes ${counted(deleted.length, 'backup')}.`),
+    h(CheckField, { label: 'Delete the backups listed below', isOn: isConfirmed, set: confirm }),
+    h('table', heads({ VM: '', Created: '', ID: '' }),
+      h('tbody', deleted.map(backup => h('tr', { key: backup.id },
+        h('th', { scope: 'row' }, backup.machine), h('td', backupTime(backup)), h('td', h('code', shortID(backup)))))))))
