@@ -5,7 +5,7 @@ import Lab
 import NodeClient
 
 extension Bench {
-    /// A machine with 8 GiB of random data: what its first backup costs its guest's writes, and how soon it answers when it is restored.
+    /// A machine with 8 GiB of random data: what its first backup costs its guest's writes, how soon it answers when it is restored, and how fast its disks are copied back.
     func backup(_ benchmark: Benchmark) async throws -> [Row] {
         let (node, client) = (try apus.lab.node("n1"), try apus.client("n1").waiting(.seconds(1_800)))
         let folder = "/var/lib/apus/backup-bench"
@@ -38,9 +38,32 @@ extension Bench {
                     try await console.wait(for: "BOOTED", seconds: 600)
                 })
         }
+        var (ours, peers): ([Double], [Double]) = ([], [])
+        let megabytes = Double(8 << 30) / 1e6
+        // Both sides start with the repository on disk, and end when the data is durable.
+        let dump = """
+            export RESTIC_PASSWORD=$(\(apus.command) backup key)
+            restic -r \(folder)/repository --cache-dir \(folder)/cache --no-lock dump --archive tar --tag machine=\(GuestShape.name) latest /data >\(folder)/dump
+            sync \(folder)/dump
+            """
+        let evict = [
+            "sh", "-ec",
+            "rm -f \(folder)/dump; sync; find \(folder)/repository/data -type f -exec dd if={} iflag=nocache count=0 status=none ';'",
+        ]
+        for _ in 0..<runs {
+            try await purge(client)
+            try await check(evict, on: node)
+            peers.append(try await megabytes / timed { try await check(["sh", "-ec", dump], on: node) })
+            try await check(evict, on: node)
+            ours.append(
+                try await megabytes
+                    / timed { try await check([apus.command, "backup", "restore", GuestShape.name, "--stopped"], on: node) })
+        }
         try await purge(client)
         try await check([apus.command, "backup", "remove", "bench"], on: node)
+        try await check([apus.command, "backup", "repository", "remove", folder + "/repository"], on: node)
         return [
+            try Row("\(benchmark.rawValue)-restore", unit: "MB/s", ours: ours, peer: "restic dump", peers: peers, goal: .ratioAtLeast(1)),
             try Row(
                 "\(benchmark.rawValue)-restored-answers", unit: "s", ours: answers, peer: "limit", peers: [60], goal: .medianAtMost(60)),
             try Row(
