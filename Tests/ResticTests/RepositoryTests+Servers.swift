@@ -9,10 +9,10 @@ extension RepositoryTests {
     private static let minio = (ProcessInfo.processInfo.environment["PATH"] ?? "").split(separator: ":").map { $0 + "/minio" }
         .first { FileManager.default.isExecutableFile(atPath: String($0)) }.map { String($0) }
 
-    private func exercise(_ stage: Stage, rejection: String) async throws {
+    private func exercise(_ stage: Stage, rejection: String, create: () async throws -> Void) async throws {
         let missing = await #expect(throws: ResticError.self) { try await stage.repository.open() }
         #expect(missing?.kind == .noRepository, "\(missing.debugDescription)")
-        try await stage.repository.create()
+        try await create()
         let refusal = await #expect(throws: ResticError.self) { try await stage.stranger.open() }
         #expect(refusal?.description.contains(rejection) == true, "\(refusal.debugDescription)")
         for seed in [1, 2] as [UInt8] {
@@ -42,7 +42,8 @@ extension RepositoryTests {
                 "serve", "sftp", "--addr", "127.0.0.1:\(port)", "--key", folder + "/host", "--authorized-keys", folder + "/known.pub",
             ]
             let server = Task {
-                try await Subprocess.run(.name("rclone"), arguments: Arguments(words + [folder + "/served"]), output: .discarded)
+                try await Subprocess.run(
+                    .name("rclone"), arguments: Arguments(words + ["--dir-cache-time", "0s", folder + "/served"]), output: .discarded)
             }
             defer { server.cancel() }
             _ = try await shell(
@@ -53,7 +54,11 @@ extension RepositoryTests {
                     sshConfiguration: "\(folder)/\(name).conf")
             }
             try await exercise(
-                Stage(folder: folder, repository: repository("known"), stranger: repository("unknown")), rejection: "Permission denied")
+                Stage(folder: folder, repository: repository("known"), stranger: repository("unknown")), rejection: "SSH key"
+            ) {
+                // rclone ends a session without an exit status, which fails `restic init` only.
+                _ = try await shell("RESTIC_PASSWORD=oak restic -r \(folder)/served/apus init", local)
+            }
         }
     }
 
@@ -78,7 +83,8 @@ extension RepositoryTests {
             }
             try await exercise(
                 Stage(folder: folder, repository: repository("fir-tree"), stranger: repository("guessed-it")),
-                rejection: "rejected the login")
+                rejection: "rejected the login"
+            ) { try await repository("fir-tree").create() }
         }
     }
 }

@@ -1,4 +1,5 @@
 import ClusterModel
+import Foundation
 import Subprocess
 
 /// A failure of restic, with the cause and the remedy.
@@ -37,8 +38,12 @@ public struct ResticError: Error, Hashable, CustomStringConvertible {
             self.init("The server \(location) rejected the login. Set the login with --user and --password-file.")
         } else if errors.contains("403 Forbidden") || errors.contains("(403)") {
             self.init("The server \(location) does not permit deletions. Change the plan with --append-only.")
-        } else if backend == .sftp, let line = lines.last(where: { $0.hasPrefix("subprocess ssh: ") }), errors.contains("unable to start") {
-            self.init("The SSH connection to \(location) failed: \(line.dropFirst(16)) Check the node's SSH key and known hosts.")
+        } else if errors.contains("unable to start the sftp session") {
+            // restic can exit before it has relayed the message of `ssh`.
+            let reason = lines.last { $0.hasPrefix("subprocess ssh: ") }.map {
+                " " + $0.dropFirst(16).trimmingCharacters(in: .whitespacesAndNewlines)
+            }
+            self.init("The SSH connection to \(location) failed.\(reason ?? "") Check the server, and the node's SSH key and known hosts.")
         } else if errors.contains("Is there a repository at the following location") {
             let text =
                 backend == .directory

@@ -36,7 +36,7 @@ public struct ResticRepository: Sendable {
     /// Creates the repository.
     ///
     /// - Returns: Its ID.
-    /// - Throws: If the location has other files.
+    /// - Throws: If the location has a repository or other files.
     @discardableResult
     public func create() async throws -> String {
         if RepositoryLocation(location).kind == .directory {
@@ -51,10 +51,7 @@ public struct ResticRepository: Sendable {
             }
         }
         // Both 0.14 and all later versions know this format, and it compresses.
-        do { try await restic.run(["init", "--repository-version", "2"], within: .seconds(120)) } catch let failure as ResticError {
-            // restic also fails after it has created the repository, if an SFTP server closes the session without an exit status.
-            do { return try await open() } catch { throw failure }
-        }
+        try await restic.run(["init", "--repository-version", "2"], within: .seconds(120))
         return try await open()
     }
 

@@ -71,7 +71,7 @@ extension MachinePart {
             throw error(
                 .invalid, "An S3 repository needs a login. Give the access key with --user and the secret key with --password-file.")
         }
-        let ssh = URL(filePath: configuration.directories.identity).deletingLastPathComponent().path + "/ssh_config"
+        let ssh = "/etc/apus/ssh_config"
         return ResticRepository(
             location: location, key: key, login: login,
             cache: configuration.directories.state + "/restic", cluster: state?.identity?.id,
