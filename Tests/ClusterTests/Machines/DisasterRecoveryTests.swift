@@ -88,6 +88,7 @@ struct DisasterRecoveryTests {
                 try await damagedPack(shell)
                 try await planChanges(shell)
                 try await swappedNames(shell)
+                try await backupOfDrill(shell)
             }
         }
     }
@@ -137,6 +138,13 @@ struct DisasterRecoveryTests {
         // Backups of the last 24 hours stay, and so do those at the former location.
         try await shell.run("apus backup add nightly --to next")
         #expect(try await shell.client.keptBackups(of: VMName(unchecked: "db")).count == 4)
+    }
+
+    private func backupOfDrill(_ shell: ShellLab) async throws {
+        let id = try await shell.client.machine(VMName(unchecked: "db-old")).machine.definition.id
+        let tags = "machine=db-old,plan=nightly,cluster=\(UUID())"
+        try await shell.run("RESTIC_PASSWORD=$(apus backup key) restic -q --no-cache -r nas backup --host \(id) --tag \(tags) db.yaml")
+        try await shell.refuse("apus backup restore db-old --as copy --stopped", with: "Another cluster made the newest backup")
     }
 
     private func swappedNames(_ shell: ShellLab) async throws {

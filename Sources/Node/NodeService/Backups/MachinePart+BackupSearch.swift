@@ -77,6 +77,14 @@ extension MachinePart {
             let other = own.first { !$0.isDamaged }.map { "The newest intact backup is \($0.kept.summary). Select it with --id." }
             throw error(.refused, "The backup \(chosen.kept.summary) is damaged. \(other ?? "There is no intact backup.")")
         }
+        // A recovery drill has VMs with the same UUIDs, and can write to the same repository.
+        let cluster = state.identity?.id
+        if selection.id == nil, chosen.backup.cluster ?? cluster != cluster, let ours = own.first(where: { $0.backup.cluster == cluster }) {
+            throw error(
+                .refused,
+                "Another cluster made the newest backup, \(chosen.kept.summary). The newest backup of this cluster is "
+                    + "\(ours.kept.summary). Select one with --id.")
+        }
         return chosen
     }
 

@@ -28,7 +28,9 @@ extension ClusterRestoration {
         let (found, unreadable) = try await machines.allBackups(in: try await state())
         var (failures, lacking) = (unreadable.map(\.message), [String]())
         for former in backup.machines.sorted(by: { ($0.rank, $0.name) < ($1.rank, $1.name) }) where former.machine.isIncomplete != true {
-            let own = found.filter { $0.backup.machineID == former.machine.definition.id }
+            // Backups by another cluster, such as a drill, are the last resort.
+            let all = found.filter { $0.backup.machineID == former.machine.definition.id }
+            let own = all.filter { $0.backup.cluster == backup.cluster.id } + all.filter { $0.backup.cluster != backup.cluster.id }
             do { if try await !recover(former, from: own, report) { lacking.append(former.name.rawValue) } } catch {
                 try Task.checkCancellation()
                 failures.append("\(former.name) was not restored: \(error)")
@@ -114,13 +116,16 @@ extension MachinePart {
             let cluster = one.file.configuration.cluster
             return wanted == nil || wanted == cluster.name.rawValue.lowercased() || wanted == cluster.id.uuidString.lowercased()
         }
-        // Several clusters with one name are earlier recoveries of the same cluster.
-        if let first = matching.first, Set(matching.map(\.file.configuration.cluster.name)).count == 1 { return first }
+        if let only = matching.first, matching.count == 1 { return only }
         guard !newest.isEmpty else {
             throw error(
                 .notFound, "\(request.location) has no readable configuration of another cluster. Restore VMs with: apus backup restore")
         }
-        let choices = newest.map { "\($0.file.configuration.cluster.name) (\($0.file.configuration.cluster.id.uuidString.lowercased()))" }
-        throw error(.refused, "Select the cluster with --cluster. \(request.location) has: \(choices.joined(separator: ", ")).")
+        let choices = newest.map { one in
+            let cluster = one.file.configuration.cluster
+            return
+                "\n  --cluster \(cluster.id.uuidString.lowercased())  \(cluster.name), last backup \(one.file.madeAt.formatted(.iso8601))"
+        }
+        throw error(.refused, "Select one of the clusters that have backups in \(request.location):" + choices.joined())
     }
 }
