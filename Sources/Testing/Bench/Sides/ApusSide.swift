@@ -83,7 +83,7 @@ struct ApusSide: Side {
     func remove() async throws {
         let client = try client("n1")
         let name = try VMName(GuestShape.name)
-        _ = try await client.stopMachine(name, force: true)
+        if try await client.machine(name).state != .stopped { _ = try await client.stopMachine(name, force: true) }
         try await client.deleteMachine(name)
     }
 }
