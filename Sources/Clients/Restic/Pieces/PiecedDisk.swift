@@ -74,7 +74,9 @@ public final class PiecedDisk: ImageBytes {
     public func run(at offset: UInt64) async -> ImageRun {
         let whole = UInt64(PieceLayout.pieceByteCount)
         let piece = Int(offset / whole)
-        return ImageRun(isZero: isZero.indices.contains(piece) && isZero[piece], end: min(UInt64(piece + 1) * whole, byteCount))
+        // Zeroing a range ends with a cache flush, so adjacent empty pieces are one run. The limit keeps the progress moving.
+        let emptyCount = isZero.dropFirst(piece).prefix((1 << 30) / PieceLayout.pieceByteCount).prefix { $0 }.count
+        return ImageRun(isZero: emptyCount > 0, end: min(UInt64(piece + max(emptyCount, 1)) * whole, byteCount))
     }
 
     /// How much room a thin disk takes with what this one holds, at most, in bytes.

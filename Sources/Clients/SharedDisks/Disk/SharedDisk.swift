@@ -18,7 +18,7 @@ public struct SharedDisk: Sendable {
     /// For one command, its repetitions included.
     public var commandLimit = DiskPatience.question
     /// For changes of several blocks, which nothing but the end of them makes whole.
-    var patient: SharedDisk {
+    public var patient: SharedDisk {
         var disk = self
         disk.commandLimit = DiskPatience.change
         return disk

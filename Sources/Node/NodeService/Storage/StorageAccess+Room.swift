@@ -105,7 +105,8 @@ extension StorageAccess {
         guard let export = DataPathExport(extents, byteCount: byteCount) else {
             throw APIError(.failed, "Its extents are on different disks.", node: name)
         }
-        return StoredBytes(disk: try await volume(export.disk).disk, export: export)
+        // The flush after a large copy can take much longer than a query.
+        return StoredBytes(disk: try await volume(export.disk).disk.patient, export: export)
     }
 }
 

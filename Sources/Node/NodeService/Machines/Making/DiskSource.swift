@@ -35,7 +35,10 @@ enum DiskSource: Sendable {
         }
     }
 
-    /// Writes it to the beginning of a disk that has only zeros, durably.
+    /// Whether writing it to a thick disk replaces every byte, so that the disk does not have to be zeroed first.
+    var overwritesDisk: Bool { if case .backup = self { true } else { false } }
+
+    /// Writes it to the beginning of a disk, durably. The disk must contain only zeros, unless ``overwritesDisk`` is true.
     ///
     /// - Parameter progress: From 0 to 1.
     func write(to disk: any ImageBytes, progress: @escaping @Sendable (Double) -> Void) async throws {
@@ -47,7 +50,9 @@ enum DiskSource: Sendable {
         case .thin(let image, _): try await image.write(to: disk, progress: progress)
         case .backup(let source):
             let total = Double(source.byteCount)
-            try await disk.copy(source, isBlank: true) { progress(Double($0) / total) }
+            let end = source.byteCount / UInt64(disk.blockByteCount) * UInt64(disk.blockByteCount)
+            if end < disk.byteCount { try await disk.zero(at: end, count: disk.byteCount - end) }
+            try await disk.copy(source, isBlank: false) { progress(Double($0) / total) }
         }
     }
 

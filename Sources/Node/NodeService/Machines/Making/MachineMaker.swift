@@ -208,7 +208,9 @@ actor MachineMaker: MachinePart {
         // Of a thin disk nothing is read that was not written.
         let thin = machine.definition.disks.filter { $0.isThin == true }
         let extents =
-            machine.definition.disks.filter { $0.isThin != true }.compactMap { machine.extents[$0.name] }
+            machine.definition.disks.filter { $0.isThin != true && sources[$0.name]?.overwritesDisk != true }.compactMap {
+                machine.extents[$0.name]
+            }
             + (machine.firmwareVariables.map { [$0] } ?? [])
         progress.begin(total: extents.reduce(0) { $0 + $1.byteCount } + sources.values.reduce(0) { $0 + $1.byteCount })
         for extent in extents {
