@@ -67,7 +67,8 @@ int main(int argc, char **argv) {
     uint32_t before = 0;
     uint64_t sequence = find_highest(device, offset, slots, &before) + 1, first = sequence;
     unsigned char boot[16], *record;
-    if (getrandom(boot, sizeof boot, 0) != sizeof boot) fail("get random bytes");
+    /* The ID only has to differ between boots. Waiting for entropy can take minutes in an emulated guest on a busy host. */
+    if (getrandom(boot, sizeof boot, GRND_INSECURE) != sizeof boot) fail("get random bytes");
     if (posix_memalign((void **)&record, 4096, record_bytes)) fail("allocate memory");
     printf("JOURNAL starts at %llu\n", (unsigned long long)sequence);
 
