@@ -48,6 +48,7 @@ extension ConsoleTests {
                     try await runAndVerifyPlan(stage, browser)
                     try await restoreBackup(stage, browser)
                     try await stage.open("backups")
+                    try await findBackupByName(stage, browser)
                     try await browser.click(.button, "Remove the plan…")
                     try await browser.click(.button, "Remove")
                     try await browser.see("The cluster has no backup plan.")
@@ -132,6 +133,14 @@ extension ConsoleTests {
             try #require(isRestored, "The restored VM is missing or incomplete.")
             try await browser.wait(until: "the console shows the VM list", "location.hash === '#/machines'")
             try await client.deleteMachine(name)
+        }
+
+        private func findBackupByName(_ stage: ConsoleStage, _ browser: Browser) async throws {
+            try await browser.click(.button, "Restore a VM…")
+            try await browser.write("web1", into: "VM name")
+            try await browser.click(.button, "Find backup")
+            try await browser.see("This restore uses backup")
+            try await stage.open("backups")
         }
 
         /// VM pages read all known repositories, so a repository without its directory would fail later tests.

@@ -92,7 +92,7 @@ const Effects = ({ review: { preview: { deleted, foreignCount }, isConfirmed }, 
   foreignCount > 0 && h('p', `The repository has ${counted(foreignCount, 'backup')} that other clusters created under this plan name. `,
     'The plan does not delete backups of other clusters unless you adopt them in the plan settings.'),
   deleted.length > 0 && together(
-    h('p', `With these settings, the next run permanently deletes ${counted(deleted.length, 'backup')}.`),
+    h('p', `With these settings, the next runs permanently delete ${counted(deleted.length, 'backup')}.`),
     h(CheckField, { label: 'Delete the backups listed below', isOn: isConfirmed, set: confirm }),
     h('table', heads({ VM: '', Created: '', ID: '' }),
       h('tbody', deleted.map(backup => h('tr', { key: backup.id },

@@ -89,8 +89,25 @@ struct DisasterRecoveryTests {
                 try await planChanges(shell)
                 try await swappedNames(shell)
                 try await backupOfDrill(shell)
+                try await restoreOverOldData(shell)
             }
         }
+    }
+
+    /// The empty ranges of a backup must replace the data of a purged VM.
+    private func restoreOverOldData(_ shell: ShellLab) async throws {
+        try await shell.run(
+            """
+            head -c 1M /dev/urandom >sparse.img; truncate -s 64M sparse.img
+            echo '{name: sparse, memory: 64 MiB, disks: [{name: root}]}' >sparse.yaml
+            apus vm create sparse.yaml --image \(folder)/sparse.img
+            apus backup add once sparse --to once --no-verify --at \(time); apus backup run once
+            """)
+        try await shell.createMachine("junk", mebibytes: 64)
+        let used = try await shell.client.machine(VMName(unchecked: "junk")).machine.extents
+        try await shell.run("apus vm delete junk --yes --purge; apus backup restore sparse --as clean --stopped")
+        #expect(try await shell.client.machine(VMName(unchecked: "clean")).machine.extents == used)
+        try await shell.compare("clean", with: "sparse")
     }
 
     private func unmountedShare(_ shell: ShellLab) async throws {

@@ -89,15 +89,15 @@ actor BackupCoordinator: MachinePart {
         do {
             guard let id = await registry.state?.machines[turn.machine]?.machine.definition.id else { return }
             let repository = try await repository(of: turn.plan)
-            guard
-                let backup = try await repository.backups(of: id).last(where: {
-                    $0.plan == turn.plan && !WallTime($0.date).isAhead(of: WallTime(Date()))
-                })
+            let candidates = try await repository.backups(of: id).filter {
+                $0.plan == turn.plan && !WallTime($0.date).isAhead(of: WallTime(Date()))
+            }
+            // A restore skips truncated snapshots, so the verification does too.
+            guard let backup = try await firstComplete(of: candidates.reversed().map { FoundBackup(repository: repository, backup: $0) })
             else {
                 throw APIError(.notFound, "\(repository.location) has no backup of it.")
             }
-            _ = try await machines.verifier.verify(
-                FoundBackup(repository: repository, backup: backup), VerifyBackupRequest(machine: turn.machine))
+            _ = try await machines.verifier.verify(backup, VerifyBackupRequest(machine: turn.machine))
         } catch {
             guard !Task.isCancelled, (error as? APIError)?.code != .busy else { return }
             await order(.recordVerification(plan: turn.plan, machine: turn.machine, problem: "It could not be tried. \(error)"))
