@@ -106,6 +106,21 @@ struct HyperVTests {
         for word in ["dynamic", "front", "VLAN \"20\""] { #expect(machine.told.contains { $0.contains(word) }, "\(word) is not told") }
     }
 
+    @Test("A disk that is missing from the directory is named")
+    func missingDisk() throws {
+        let files = MemoryFiles(["/srv/web/web.json": Data(Self.printed().utf8), "/srv/web/system.vhdx": Self.vhdx(partition: nil)])
+        let machine = try imported("/srv/web", files).get()
+        #expect(machine.images == ["disk2": "/srv/web/system.vhdx"])
+        #expect("\(machine)".contains("data.vhdx"))
+    }
+
+    @Test("A saved or hibernated VM gets a warning", arguments: [("6", true), ("\"Saved\"", true), ("32779", true), ("3", false)])
+    func saved(state: String, isSaved: Bool) throws {
+        let text = Self.printed().replacing("\"Generation\"", with: "\"State\": \(state), \"Generation\"")
+        let machine = try imported("/srv/web.json", MemoryFiles("/srv/web.json", text, beside: ["data.vhdx", "system.vhdx"])).get()
+        #expect(machine.leftOut.contains { $0.contains("suspended") } == isSaved)
+    }
+
     @Test("Of several machines, and of disks of a checkpoint, it is said what to do")
     func unusable() {
         let two = MemoryFiles("/srv/all.json", "[\(Self.printed()), \(Self.printed())]")

@@ -148,3 +148,9 @@ struct ProxmoxTests {
         #expect(hint?.contains("$(pvesm path 'local:a'\\''$(reboot)`x`;y')") == true)
     }
 }
+
+@Test("A hibernated Proxmox VM gets a warning, and a snapshot with memory does not", arguments: ["", "[before]\n"])
+func hibernatedProxmoxVM(section: String) throws {
+    let files = MemoryFiles("/srv/100.conf", "memory: 512\nscsi0: local:vm-100-disk-0,size=1G\n\(section)vmstate: local:vm-100-state-1\n")
+    #expect(try imported("/srv/100.conf", files).get().leftOut.contains { $0.contains("suspended") } == section.isEmpty)
+}

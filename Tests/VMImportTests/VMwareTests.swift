@@ -153,7 +153,7 @@ struct VMwareTests {
         let device = key.prefix { $0 != "." && $0 != ":" && !$0.isNumber }
         #expect(
             notes.contains {
-                $0.contains("\"\(key)\"") || $0.contains("\"\(device)\"") || $0.contains("some-value") || $0.contains("was suspended")
+                $0.contains("\"\(key)\"") || $0.contains("\"\(device)\"") || $0.contains("some-value") || $0.contains("is suspended")
             },
             "\(notes)")
     }

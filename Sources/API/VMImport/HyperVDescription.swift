@@ -41,9 +41,16 @@ struct HyperVDescription {
         }
     }
 
+    /// Whether its state is Saved, FastSaved or Hibernated. PowerShell writes `VMState` as a number unless it is asked for names.
+    private var isSaved: Bool {
+        if let name = fields["state"] as? String { return name.lowercased().contains("saved") || name.lowercased() == "hibernated" }
+        return (fields["state"] as? NSNumber).map { [6, 32_779, 32_783].contains($0.intValue) } ?? false
+    }
+
     /// Says of a machine what its disks do not.
     func apply(to draft: inout MachineDraft) {
         draft.name = name
+        if isSaved { draft.leftOut.append(Remarks.suspended) }
         draft.memoryMiB = (fields["memorystartup"] as? NSNumber).map { $0.uint64Value >> 20 }
         draft.vcpus = (fields["processorcount"] as? NSNumber)?.intValue ?? 1
         if let generation = fields["generation"] as? NSNumber {

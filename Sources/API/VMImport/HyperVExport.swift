@@ -48,16 +48,26 @@ enum HyperVExport {
             let data = try files.read(path, at: 0, count: MachineImport.maximumByteCount)
             guard let text = MachineImport.text(of: data), let description = try HyperVDescription(text, path) else { continue }
             description.apply(to: &draft)
-            // It knows from which one the machine starts.
-            let order = description.disks.map { $0.lowercased() }
-            let places = draft.disks.indices.sorted { (rank(of: ordered[$0].path, order), $0) < (rank(of: ordered[$1].path, order), $1) }
-            draft.disks = places.enumerated().map { .init(name: "disk\($0 + 1)", image: .at(ordered[$1].path)) }
+            // The description has the boot order. Disks that it does not name come last.
+            var unused = ordered.map(\.path)
+            draft.disks = description.disks.enumerated().map { index, name in
+                let found = unused.firstIndex { fileName($0).lowercased() == name.lowercased() }.map { unused.remove(at: $0) }
+                return disk(index, named: name, at: found, describedIn: path, in: files)
+            }
+            for extra in unused { draft.disks.append(.init(name: "disk\(draft.disks.count + 1)", image: .at(extra))) }
             break
         }
         return draft
     }
 
-    private static func rank(of path: String, _ order: [String]) -> Int { order.firstIndex(of: fileName(path).lowercased()) ?? order.count }
+    /// A disk that a description names. `found` is nil if its file is missing.
+    private static func disk(
+        _ index: Int, named name: String, at found: String?, describedIn path: String, in files: some SourceFiles
+    ) -> MachineDraft.Disk {
+        let disk = "disk\(index + 1)"
+        let hint = "\(quoted(name)) is not found. \(files.cure(for: disk, at: nil, beside: path))"
+        return .init(name: disk, image: found.map { .at($0) } ?? .missing(hint), source: name)
+    }
 
     /// What PowerShell printed, with the disks beside it.
     static func draft(
@@ -65,14 +75,12 @@ enum HyperVExport {
     ) throws(ImportProblem) -> MachineDraft {
         var draft = MachineDraft(path: path, name: description.name)
         for (index, name) in description.disks.enumerated() {
-            let disk = "disk\(index + 1)"
-            let hint = "\(quoted(name)) is not found. \(files.cure(for: disk, at: nil, beside: path))"
             let found = files.find(name, beside: path)
             // The disk of a checkpoint holds only what changed since.
             guard found == nil || !isDifference(name) else {
                 throw checkpoints(path, name)
             }
-            draft.disks.append(.init(name: disk, image: found.map { .at($0) } ?? .missing(hint), source: name))
+            draft.disks.append(disk(index, named: name, at: found, describedIn: path, in: files))
         }
         description.apply(to: &draft)
         return draft

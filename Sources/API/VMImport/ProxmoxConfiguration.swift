@@ -167,6 +167,9 @@ enum ProxmoxConfiguration {
     }
 
     private static func remark(on options: Options, _ sections: [String], _ draft: inout MachineDraft) {
+        if options["vmstate"] != nil || options["lock"]?.lowercased().hasPrefix("suspend") == true {
+            draft.leftOut.append(Remarks.suspended)
+        }
         if options["tpmstate0"] != nil { draft.leftOut.append(Remarks.tpm) }
         if options["efidisk0"]?.contains("pre-enrolled-keys=1") == true { draft.leftOut.append(Remarks.secureBoot) }
         let system = options["ostype"]?.lowercased()

@@ -4,6 +4,9 @@ import VMDefinitions
 enum Remarks {
     static let tpm =
         "What its TPM kept is left out. Have the recovery key of an encrypted disk ready, or suspend BitLocker before the move."
+    static let suspended =
+        "The VM is suspended (saved or hibernated). Its memory is not imported, so its disks are in the same state as after a power cut. "
+        + "Resume it on the old host, shut it down, and copy it again."
     static let secureBoot = "Secure Boot is off here."
 
     static func hostProcessor(_ word: String) -> String {

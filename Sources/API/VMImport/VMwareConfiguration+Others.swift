@@ -33,8 +33,7 @@ extension VMwareConfiguration {
         if isTrue("vtpm.present") { draft.leftOut.append(Remarks.tpm) }
         if self["checkpoint.vmState"]?.lowercased().hasSuffix(".vmss") == true {
             draft.leftOut.append(
-                "It was suspended: its memory is left out, and its disks are as in the middle of its work. Better start it there, shut it down, and "
-                    + "copy it again.")
+                Remarks.suspended)
         }
         var (others, plain): ([String], [String]) = ([], [])
         for key in keys {
