@@ -15,7 +15,7 @@ packages=(
   qemu-system-x86 qemu-block-extra qemu-utils ovmf swtpm      # machines; block-extra has the iscsi driver
   corosync                                       # membership
   restic fuse3 rclone                            # backups of machines, and a server for them
-  tgt iproute2 util-linux passwd socat                 # the lab's SAN, networks and namespaces
+  tgt iproute2 procps util-linux passwd socat                 # the lab's SAN, networks and namespaces
   fence-agents ipmitool openipmi                 # switching a node off at its management board, and a simulator of one
   curl python3-aiosmtpd                          # mail for events, and a server that takes it
   openssh-client                                 # into cloud images

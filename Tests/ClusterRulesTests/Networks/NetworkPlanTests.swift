@@ -29,6 +29,36 @@ struct NetworkPlanTests {
     ]
     private func lines(_ steps: [[String]]) -> [String] { steps.map { $0.joined(separator: " ") } }
 
+    @Test("The host takes no part in IPv6 on a network without an uplink")
+    func guestsOnly() {
+        let local = NetworkWishes([ClusterNetwork(name: Self.office, uplink: nil)])
+        let disable = "sysctl -qew net/ipv6/conf/apus-+office/accept_ra=0 net/ipv6/conf/apus-+office/disable_ipv6=1"
+        #expect(lines(NetworkPlan(local, on: []).steps).dropFirst() == [disable, "ip link set dev apus-+office up"])
+        var bridge = Self.interface("apus-+office", .bridge(filtersVLANs: false))
+        (bridge.hasIPv6, bridge.addresses, bridge.hasDynamicAddress) = (true, ["2001:db8::1/64"], true)
+        #expect(lines(NetworkPlan(local, on: [bridge]).steps) == [disable])
+        bridge.hasIPv6 = false
+        #expect(NetworkPlan(local, on: [bridge]).steps.isEmpty)
+    }
+
+    @Test(
+        "Bond modes that break bridges are reported",
+        arguments: [("balance-rr", true), ("balance-tlb", true), ("balance-alb", true), ("802.3ad", false), ("active-backup", false)])
+    func bondMode(mode: String, isUnsuitable: Bool) {
+        let plan = NetworkPlan(wishes, on: [Self.interface { $0.bondMode = mode }])
+        #expect((plan.bondProblems["bond0"] != nil) == isUnsuitable)
+        #expect(plan.ways.count == 2)
+    }
+
+    @Test("A VLAN interface takes its VLAN from trunks only if it is below the bridge")
+    func hostVLANs() {
+        let host =
+            Self.made + [
+                Self.interface("bond0.30", .vlan(parent: "bond0", id: 30)), Self.interface("own", .vlan(parent: "apus-bond0", id: 31)),
+            ]
+        #expect(NetworkPlan(wishes, on: host).hostVLANs == ["bond0": [30: "bond0.30"]])
+    }
+
     @Test("A free uplink gets one bridge for all of its networks, and then nothing is left to do")
     func free() {
         let plan = NetworkPlan(wishes, on: [Self.interface()])

@@ -118,7 +118,16 @@ static int plug(unsigned index, uint32_t bridge_index) {
 
 int cprocess_link_plug(const char *name, const char *bridge) {
     unsigned index = if_nametoindex(name), bridge_index = if_nametoindex(bridge);
-    return index && bridge_index ? plug(index, bridge_index) : errno;
+    if (!index || !bridge_index) return errno;
+    // A bridge adopts the smallest MTU of its ports, so the tap needs the new bridge's MTU before it joins.
+    uint32_t mtu = 0;
+    int error = bridge_mtu(bridge, &mtu);
+    if (error) return error;
+    // The kernel changes the master last, so the old bridge recomputes its own MTU when the tap leaves.
+    struct request request = begin(RTM_SETLINK, index);
+    add(&request, IFLA_MTU, &mtu, sizeof mtu);
+    add(&request, IFLA_MASTER, &bridge_index, sizeof bridge_index);
+    return ask(&request);
 }
 
 int cprocess_tap_create(const char *name, uid_t owner, const char *bridge, const uint8_t mac[6], int plugged, int multiqueue,

@@ -27,6 +27,8 @@ package actor HostNetworks {
         var ways: [NetworkName: NetworkPlan.Way] = [:]
         var problems: [NetworkName: String] = [:]
         var mtus: [String: Int] = [:]
+        var hostVLANs: [String: [Int: String]] = [:]
+        var bondProblems: [String: String] = [:]
         let at = ContinuousClock.now
     }
 
@@ -92,6 +94,7 @@ package actor HostNetworks {
                 next.problems = failures
             }
             next.problems.merge(plan.problems) { $1 }
+            (next.hostVLANs, next.bondProblems) = (plan.hostVLANs, plan.bondProblems)
             next.ways = plan.ways.filter { next.problems[$0.key] == nil }
             next.mtus = Dictionary(host.map { ($0.name, $0.mtu) }) { $1 }
         } catch {
@@ -160,6 +163,11 @@ package actor HostNetworks {
         for (network, way) in look.ways {
             all[network.rawValue]?.isUnlinked = unlinked.contains(way.bridge) ? true : nil
             all[network.rawValue]?.bytesPerSecond = taps.values.reduce(0) { $1.network == network ? $0 + $1.bytesPerSecond : $0 }
+        }
+        for network in look.wishes.networks {
+            guard let uplink = network.uplink else { continue }
+            all[network.name.rawValue]?.bondProblem = look.bondProblems[uplink]
+            all[network.name.rawValue]?.hostVLANs = look.hostVLANs[uplink]?.keys.sorted()
         }
         return all
     }

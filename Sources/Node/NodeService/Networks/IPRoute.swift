@@ -48,7 +48,13 @@ package enum IPRoute {
         let routes = (
             try await output(of: ["ip", "-json", "-4", "route", "show"]), try await output(of: ["ip", "-json", "-6", "route", "show"])
         )
-        do { return try interfaces(links: links, vlans: vlans, routes: routes, managers: NetworkManagers()) } catch {
+        do {
+            return try interfaces(links: links, vlans: vlans, routes: routes, managers: NetworkManagers()).map { interface in
+                var interface = interface
+                interface.hasIPv6 = HostFacts.line(of: "/proc/sys/net/ipv6/conf/\(interface.name)/disable_ipv6").map { $0 == "0" }
+                return interface
+            }
+        } catch {
             throw APIError(.failed, "What `ip` says of the host's interfaces is not understood: \(error)")
         }
     }
@@ -81,6 +87,7 @@ package enum IPRoute {
                 interface.vlans.formUnion(entry.vlan...max(entry.vlanEnd ?? 0, entry.vlan))
                 if entry.flags?.contains("PVID") == true { interface.nativeVLAN = entry.vlan }
             }
+            if link.linkinfo?.infoKind == "bond" { interface.bondMode = link.linkinfo?.infoData?.mode?.name }
             interface.manager = managers.manager(of: link.ifname, index: link.ifindex)
             return interface
         }
@@ -88,7 +95,15 @@ package enum IPRoute {
 
     private struct Link: Decodable {
         struct Facts: Decodable {
-            struct Details: Decodable { var vlanFiltering, id: Int? }
+            struct Details: Decodable {
+                var vlanFiltering, id: Int?
+                var mode: Mode?
+            }
+            /// The name of a mode. Some kinds of links report a number instead.
+            struct Mode: Decodable {
+                var name: String?
+                init(from decoder: any Decoder) { name = try? decoder.singleValueContainer().decode(String.self) }
+            }
             var infoKind: String?
             var infoData: Details?
         }

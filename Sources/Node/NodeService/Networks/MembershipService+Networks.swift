@@ -22,6 +22,12 @@ extension MembershipService: NetworkOperations {
 
     public func setNetwork(_ network: ClusterNetwork) async throws(APIError) -> [NetworkStatus] {
         if let mistake = network.mistake { throw error(.invalid, mistake) }
+        // An existing network keeps working, with a warning in the cluster status.
+        if let uplink = network.uplink, try await memberView().state.machineNetworks?[network.name]?.uplink != uplink,
+            let problem = NetworkPlan(NetworkWishes([network]), on: try await IPRoute.interfaces()).bondProblems[uplink]
+        {
+            throw error(.refused, "Cannot use \(uplink) as an uplink on \(node). \(problem)")
+        }
         try await change(.setNetwork(network: network))
         // Whoever has just made it reads what came of it here; the others follow within a moment.
         _ = await tools.networks.reach()

@@ -88,6 +88,10 @@ public struct NetworkReach: Hashable, Sendable, Codable {
     public var isUnlinked: Bool?
     /// What the node's machines send and receive in it.
     public var bytesPerSecond: UInt64?
+    /// Why the uplink's bond mode is unsuitable for VMs, and the remedy; nil if it is suitable.
+    public var bondProblem: String?
+    /// The VLANs that a trunk cannot carry, because an interface of the host takes their frames; nil for none.
+    public var hostVLANs: [Int]?
     public init(bridge: String? = nil, problem: String? = nil) {
         self.bridge = bridge
         self.problem = problem

@@ -49,6 +49,10 @@ public struct HostInterface: Hashable, Sendable, Codable {
     public var vlans: Set<Int> = []
     public var nativeVLAN: Int?
     public var manager: Manager?
+    /// The mode of a bond, such as `802.3ad`; nil for other interfaces.
+    public var bondMode: String?
+    /// Whether the host takes part in IPv6 on this interface; nil if the kernel has no IPv6.
+    public var hasIPv6: Bool?
 
     public init(_ name: String, _ kind: Kind = .adapter, master: String? = nil) {
         self.name = name

@@ -5,12 +5,17 @@ import ClusterModel
 /// What the host has is used as it is. Where it has nothing, an uplink gets a bridge of the node's own that filters VLANs. The same facts give
 /// the same plan, and a plan that was carried out leaves no steps; so what broke off is finished by the next one.
 public struct NetworkPlan: Hashable, Sendable {
-    /// Commands of iproute2, in their order.
+    /// Commands of iproute2 and `sysctl`, in their order.
     public private(set) var steps: [[String]] = []
     /// How machines get to each network after these steps.
     public private(set) var ways: [NetworkName: Way] = [:]
     /// Why they do not get to the others, and what to do.
     public private(set) var problems: [NetworkName: String] = [:]
+
+    /// The VLANs that a trunk on each uplink cannot carry, with the host interface that takes their frames.
+    public private(set) var hostVLANs: [String: [Int: String]] = [:]
+    /// For each uplink with an unsuitable bond mode, the reason and the remedy.
+    public private(set) var bondProblems: [String: String] = [:]
 
     public struct Way: Hashable, Sendable {
         public var bridge: String
@@ -39,7 +44,7 @@ public struct NetworkPlan: Hashable, Sendable {
         for network in wishes.networks where network.uplink == nil {
             // No interface has a plus in its name that could be an uplink.
             let bridge = Self.bridge(of: "+" + network.name.rawValue)
-            make(bridge, options: [])
+            make(bridge, options: [], isGuestsOnly: true)
             ways[network.name] = Way(bridge: bridge)
         }
         for (name, networks) in Dictionary(grouping: wishes.networks, by: \.uplink).sorted(by: { $0.key ?? "" < $1.key ?? "" }) {
@@ -48,6 +53,7 @@ public struct NetworkPlan: Hashable, Sendable {
                 refuse(networks, "It has no interface \(name). Give the uplink the same name on all hosts.")
                 continue
             }
+            inspect(uplink)
             let rest = networks.filter { !useVLANInterface(for: $0) }
             if !rest.isEmpty { lead(rest, by: uplink, trunks: wishes.trunks[name] ?? [], isTaken: taken.contains(name)) }
         }
@@ -75,10 +81,32 @@ public struct NetworkPlan: Hashable, Sendable {
         for network in networks { problems[network.name] = problem }
     }
 
-    private mutating func make(_ bridge: String, options: [String]) {
+    /// Finds host VLANs and bond modes that affect the guests on an uplink.
+    private mutating func inspect(_ uplink: HostInterface) {
+        let members = if case .bridge = uplink.kind { ports(of: uplink.name) } else { [uplink] }
+        for member in members {
+            for interface in interfaces.values {
+                if case .vlan(member.name, let id) = interface.kind { hostVLANs[uplink.name, default: [:]][id] = interface.name }
+            }
+            let bond = if case .vlan(let parent, _) = member.kind { interfaces[parent] ?? member } else { member }
+            // These modes send one MAC address through several switch ports, or rewrite it.
+            guard let mode = bond.bondMode, ["balance-rr", "balance-tlb", "balance-alb"].contains(mode) else { continue }
+            bondProblems[uplink.name] =
+                "The bond \(bond.name) uses the mode \(mode), in which bridged VMs lose connections. Use 802.3ad or active-backup."
+        }
+    }
+
+    /// - Parameter isGuestsOnly: Keeps the host off the network. Otherwise a guest's router advertisement would give it a default route.
+    private mutating func make(_ bridge: String, options: [String], isGuestsOnly: Bool = false) {
         // With snooping a guest that has just arrived would miss groups until it asks for them again.
         if interfaces[bridge] == nil {
             steps.append(["ip", "link", "add", "name", bridge, "type", "bridge", "mcast_snooping", "0"] + options)
+        }
+        // An administrator's static IPv6 address stays.
+        let hasStaticIPv6 = interfaces[bridge].map { !$0.hasDynamicAddress && $0.addresses.contains { $0.contains(":") } } ?? false
+        if isGuestsOnly, !hasStaticIPv6, interfaces[bridge].map({ $0.hasIPv6 == true }) ?? true {
+            // -e: the kernel may have no IPv6.
+            steps.append(["sysctl", "-qew", "net/ipv6/conf/\(bridge)/accept_ra=0", "net/ipv6/conf/\(bridge)/disable_ipv6=1"])
         }
         if interfaces[bridge]?.isUp != true { steps.append(["ip", "link", "set", "dev", bridge, "up"]) }
     }

@@ -80,6 +80,7 @@ extension MachineKeeper {
         var renamed = wanted
         renamed.name = new
         try DefinitionRules.check(renamed)
+        try await checkTrunks(of: wanted, current: current)
         for disk in wanted.disks {
             guard let old = machine.writtenDisk(disk.name) else { continue }
             if (old.isThin == true) != (disk.isThin == true) {

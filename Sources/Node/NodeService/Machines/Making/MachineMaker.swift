@@ -88,6 +88,7 @@ actor MachineMaker: MachinePart {
     ) async throws(APIError) -> VMStatus {
         // Before images are unpacked.
         try await checkIsNew(request.definition)
+        try await checkTrunks(of: request.definition)
         let sources =
             if let original { try await disks(of: original.machine, for: request.definition) } else {
                 try await open(images, request.originals ?? [:], progress)
