@@ -105,3 +105,9 @@ struct TextTests {
         #expect(Set(lines).count == MigrationPhase.allCases.count)
     }
 }
+
+@Test("An unknown command is named without the options of its parent")
+func unknownSubcommand() {
+    let message = Main.withCommand("Unexpected argument 'add'\nUsage: apus events [--follow] [--node <node>] <subcommand>")
+    #expect(message.hasPrefix("There is no command `apus events add`.\n"))
+}

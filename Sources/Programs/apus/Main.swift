@@ -48,10 +48,12 @@ enum Main {
     }
 
     /// Where a command was to follow, the parser calls what it does not know an argument.
-    private static func withCommand(_ text: String) -> String {
+    static func withCommand(_ text: String) -> String {
         let unknown = /^(Unexpected argument|[0-9]+ unexpected arguments:) '([^']+)'[^\n]*\nUsage: (apus[^\n]*) <subcommand>/
         guard let found = text.firstMatch(of: unknown) else { return text }
-        return "There is no command `\(found.3) \(found.2)`.\nUsage: \(found.3) <subcommand>" + text[found.range.upperBound...]
+        // The usage line of a command with options lists them before the subcommand.
+        let command = found.3.split(separator: " ").prefix { $0.first?.isLetter == true }.joined(separator: " ")
+        return "There is no command `\(command) \(found.2)`.\nUsage: \(found.3) <subcommand>" + text[found.range.upperBound...]
     }
 }
 

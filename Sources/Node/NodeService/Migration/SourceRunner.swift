@@ -223,7 +223,8 @@ package actor SourceRunner {
         case .borrowDisks(let epoch): await untilSucceeded(after: epoch) { await self.borrowDisks(epoch) }
         case .startTransfer: await startTransfer()
         case .allowBlackout(let blackout):
-            account.note = "Memory changes as fast as it is sent: a pause of up to \(Int(blackout.milliseconds)) ms is allowed now."
+            account.note =
+                "Copying the memory that changed during the last pass. The downtime limit is now \(Int(blackout.milliseconds)) ms."
             await attempt { try await self.transfer.allow(blackout: blackout) }
         case .throttleEarlier:
             account.note = "The guest changes memory faster than the link carries it: its vCPUs are slowed down."

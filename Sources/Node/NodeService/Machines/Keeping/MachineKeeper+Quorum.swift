@@ -247,7 +247,7 @@ extension MachineKeeper {
     private func problem(_ inLog: ClusterMachine) async -> String? {
         if quorum.dispute != nil { return rest.note ?? inLog.problem }
         if let local {
-            return [.ioError, .crashed, .unknown].contains(await local.state) ? await local.note ?? "A disk refused a request." : nil
+            return await local.guest.problem
         }
         if stored.awaitsNode == true { return nil }
         switch rest.state {

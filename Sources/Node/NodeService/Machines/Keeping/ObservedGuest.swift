@@ -55,6 +55,16 @@ struct ObservedGuest {
 
     mutating func set(_ state: VMRunState, note: String? = nil) { (self.state, self.note) = (state, note) }
 
+    /// Why the guest is not running as it should; nil if it is. After a restart of the service, the state is unknown without a fault.
+    var problem: String? {
+        switch state {
+        case .ioError: note ?? "A disk refused a request."
+        case .crashed: note ?? "The guest has crashed."
+        case .unknown: note
+        default: nil
+        }
+    }
+
     /// QEMU was told to let it run, or to stop its processors.
     mutating func obeyed(isHalted: Bool) {
         self.isHalted = isHalted
