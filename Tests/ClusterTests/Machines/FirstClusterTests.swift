@@ -94,7 +94,7 @@ struct FirstClusterTests {
         let run = try await client.validationReport(try #require(try await client.keptReports().first).id)
         let tests = [
             "register", "reserve", "conflict", "preempt", "preempt-and-abort", "clear", "persistence", "arbitration", "defence", "contest",
-            "failover", "simultaneous-failover", "fenced-writes",
+            "failover", "simultaneous-failover", "fenced-writes", "registration-limit",
         ]
         for test in tests {
             let result = try #require(run.results.first { $0.id.description == "storage/\(test)" })

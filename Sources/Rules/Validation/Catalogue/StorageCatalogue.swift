@@ -2,7 +2,8 @@
 public enum StorageCatalogue {
     public static let tests = [
         allDisks, sharedDisks, identity, foreignContent, hostUse, space, witnessSize, latency, throughput, register, reserve, conflict,
-        preempt, preemptAndAbort, clear, persistence, arbitration, defence, contest, failover, simultaneousFailover, coherence,
+        preempt, preemptAndAbort, clear, registrationLimit, persistence, arbitration, defence, contest, failover, simultaneousFailover,
+        coherence,
         fencedWrites, flush, atomicity, shareVisibility, shareLocks, shareSync, shareRename,
     ]
 
@@ -64,6 +65,11 @@ public enum StorageCatalogue {
         .storage, "defence", "Defence", proves: "The owner keeps the disk while others try to take it.",
         needs: [.twoNodes, .testableDisk], disturbance: .scratch,
         cure: "The array is too slow for the defender, or loses reservations; ask its maker about SCSI-3 reservations.")
+    /// Registers many sessions at once to find the size of the array's registration table.
+    public static let registrationLimit = ValidationTest(
+        .storage, "registration-limit", "Registration limit", proves: "The array stores a registration for every path of every node.",
+        needs: [.twoNodes, .testableDisk], disturbance: .scratch,
+        cure: "Reduce the number of paths per node, or raise the array's limit on persistent reservation registrations.")
     public static let contest = ValidationTest(
         .storage, "contest", "Several challengers", proves: "Of several nodes that try at once exactly one wins.",
         needs: [.twoNodes, .testableDisk], disturbance: .scratch,
