@@ -54,6 +54,8 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
 
     case addDisk(disk: ClusterDisk)
     case removeDisk(disk: DiskID)
+    /// From level 12 on.
+    case changeVolume(change: VolumeChange)
 
     /// `epoch` is that of the ownership record that was written when its slot was claimed: both count on from there.
     case addMachine(machine: VirtualMachine, owner: NodeID, epoch: UInt64)
@@ -106,6 +108,8 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
     case takeProof(user: UserName, proof: SecondFactor.Proof)
     /// Whose people sign in at the console; nil: nobody's. From level 7 on.
     case setSignOn(provider: SignOnProvider?)
+    /// A user has signed in at the identity provider. From level 12 on.
+    case confirmUser(user: UserName)
     case beginOperation(operation: PendingOperation)
     case advanceOperation(id: UUID, step: String)
     case endOperation(id: UUID, problem: String?)
@@ -149,8 +153,11 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
         case .beginUpdate(let update): update.level
         case .nodeUpdated, .endUpdate: 5
         case .setMemoryPromise: 6
-        case .endSession, .takeProof, .setSignOn, .renewAuthority: 7
+        case .endSession, .takeProof, .renewAuthority: 7
+        case .setSignOn(let provider): provider?.scopes == nil ? 7 : 12
+        case .confirmUser: 12
         case .setNetwork, .removeNetwork: 8
+        case .changeVolume: ClusterState.volumeLevel
         case .changeBackups(let change): change.level
         case .nodeLate, .setIsolated, .requestFence, .setResilience: ClusterState.isolationLevel
         default: 1

@@ -26,6 +26,7 @@ public struct ClusterEvent: Hashable, Sendable, Codable {
         case memoryChanged = "memory-changed"
         case diskAdded = "disk-added"
         case diskRemoved = "disk-removed"
+        case diskChanged = "disk-changed"
         case quorumChanged = "quorum-changed"
         case votesChanged = "votes-changed"
         case quorumForced = "quorum-forced"

@@ -16,6 +16,7 @@
 /// - 10: storage heartbeats, isolated nodes, the migration network as a Corosync link, the token timeout as a setting
 /// - 11: backup repositories with their own ID, key and check result, several backup runs a day, S3 and SFTP targets, VMs that are not frozen
 ///   for backups, undeleting a VM with new MAC addresses
+/// - 12: draining volumes, more than 1,023 extents on a volume, the time since which a VM has its name, OpenID Connect scopes and sign-in times
 extension ClusterState {
     /// From here on what is written to the witness is encrypted.
     public static let sealingLevel = 7
@@ -23,6 +24,10 @@ extension ClusterState {
     public static let isolationLevel = 10
     /// From here on the cluster records its backup repositories.
     public static let repositoryLevel = 11
+    /// From here on volumes can be drained, and hold more extents.
+    public static let volumeLevel = 12
+    /// How many extents a volume of this cluster can hold.
+    public var extentLimit: Int { hasLevel(Self.volumeLevel) ? VolumeLimits.extentCount : VolumeLimits.legacyExtentCount }
     /// How long, in milliseconds, a new cluster writes nothing in clear to the witness although not all nodes have said what they understand.
     public static let clearTextDelay: Int64 = 60_000
 

@@ -24,6 +24,18 @@ public struct ClusterMachine: Hashable, Sendable, Codable {
     public var planned: VMDefinition?
     /// What plans have made of it; nil for nothing yet.
     public var backups: [BackupPlanName: BackupRecord]?
+    /// When it was created, renamed or undeleted; nil if that was before level 12.
+    public var naming: Naming?
+
+    /// The point from which a name refers to a VM. Earlier events and tasks with that name are about another VM.
+    public struct Naming: Hashable, Sendable, Codable {
+        /// The last event before that point.
+        public var lastEventID: UInt64
+        /// The time of that point, for records that have no event ID.
+        public var time: WallTime
+        /// Marks the point after an event.
+        public init(lastEventID: UInt64, time: WallTime) { (self.lastEventID, self.time) = (lastEventID, time) }
+    }
 
     public init(
         machine: VirtualMachine, owner: NodeID, epoch: UInt64, desired: DesiredState, problem: String? = nil, policy: MachinePolicy? = nil
@@ -88,6 +100,8 @@ public struct ClusterDisk: Hashable, Sendable, Codable {
     public var id: DiskID
     public var use: Use
     public var addedAt: WallTime
+    /// True while the volume accepts no new VMs or images; otherwise nil. From level 12 on.
+    public var isDraining: Bool?
     public init(id: DiskID, use: Use, addedAt: WallTime) {
         self.id = id
         self.use = use

@@ -43,6 +43,8 @@ public struct ClusterState: Hashable, Sendable, Codable {
     public var deletedMachines: [DeletedMachine]?
     /// nil while there has never been one.
     public var images: [ImageName: LibraryImage]?
+    /// Images and disks of deleted VMs that are moving between volumes; nil for none.
+    public var transfers: [ExtentTransfer]?
 
     public var witness = WitnessStatus(witness: .none, condition: .present, since: WallTime(milliseconds: 0))
     public var quorum = QuorumSettings(model: .nodeMajority)

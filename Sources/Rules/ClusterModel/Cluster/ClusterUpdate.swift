@@ -58,6 +58,8 @@ public struct HostUpdate: Hashable, Sendable, Codable {
     public var outlook: UpgradeOutlook?
     /// Services that have failed since the packages came, by the names of their units; nil for none.
     public var failedServices: [String]?
+    /// The worldwide name of a shared disk that has fewer working paths than before the update; nil for none.
+    public var missingPath: String?
     public init(
         update: UUID?, phase: Phase, problem: String? = nil, needsRestart: Bool = false, outlook: UpgradeOutlook? = nil,
         failedServices: [String]? = nil

@@ -20,6 +20,18 @@ public struct ClusterUser: Hashable, Sendable, Codable {
     /// Whether nothing can be done without ``secondFactor`` but to set it up; nil for not.
     public var needsSecondFactor: Bool?
 
+    /// When the identity provider last confirmed the account, accurate to a day; nil for other users. From level 12 on.
+    public var confirmedAt: WallTime?
+
+    /// For how many days after a sign-in the tokens of a single sign-on user work.
+    public static let providerTokenDays = 30
+
+    /// Whether the user's tokens work. A provider does not report a disabled account, so only a sign-in shows that it is enabled.
+    public func hasCurrentSignIn(at now: WallTime) -> Bool {
+        guard case .provider = credential, let confirmedAt else { return true }
+        return abs(now.date.timeIntervalSince(confirmedAt.date)) < Double(Self.providerTokenDays) * 86_400
+    }
+
     /// How a user proves to be the one.
     public enum Credential: Hashable, Sendable, Codable {
         case password(hash: PasswordHash)

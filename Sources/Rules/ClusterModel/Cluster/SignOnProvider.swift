@@ -22,6 +22,8 @@ public struct SignOnProvider: Hashable, Sendable, Codable {
     /// The member of its tokens that has the groups.
     public var groupsClaim: String
     public var groups: [Group]
+    /// The scopes to request besides `openid profile email`; nil requests `groups` if the provider offers it. From level 12 on.
+    public var scopes: [String]?
     public init(issuer: String, client: String, secret: Secret?, groupsClaim: String = "groups", groups: [Group]) {
         self.issuer = issuer
         self.client = client
@@ -44,6 +46,13 @@ public struct SignOnProvider: Hashable, Sendable, Codable {
     public var mistake: String? {
         if !Self.isProtected(issuer) { return "\"\(issuer.prefix(200))\" is no address of a provider; it begins with https://" }
         if client.isEmpty || client.utf8.count > 256 { return "The name of the client has 1 to 256 bytes." }
+        // RFC 6749, section 3.3.
+        if let scopes,
+            scopes.count > 16
+                || scopes.contains(where: { !(1...256).contains($0.utf8.count) || !$0.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7f } })
+        {
+            return "Give at most 16 scopes, each of 1 to 256 ASCII characters without spaces."
+        }
         if groups.isEmpty || groups.count > 64 { return "Between 1 and 64 groups have a role; without one nobody could do anything." }
         if groups.contains(where: { $0.role == .administrator && $0.tags?.isEmpty == false }) {
             return "An administrator's role holds for everything, not for the machines with a tag alone."

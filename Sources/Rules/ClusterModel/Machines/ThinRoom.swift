@@ -1,6 +1,6 @@
 /// How much room a thin disk has on its volume.
 ///
-/// It grows in steps, because a volume holds 1,024 extents, and before it is full, because its guest would have to wait.
+/// It grows in steps, because a volume holds a limited number of extents, and before it is full, because its guest would have to wait.
 public enum ThinRoom {
     private static func step(in room: UInt64, for byteCount: UInt64) -> UInt64 {
         min(max(256 << 20, min(byteCount / 16, 1 << 30), room / 2), max(64 << 30, byteCount / 64))

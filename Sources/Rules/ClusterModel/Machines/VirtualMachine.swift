@@ -41,7 +41,24 @@ public struct VirtualMachine: Hashable, Sendable, Codable {
     public var name: VMName { definition.name }
 
     /// The room of a disk, from its beginning. There may be more than its definition counts: room that it is about to get.
-    public func extents(of disk: String) -> [Extent] { (extents[disk].map { [$0] } ?? []) + (moreExtents?[disk] ?? []) }
+    /// ``firmwareVariablesName`` selects the UEFI variables.
+    public func extents(of disk: String) -> [Extent] {
+        let first = disk == Self.firmwareVariablesName ? firmwareVariables : extents[disk]
+        return (first.map { [$0] } ?? []) + (moreExtents?[disk] ?? [])
+    }
+
+    /// The names of its disks on a volume, including detached disks and the UEFI variables.
+    public func diskNames(on volume: DiskID) -> [String] {
+        (extents.keys.sorted() + [Self.firmwareVariablesName]).filter { extents(of: $0).first?.disk == volume }
+    }
+
+    /// Sets the location of a disk, or of the UEFI variables.
+    public mutating func place(_ disk: String, at new: [Extent]) {
+        if disk == Self.firmwareVariablesName { firmwareVariables = new.first } else { extents[disk] = new.first }
+        var more = moreExtents ?? [:]
+        more[disk] = new.count > 1 ? Array(new.dropFirst()) : nil
+        moreExtents = more.isEmpty ? nil : more
+    }
 
     /// What a disk has on its volume, in bytes; of a thin one that is less than its size.
     public func room(of disk: String) -> UInt64 { extents(of: disk).reduce(0) { $0 + $1.byteCount } }
@@ -50,13 +67,9 @@ public struct VirtualMachine: Hashable, Sendable, Codable {
     public var namedExtents: [NamedExtent] {
         let disks = definition.disks.map(\.name)
         let others = extents.count > disks.count ? extents.keys.filter { !disks.contains($0) }.sorted() : []
-        var all = (disks + others).flatMap { disk in
+        return (disks + others + [Self.firmwareVariablesName]).flatMap { disk in
             (extents(of: disk) + (moves?[disk]?.extents ?? [])).map { NamedExtent(name: Self.extentName(name, disk), extent: $0) }
         }
-        if let firmwareVariables {
-            all.append(NamedExtent(name: Self.extentName(name, Self.firmwareVariablesName), extent: firmwareVariables))
-        }
-        return all
     }
     /// Every shared disk that it cannot run without, in order. Room that it is about to get or to give back may lie on others.
     public var neededDisks: [DiskID] {
@@ -85,13 +98,9 @@ extension VirtualMachine {
     public func completing(_ disks: some Sequence<String>) -> VirtualMachine {
         var copy = self
         for disk in disks {
-            guard let move = moves?[disk], !move.isDone, let first = move.extents.first else { continue }
+            guard let move = moves?[disk], !move.isDone, !move.extents.isEmpty else { continue }
             copy.moves?[disk] = DiskMove(extents: extents(of: disk), isDone: true)
-            copy.extents[disk] = first
-            let more = Array(move.extents.dropFirst())
-            if copy.moreExtents != nil || !more.isEmpty { copy.moreExtents = copy.moreExtents ?? [:] }
-            copy.moreExtents?[disk] = more.isEmpty ? nil : more
-            if copy.moreExtents?.isEmpty == true { copy.moreExtents = nil }
+            copy.place(disk, at: move.extents)
         }
         return copy
     }
@@ -134,6 +143,8 @@ public struct VMStatus: Hashable, Sendable, Codable {
     public var planned: VMDefinition?
     /// When it was as its newest backup by a plan has it; nil for none.
     public var backedUpAt: Date?
+    /// When it got its name. Earlier events and tasks with that name are about another VM. nil if unknown.
+    public var namedAt: Date?
 
     public init(
         machine: VirtualMachine, state: VMRunState, owner: NodeName?, epoch: UInt64, processID: Int32? = nil, note: String? = nil,

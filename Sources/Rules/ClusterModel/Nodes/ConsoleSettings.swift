@@ -10,6 +10,9 @@ public struct ConsoleSettings: Hashable, Sendable, Codable {
     /// The folder of the pages.
     public var files = "/usr/share/apus/web"
 
+    /// The URLs at which browsers reach the nodes, by node name; nil for their cluster addresses.
+    public var urls: [String: String]?
+
     public init() {}
 
     /// A file need only say what differs from the defaults.
@@ -19,6 +22,7 @@ public struct ConsoleSettings: Hashable, Sendable, Codable {
         address = try container.decodeIfPresent(String.self, forKey: .address)
         certificate = try container.decodeIfPresent(String.self, forKey: .certificate)
         key = try container.decodeIfPresent(String.self, forKey: .key)
+        urls = try container.decodeIfPresent([String: String].self, forKey: .urls)
         files = try container.decodeIfPresent(String.self, forKey: .files) ?? files
     }
 }

@@ -53,6 +53,8 @@ public struct NodeFacts: Hashable, Sendable, Codable {
     public var cpuAddressBits: Int?
     /// Why VMs under KVM get no vhost-net; nil if they do.
     public var vhostNetProblem: String?
+    /// The warning about a console certificate that expires soon; nil for none.
+    public var certificateWarning: String?
 
     public init(
         node: NodeName, apusVersion: String, qemuVersion: String, acceleration: Acceleration, accelerationEvidence: String,

@@ -89,6 +89,14 @@ public struct SharedDiskStatus: Hashable, Sendable, Codable {
     /// What deleted machines still have, and lose as soon as somebody needs it. nil for nothing.
     public var deletedByteCount: UInt64?
     public var extents: [NamedExtent]
+    /// The extents that belong to deleted VMs; nil for none. Another VM can have the same name by now.
+    public var deletedExtents: [Extent]?
+    /// The size of the LUN, if it has grown on the array and ``byteCount`` has not followed yet.
+    public var grownByteCount: UInt64?
+    /// How many extents the volume can hold; nil for other disks.
+    public var extentLimit: Int?
+    /// nil unless the disk is a volume and the node is a cluster member.
+    public var volumeState: VolumeState?
 
     public init(
         id: DiskID, lun: Int, vendor: String, product: String, serial: String, byteCount: UInt64, blockByteCount: Int,

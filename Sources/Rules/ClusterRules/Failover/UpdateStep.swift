@@ -39,8 +39,9 @@ public enum UpdateStep: Hashable, Sendable {
             let next: HostWork.Action? = host.phase == .due ? .install : host.needsRestart ? .restart : nil
             switch (next, node.service) {
             case (nil, _):
-                let failed = host.failedServices?.first
-                self = failed.map { .wait(for: "\($0) of \(node.name) works as before") } ?? .finish
+                let service = host.failedServices?.first.map { "\($0) of \(node.name) works as before" }
+                let path = host.missingPath.map { "\(node.name) has all its paths to the disk \($0)" }
+                self = (service ?? path).map { .wait(for: $0) } ?? .finish
             case (let next?, .paused): self = hasMachines ? .drain : .order(next)
             case (_, .draining): self = .wait(for: "all machines have left \(node.name)")
             case (_, .active): self = isReturning ? .wait(for: "machines are back on the host before") : .drain

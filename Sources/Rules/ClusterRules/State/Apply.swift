@@ -66,6 +66,7 @@ public func apply(
 
     case .addDisk(let disk): try state.addDisk(disk, at: place)
     case .removeDisk(let disk): try state.removeDisk(disk, at: place)
+    case .changeVolume(let change): try state.changeVolume(change, at: place)
 
     case .addMachine(let machine, let owner, let epoch): try state.addMachine(machine, owner: owner, epoch: epoch, at: place)
     case .changeMachine(let machine): try state.changeMachine(machine, at: place)
@@ -89,6 +90,7 @@ public func apply(
     case .setCorosyncKey(let key): try state.setCorosyncKey(key, at: place)
     case .recordCertificate(let certificate): try state.recordCertificate(certificate, at: place)
     case .setUser(let change): try state.setUser(change, at: place)
+    case .confirmUser(let user): try state.confirmUser(user, at: place)
     case .removeUser(let name): try state.removeUser(name, at: place)
     case .addAccessToken(let name, let token): try state.addAccessToken(token, of: name, at: place)
     case .removeAccessToken(let name, let label): try state.removeAccessToken(label, of: name, at: place)

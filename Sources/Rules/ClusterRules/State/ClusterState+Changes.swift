@@ -28,6 +28,7 @@ extension ClusterState {
         machine.planned?.name = new
         machines[name] = nil
         machines[new] = machine
+        recordNaming(of: new, at: place)
         renameInBackups(name, to: new)
         tell(.machineChanged, .information, machine.owner, of: new, "\(name) is called \(new) now.", at: place)
     }
@@ -70,6 +71,7 @@ extension ClusterState {
         }
         machine.definition.emptyDrives { images?[$0]?.digest == nil }
         machines[name] = ClusterMachine(machine: machine, owner: owner, epoch: deleted.epoch + 1, desired: .stopped, policy: deleted.policy)
+        recordNaming(of: name, at: place)
         dropDeletedMachines { $0.machine.definition.id == id }
         tell(.machineAdded, .information, owner, of: name, message, at: place)
     }

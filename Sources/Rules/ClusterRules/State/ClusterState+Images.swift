@@ -52,11 +52,12 @@ extension ClusterState {
     // MARK: Room
 
     private func checkRoom(of extent: Extent, for name: ImageName) throws(CommandRejection) {
-        let isTaken =
-            machines.values.contains { $0.machine.allExtents.contains { $0.overlaps(extent) } }
-            || deletedMachines?.contains { $0.machine.allExtents.contains { $0.overlaps(extent) } } == true
-            || images?.values.contains { $0.extent.overlaps(extent) } == true
-        if isTaken { throw .imageRoomTaken(name) }
+        if isAllocated(extent) { throw .imageRoomTaken(name) }
+    }
+
+    /// Whether a part of the extent belongs to a VM, a deleted VM, an image or a transfer.
+    public func isAllocated(_ extent: Extent) -> Bool {
+        room(on: extent.disk, besides: nil).extents.contains { $0.extent.overlaps(extent) }
     }
 
     /// What belongs to no machine that is there may belong to one that was deleted, or to an image.
@@ -65,9 +66,8 @@ extension ClusterState {
             $0.machine.definition.id != machine.definition.id && $0.machine.sharesRoom(with: machine)
         }
         if let deleted { throw .roomTaken(machine.name, by: deleted.machine.name) }
-        guard let images, !images.isEmpty else { return }
-        let extents = machine.allExtents
-        if images.values.contains(where: { image in extents.contains { $0.overlaps(image.extent) } }) {
+        let (extents, kept) = (machine.allExtents, (images ?? [:]).values.map(\.extent) + transferExtents.map(\.extent))
+        if kept.contains(where: { extents.contains(where: $0.overlaps) }) {
             throw .roomTaken(machine.name, by: machine.name)
         }
     }
@@ -84,7 +84,7 @@ extension ClusterState {
         let others = all.filter { $0.definition.id != machine }
         let images = (images ?? [:]).map { NamedExtent(name: LibraryImage.extentName($0), extent: $1.extent) }
         return (
-            (others.flatMap(\.namedExtents) + images).filter { $0.extent.disk == disk },
+            (others.flatMap(\.namedExtents) + images + transferExtents).filter { $0.extent.disk == disk },
             Set(others.map(\.ownershipSlot).filter { $0.disk == disk }.map(\.index))
         )
     }

@@ -31,9 +31,15 @@ extension ClusterState {
         try checkImages(of: machine.definition)
         try checkNetworks(of: machine.definition)
         machines[machine.name] = ClusterMachine(machine: machine, owner: owner, epoch: epoch, desired: .stopped)
+        recordNaming(of: machine.name, at: place)
         if machine.isIncomplete != true {
             tell(.machineAdded, .information, owner, of: machine.name, "\(machine.name) was created on \(node.name).", at: place)
         }
+    }
+
+    mutating func recordNaming(of name: VMName, at place: CommandPlace) {
+        let naming = ClusterMachine.Naming(lastEventID: lastEventID, time: place.time)
+        if hasLevel(12) { machines[name]?.naming = naming }
     }
 
     mutating func changeMachine(_ new: VirtualMachine, at place: CommandPlace) throws(CommandRejection) {

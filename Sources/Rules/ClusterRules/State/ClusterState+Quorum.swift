@@ -140,6 +140,7 @@ extension ClusterState {
         let wasInClear = !hasLevel(Self.sealingLevel) && witness.witness != .none && !isYounger(than: Self.shortestInClear, at: place.time)
         if new >= Self.sealingLevel, authority != nil, wasInClear || !hasLevel(Self.sealingLevel) && !evicted.isEmpty { areKeysDue = true }
         level = new
+        startTokenPeriods(at: place)
         tell(.noted, "All nodes understand level \(new) of the configuration; older versions of Apus cannot join any more.", at: place)
     }
 
@@ -156,6 +157,7 @@ extension ClusterState {
             if let machine = machines[name]?.machine, machine.disks.contains(id) { throw .diskInUse(id, by: name.rawValue) }
         }
         if let image = images?.filter({ $0.value.extent.disk == id }).keys.min() { throw .diskInUse(id, by: "the image \(image)") }
+        if transferExtents.contains(where: { $0.extent.disk == id }) { throw .diskInUse(id, by: "an unfinished drain") }
         // What was deleted and is not there any more cannot be had back.
         dropDeletedMachines { $0.machine.disks.contains(id) }
         disks[id] = nil

@@ -7,6 +7,7 @@ extension ClusterState {
         var users = users ?? [:]
         let isNew = try users.apply(change, at: place.time)
         self.users = users
+        startTokenPeriods(at: place)
         guard let user = users[change.name] else { return }
         let role = user.role.noun + (user.tags.map { " for machines with the tag \($0.map(\.rawValue).joined(separator: " or "))" } ?? "")
         let sentence = isNew ? "\(user.name) may sign in, as \(role)." : "\(user.name) was changed, and is \(role)."
@@ -14,6 +15,18 @@ extension ClusterState {
         case .set where !isNew: tell(.userChanged, "\(user.name) signs in with a second factor from now on.", at: place)
         case .remove: tell(.userChanged, .warning, "The second factor of \(user.name) was taken away.", at: place)
         default: tell(.userChanged, sentence, at: place)
+        }
+    }
+
+    mutating func confirmUser(_ name: UserName, at place: CommandPlace) throws(CommandRejection) {
+        guard users?[name] != nil else { throw .unknownUser(name) }
+        users?[name]?.confirmedAt = place.time
+    }
+
+    /// Gives single sign-on users without a recorded sign-in a full period, so that an upgrade disables no token at once.
+    mutating func startTokenPeriods(at place: CommandPlace) {
+        for (name, user) in users ?? [:] where hasLevel(12) && user.confirmedAt == nil {
+            if case .provider = user.credential { users?[name]?.confirmedAt = place.time }
         }
     }
 

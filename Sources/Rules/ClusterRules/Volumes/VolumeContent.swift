@@ -1,0 +1,49 @@
+import ClusterModel
+import Foundation
+
+/// An object that occupies a volume.
+public enum VolumeContent: Hashable, Sendable, CustomStringConvertible {
+    case vm(VMName, id: UUID)
+    case deletedVM(VMName, id: UUID)
+    case image(ImageName)
+    /// Space that a transfer of this node has not released yet.
+    case transfer(UUID, node: String)
+
+    /// The object's name in messages.
+    public var description: String {
+        switch self {
+        case .vm(let name, _): "VM \(name)"
+        case .deletedVM(let name, _): "deleted VM \(name)"
+        case .image(let name): "image \(name)"
+        case .transfer(_, let node): "an unfinished copy by \(node)"
+        }
+    }
+}
+
+extension ClusterState {
+    /// Everything on a volume, in the order in which a drain moves it.
+    ///
+    /// Deleted VMs come last, because any later allocation on a full destination would discard them.
+    public func contents(of disk: DiskID) -> [VolumeContent] {
+        let live = machines.values.map(\.machine).filter { $0.disks.contains(disk) }.sorted { $0.name < $1.name }
+        let deleted = (deletedMachines ?? []).map(\.machine).filter { $0.disks.contains(disk) }
+        var contents = live.map { VolumeContent.vm($0.name, id: $0.definition.id) }
+        contents += (images ?? [:]).filter { $0.value.extent.disk == disk }.keys.sorted().map(VolumeContent.image)
+        contents += deleted.map { .deletedVM($0.name, id: $0.definition.id) }
+        for transfer in transfers ?? [] where transfer.extents.contains(where: { $0.extent.disk == disk }) {
+            contents.append(.transfer(transfer.id, node: name(of: transfer.node)))
+        }
+        return contents
+    }
+
+    /// Adds what only the configuration knows to the status that was read from a disk.
+    public func annotated(_ disk: SharedDiskStatus) -> SharedDiskStatus {
+        guard case .clusterSharedVolume = disk.content else { return disk }
+        var disk = disk
+        let deleted = (deletedMachines ?? []).flatMap(\.machine.namedExtents).map(\.extent).filter { $0.disk == disk.id }
+        if !deleted.isEmpty { (disk.deletedExtents, disk.deletedByteCount) = (deleted, deleted.reduce(0) { $0 + $1.byteCount }) }
+        disk.extentLimit = extentLimit
+        disk.volumeState = disks[disk.id].map { $0.isDraining == true ? .draining : .active } ?? .unused
+        return disk
+    }
+}

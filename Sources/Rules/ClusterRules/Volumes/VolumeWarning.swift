@@ -1,0 +1,34 @@
+import ClusterModel
+
+/// A condition of a volume that needs an administrator's attention.
+public enum VolumeWarning: Hashable, Sendable, CustomStringConvertible {
+    case lunGrown(volume: String)
+    case lowSpace(volume: String)
+    case fewExtents(volume: String, limit: Int)
+
+    /// The warnings about a disk that was annotated by the configuration. Deleted VMs count as free, because their space is reclaimed.
+    public static func all(for disk: SharedDiskStatus) -> [VolumeWarning] {
+        guard case .clusterSharedVolume(_, let label) = disk.content, disk.volumeState != .unused else { return [] }
+        var warnings: [VolumeWarning] = disk.grownByteCount == nil ? [] : [.lunGrown(volume: label)]
+        if let free = disk.freeByteCount, free + (disk.deletedByteCount ?? 0) < disk.byteCount / 10 {
+            warnings.append(.lowSpace(volume: label))
+        }
+        if let limit = disk.extentLimit, disk.extents.count - (disk.deletedExtents?.count ?? 0) > limit * 9 / 10 {
+            warnings.append(.fewExtents(volume: label, limit: limit))
+        }
+        return warnings
+    }
+
+    /// The condition and its remedy.
+    public var description: String {
+        switch self {
+        case .lunGrown(let volume): "The LUN of volume \(volume) has grown. To use the new space, run: apus disk grow \(volume)"
+        case .lowSpace(let volume):
+            "Volume \(volume) has less than 10% free space. A VM pauses when its thin disk cannot grow. "
+                + "Move disks to another volume, or enlarge the LUN and run: apus disk grow \(volume)"
+        case .fewExtents(let volume, let limit):
+            "Volume \(volume) uses more than 90% of its \(limit) extents. A VM pauses when its thin disk cannot grow. "
+                + "Move disks to another volume, which also merges their extents: apus vm move-disks"
+        }
+    }
+}

@@ -1,0 +1,32 @@
+import ClusterModel
+import ClusterRules
+import Testing
+
+@Suite("Verdicts about a failover")
+struct FailoverObstacleTests {
+    private static func facts(memoryMiB: Int = 4_096, machineType: String = "pc-q35-7.2") -> NodeFacts {
+        NodeFacts(
+            node: NodeName(unchecked: "node2"), apusVersion: "", qemuVersion: "", acceleration: .tcg, accelerationEvidence: "",
+            machineTypes: [machineType],
+            cpuModels: ["Nehalem"], memoryTotalMiB: 4_096, memoryAvailableMiB: memoryMiB, bridges: [], disks: [], machinesRunning: 0,
+            acceptsPostCopy: false)
+    }
+
+    private func causes(_ other: NodeFacts = facts(), _ change: (inout MachinePolicy) -> Void = { _ in }) throws -> [FailoverObstacle.Cause]
+    {
+        var (state, policy) = (try StateFixture.cluster(nodes: 2), MachinePolicy())
+        change(&policy)
+        let web = StateFixture.machine("web")
+        state.machines[web.name] = ClusterMachine(machine: web, owner: StateFixture.id(1), epoch: 1, desired: .running, policy: policy)
+        return state.failoverObstacles(on: [StateFixture.id(2): other], at: WallTime(milliseconds: 0)).map(\.cause)
+    }
+
+    @Test("Each obstacle has its own cause")
+    func eachCause() throws {
+        #expect(try causes() == [])
+        #expect(try causes { $0.possibleOwners = [NodeName(unchecked: "node1")] } == [.possibleOwners])
+        #expect(try causes { $0.startsByItself = false } == [.policy])
+        #expect(try causes(Self.facts(memoryMiB: 1)) == [.capacity])
+        #expect(try causes(Self.facts(machineType: "other")) == [.incompatible])
+    }
+}
