@@ -56,7 +56,9 @@ test-all:
 test-hosts: setup
 	Lab/hosts/test.sh
 	Lab/hosts/networks.sh
+	Lab/hosts/uplinks.sh
 	Lab/hosts/isolation.sh
+	Lab/hosts/volumes.sh
 	Lab/hosts/kvm.sh
 
 storm: setup

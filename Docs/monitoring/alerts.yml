@@ -100,7 +100,15 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.volume }} has {{ $value | humanizePercentage }} left for new machines.'
-          description: Machines that are there have their room. Add a volume with `apus disk init`.
+          description: A VM pauses when its thin disk cannot grow. Enlarge the LUN and run `apus disk grow`, or add a volume with `apus disk init`.
+
+      - alert: ApusVolumeExtentsLow
+        expr: max by (job, disk, volume) (apus_disk_extents / apus_disk_extents_limit) > 0.9
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.volume }} uses {{ $value | humanizePercentage }} of its extents.'
+          description: A VM pauses when its thin disk cannot grow. Move disks to another volume with `apus vm move-disks`.
 
       - alert: ApusBackupOld
         expr: time() - max by (job, machine) (apus_machine_last_backup_timestamp_seconds) > 2 * 86400

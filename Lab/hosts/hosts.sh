@@ -15,6 +15,7 @@
 #   join NETWORK                   ends that
 #   hold DISK                      the SAN's witness, data1 or data2 answers one more write, and takes its time with all that follow
 #   let-go DISK                    has it carry them out
+#   grow DISK GIB                  enlarges a LUN of the SAN to that size; the nodes do not rescan it
 #   power-off HOST                 at once, as a power cut; its disk stays
 #   power-on HOST                  and waits until it is up
 #
@@ -35,7 +36,7 @@ svm_cpu=EPYC,+svm,+npt,+vme,+ibpb,+amd-ssbd,+amd-stibp,+virt-ssbd
 svm_cpu+=,-rdseed,-sha-ni,-fxsr-opt,-misalignsse,-3dnowprefetch,-osvw,-topoext,-nrip-save,-xsavec,x-force-features=on
 
 die() { echo "Lab/hosts/hosts.sh: $*" >&2; exit 1; }
-usage() { sed -n 2,22p "$0" >&2; exit 64; }
+usage() { sed -n 2,23p "$0" >&2; exit 64; }
 inside() { ip netns exec $space "$@"; }
 
 # number HOST - its place in the addresses.
@@ -340,13 +341,18 @@ isolate_ports() {      # NETWORK on|off
   for node in $(running_nodes); do bridge -n $space link set dev "$node-$1" isolated "$2"; done
 }
 
-slow() {      # DISK BYTES: a second, for writes; 0 is without a limit
+# slow DISK BYTES - limits writes to so many bytes a second; 0 removes the limit.
+slow() { san_command block_set_io_throttle "$1" '"bps": 0, "bps_rd": 0, "bps_wr": '"$2"', "iops": 0, "iops_rd": 0, "iops_wr": 0'; }
+
+# san_command COMMAND DISK ARGUMENTS - sends a QMP command about a disk to the SAN's QEMU.
+san_command() {
+  local qmp=$1; shift
   local answer
   [[ " ${disks[*]} " == *" $1 "* ]] || die "the SAN has no disk \"$1\"; there are ${disks[*]}"
   pid san >/dev/null || die "san is off"
   answer=$({
     echo '{"execute": "qmp_capabilities"}'
-    echo '{"execute": "block_set_io_throttle", "id": "set", "arguments": {"device": "'"$1"'", "bps": 0, "bps_rd": 0, "bps_wr": '"$2"', "iops": 0, "iops_rd": 0, "iops_wr": 0}}'
+    echo '{"execute": "'"$qmp"'", "id": "set", "arguments": {"device": "'"$1"'", '"$2"'}}'
     sleep 1
   } | timeout 20 socat -t 5 - "UNIX-CONNECT:$state/san.qmp" | grep '"id": "set"') || die "the SAN's QEMU does not answer"
   [[ $answer == *'"return"'* ]] || die "the SAN's QEMU says $answer"
@@ -358,7 +364,7 @@ command=$1; shift
 case $command:$# in
   up:*) up "$@"; exit ;;
   down:0) down; exit ;;
-  status:0 | run:[1-9]* | copy:[1-9]* | install:[1-9]* | offer:1 | cut:2 | mend:2 | split:1 | join:1 | hold:1 | let-go:1 | power-off:1 | power-on:1) need_up ;;
+  status:0 | run:[1-9]* | copy:[1-9]* | install:[1-9]* | offer:1 | cut:2 | mend:2 | split:1 | join:1 | hold:1 | let-go:1 | grow:2 | power-off:1 | power-on:1) need_up ;;
   *) usage ;;
 esac
 case $command in
@@ -373,6 +379,7 @@ case $command in
   join) isolate_ports "$1" off ;;
   hold) slow "$1" 1 ;;
   let-go) slow "$1" 0 ;;
+  grow) san_command block_resize "$1" "\"size\": $(($2 << 30))" ;;
   power-off) number "$1" >/dev/null; power_off "$1" ;;
   power-on) number "$1" >/dev/null; ! pid "$1" >/dev/null || die "$1 is on"; boot "$1"; await "$1" ;;
 esac

@@ -194,6 +194,11 @@ struct CallTests {
             #expect(try await client.migrations() == [Samples.endedMigration])
             #expect(try await client.disks() == [Samples.diskStatus])
             #expect(try await client.initializeDisk(Samples.initializeRequest) == Samples.diskStatus)
+            #expect(try await client.growVolume(Samples.volume) == Samples.diskStatus)
+            #expect(try await client.drainVolume(Samples.drainVolume) == Samples.diskStatus)
+            #expect(try await client.resumeVolume(Samples.volume) == Samples.diskStatus)
+            try await client.removeVolume(Samples.volume)
+            try await client.performVolumeStep(Samples.volumeStep)
             #expect(try await client.facts() == Samples.facts)
             #expect(try await client.ownMachines() == [Samples.vmStatus])
             #expect(try await client.ownMigrations() == [Samples.migration])
@@ -226,7 +231,8 @@ struct CallTests {
                 Samples.imageName, Samples.roomOrders[0], Samples.web, StopMachineRequest(force: true),
                 Samples.policy,
                 Samples.order,
-                Samples.order, Samples.web, Samples.initializeRequest, Samples.allocation, Samples.machine, Samples.offer, Samples.offer,
+                Samples.order, Samples.web, Samples.initializeRequest, Samples.volume, Samples.drainVolume, Samples.volume, Samples.volume,
+                Samples.volumeStep, Samples.allocation, Samples.machine, Samples.offer, Samples.offer,
                 Samples.resume, Samples.delivery, Samples.id, DiscardRequest(reason: "cancelled"), Samples.id,
                 Samples.fenceOrder,
             ]

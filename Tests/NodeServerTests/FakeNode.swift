@@ -145,6 +145,14 @@ actor FakeNode: NodeOperations, ValidationOperations {
         try await answer(Samples.diskStatus, request)
     }
 
+    func growVolume(_ request: VolumeRequest) async throws(APIError) -> SharedDiskStatus { try await answer(Samples.diskStatus, request) }
+    func drainVolume(_ request: DrainVolumeRequest) async throws(APIError) -> SharedDiskStatus {
+        try await answer(Samples.diskStatus, request)
+    }
+    func resumeVolume(_ request: VolumeRequest) async throws(APIError) -> SharedDiskStatus { try await answer(Samples.diskStatus, request) }
+    func removeVolume(_ request: VolumeRequest) async throws(APIError) { _ = try await answer(NoContent(), request) }
+    func performVolumeStep(_ request: VolumeStepRequest) async throws(APIError) { _ = try await answer(NoContent(), request) }
+
     func facts() async throws(APIError) -> NodeFacts { try await answer(Samples.facts) }
     func ownMachines() async throws(APIError) -> [VMStatus] { try await answer([Samples.vmStatus]) }
     func ownMigrations() async throws(APIError) -> [MigrationStatus] { try await answer([Samples.migration]) }

@@ -186,6 +186,9 @@ enum Samples {
         willConverge: true, summary: "About 0.9 s in 2 passes.")
 
     static let createRequest = CreateMachineRequest(definition: definition, volume: "csv1", image: "/srv/debian.raw")
+    static let volume = VolumeRequest(volume: "csv1")
+    static let drainVolume = DrainVolumeRequest(volume: "csv1", destination: "csv2")
+    static let volumeStep = VolumeStepRequest(step: .rescan(disk: disk, byteCount: 1 << 40), index: 7)
     static let initializeRequest = InitializeDiskRequest(disk: disk, label: "csv1", force: true)
     static let allocation = AllocationRequest(definition: definition, volume: "csv1", owner: n1)
     static let offer = IncomingOffer(
@@ -371,7 +374,8 @@ enum Samples {
             receiverAnswers,
             receiverAnswers[0],
             [diskStatus], order, migration, endedMigration,
-            [endedMigration], plan, createRequest, initializeRequest, StopMachineRequest(force: true), allocation, machine, offer, ready,
+            [endedMigration], plan, createRequest, initializeRequest, volume, drainVolume, volumeStep, StopMachineRequest(force: true),
+            allocation, machine, offer, ready,
             resume, resumed, delivery, delivered, DiscardRequest(reason: "cancelled"), incoming,
             linkTest, fenceOrder, fenceReply, check, error, changeRequest, deletedMachine, [deletedMachine], restoreRequest, backup,
             backupRequest,

@@ -161,6 +161,14 @@ public enum RoomOrder: Hashable, Sendable, Codable {
     case removeImage(name: ImageName)
     /// A deleted machine's.
     case discard(machine: UUID)
+    /// Extends a volume to the size of its disk.
+    case grow(disk: DiskID)
+    /// Moves the ownership record of a VM or a deleted VM to the volume with this label.
+    case moveOwnership(machine: UUID, volume: String)
+    /// Allocates the destination of a transfer on the volume with this label.
+    case beginTransfer(id: UUID, node: NodeID, subject: ExtentTransfer.Subject, volume: String)
+    /// Releases the extents of a transfer.
+    case endTransfer(id: UUID)
 }
 
 /// What is so afterwards.

@@ -2,7 +2,7 @@ import ClusterModel
 import Foundation
 
 /// All that a node answers, whoever asks, but for validations: ``ValidationOperations``.
-public typealias NodeOperations = MachineOperations & ClusterOperations & ServiceOperations
+public typealias NodeOperations = MachineOperations & ClusterOperations & ServiceOperations & VolumeOperations
 
 /// What a node answers about machines, and the disks and images that they have.
 public typealias MachineOperations = OperatorOperations & PeerOperations
@@ -18,11 +18,15 @@ public struct NodeParts: Sendable {
     public var machines: any MachineOperations
     public var cluster: any ClusterOperations
     public var service: any ServiceOperations
-    public init(machines: any MachineOperations, cluster: any ClusterOperations, service: any ServiceOperations) {
-        (self.machines, self.cluster, self.service) = (machines, cluster, service)
+    /// Grows, drains and removes volumes.
+    public var volumes: any VolumeOperations
+    public init(
+        machines: any MachineOperations, cluster: any ClusterOperations, service: any ServiceOperations, volumes: any VolumeOperations
+    ) {
+        (self.machines, self.cluster, self.service, self.volumes) = (machines, cluster, service, volumes)
     }
     /// One that has it all in one.
-    public init(_ node: some NodeOperations) { self.init(machines: node, cluster: node, service: node) }
+    public init(_ node: some NodeOperations) { self.init(machines: node, cluster: node, service: node, volumes: node) }
 }
 
 /// Everything an operator can ask of a cluster, at any of its nodes: a node that is not the owner passes the request on.

@@ -23,8 +23,8 @@ extension Caller {
     }
 
     /// Errors name what stands in the way, which may be another's machine.
-    func visible(_ error: any Error) -> any Error {
-        guard let sight, !sight.mayRead("\(error)") else { return error }
+    func visible(_ error: any Error, answering request: String = "") -> any Error {
+        guard let sight, !sight.mayRead("\(error)", answering: request) else { return error }
         return APIError((error as? APIError)?.code ?? .failed, MachineSight.withheld)
     }
 

@@ -60,6 +60,7 @@ struct Routes {
         addNotificationRoutes(to: router)
         addBackupRoutes(to: router)
         addNetworkRoutes(to: router)
+        addVolumeRoutes(to: router)
         addJoinRoutes(to: router)
         addUserRoutes(to: router)
         addChangeRoutes(to: router)
@@ -155,8 +156,12 @@ struct Routes {
     func body<Body: Described>(of request: Request, for endpoint: EndpointDescription, from path: PathValues) async throws -> Body {
         if let none = NoContent() as? Body { return none }
         let most = Self.mostBytes(of: endpoint, isKnown: path.caller.isKnown || joiners.contains(path.address))
-        return try await request.decode(
+        path.body.text.withLock { $0 = nil }
+        let body = try await request.decode(
             Body.self, upTo: (most, limits.body), deadlines, isStrict: !path.caller.mayGoBeyondDescription)
+        let text = path.caller.sight == nil ? "" : String(decoding: try APICoding.encoder.encode(body), as: UTF8.self)
+        path.body.text.withLock { $0 = text }
+        return body
     }
 
     /// Answers an endpoint with nothing but that it is done.
@@ -221,22 +226,21 @@ struct Routes {
             func entry(_ key: String, _ value: String) -> Logger.Metadata {
                 ["caller": "\(caller)", "path": "\(request.uri.path)", key: "\(value)"]
             }
+            let path = PathValues(context, caller) { () async throws(APIError) in
+                let now = try await admit(head, context, to: endpoint)
+                guard now == caller else { throw APIError(.signedOut, "What you may do has changed. Ask again.") }
+                return now
+            }
             do {
-                let response = try await Requester.$name.withValue(requester) {
-                    try await answer(
-                        request,
-                        PathValues(context, caller) { () async throws(APIError) in
-                            let now = try await admit(head, context, to: endpoint)
-                            guard now == caller else { throw APIError(.signedOut, "What you may do has changed. Ask again.") }
-                            return now
-                        })
-                }
+                let response = try await Requester.$name.withValue(requester) { try await answer(request, path) }
                 context.logger.log(
                     level: success ?? level, "\(endpoint.summary)", metadata: entry("took", "\(ContinuousClock.now - start)"))
                 return response
             } catch {
                 context.logger.log(level: level, "\(endpoint.summary): refused or failed", metadata: entry("error", "\(error)"))
-                throw caller.visible(error)
+                // An invalid request has reached no VM, so its error can only repeat the request.
+                guard let body = path.body.text.withLock({ $0 }) else { throw error }
+                throw caller.visible(error, answering: request.uri.path + " " + body)
             }
         }
     }
@@ -271,12 +275,18 @@ struct APIContext: RequestContext {
     var address: CallerAddress { CallerAddress(channel.remoteAddress) }
 }
 
+/// The body that a user with a tag-limited role has sent; nil while it is not decoded.
+final class RequestText: Sendable {
+    let text = Mutex<String?>("")
+}
+
 /// The values that stand in a path where its endpoint has braces.
 struct PathValues: Sendable {
     let parameters: Parameters
     let caller: Caller
     let address: CallerAddress
     let logger: Logger
+    let body = RequestText()
     /// Throws when the caller may not ask this any more: sessions end, roles change, and nodes are evicted while somebody follows something.
     let stillAdmitted: @Sendable () async throws(APIError) -> Caller
 

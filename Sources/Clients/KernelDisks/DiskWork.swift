@@ -18,7 +18,7 @@ struct DiskWork: Sendable {
     func reply() throws(SCSITransportError) -> SCSIReply {
         switch block[0] {
         case Operation.read16, Operation.write16, Operation.synchronizeCache16, Operation.writeSame16, Operation.unmap:
-            devices.use(disk, data)
+            devices.use(disk, isReadOnly: block[0] == Operation.read16, data)
         case _ where disk.speaksNVMe: try NVMeWork(disk: disk, command: command, end: .now + limit).reply()
         // REGISTER, RELEASE and REGISTER AND IGNORE EXISTING KEY: each path is a nexus of its own, and one of them holds the reservation.
         case Operation.reserveOut where [0, 2, 6].contains(block[1]): try everyPathNoted(send(_:to:))
@@ -107,9 +107,10 @@ struct DiskWork: Sendable {
 
     /// The first path that takes it. An array's passive controller answers, and has the disk all the same for whoever asks the other one.
     func anyPath(_ send: (SCSICommand, _ path: String) -> PathOutcome) throws(SCSITransportError) -> SCSIReply {
-        var reasons: [String] = []
+        var (reasons, unmapped): ([String], SCSIReply?) = ([], nil)
         for path in devices.paths(of: disk) {
             switch send(command, path) {
+            case .answered(let reply) where isUnmapped(reply): unmapped = reply
             case .answered(let reply) where reply.sense?.isOfPassivePath == true: reasons.append("\(path): it is a standby path")
             case .answered(let reply):
                 devices.noteAnswer(of: path, of: disk)
@@ -117,7 +118,14 @@ struct DiskWork: Sendable {
             case .failed(let reason): reasons.append("\(path): \(reason)")
             }
         }
+        // The disk is gone only if every path says so.
+        if let unmapped, reasons.isEmpty { return unmapped }
         throw lost(reasons)
+    }
+
+    /// Whether the LUN is not mapped at the target port of a path. INQUIRY succeeds there, with a peripheral qualifier (SPC-4 6.6.2).
+    private func isUnmapped(_ reply: SCSIReply) -> Bool {
+        reply.sense?.isUnitGone == true || block[0] == Operation.inquiry && reply.status == .good && (reply.data.first ?? 0) >> 5 != 0
     }
 
     /// A path that is down is left out: it is registered when it comes back.
@@ -138,6 +146,7 @@ struct DiskWork: Sendable {
             case .answered(let reply) where reply.status == .good: done = reply
             case .answered(let reply) where reply.status == .reservationConflict: refused = reply
             case .answered(let reply) where reply.sense?.isOfPassivePath == true: reasons.append("\(path): it is a standby path")
+            case .answered(let reply) where isUnmapped(reply): reasons.append("\(path): the LUN is not mapped there")
             case .answered(let reply): return reply
             case .failed(let reason): reasons.append("\(path): \(reason)")
             }

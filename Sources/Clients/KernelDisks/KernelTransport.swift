@@ -20,6 +20,7 @@ public final class KernelTransport: SCSITransport {
         /// Writes, and changes of reservations, that the kernel has not answered, in the order of their numbers.
         var changes: [LogicalUnitNumber: Set<UInt64>] = [:]
         var changeCount: UInt64 = 0
+        var registrations: [LogicalUnitNumber: PathRegistration] = [:]
 
         mutating func beginChange(of lun: LogicalUnitNumber) -> UInt64 {
             changeCount += 1
@@ -72,9 +73,20 @@ public final class KernelTransport: SCSITransport {
         let change = Operation.changing.contains(command.descriptorBlock[0]) ? known.withLock { $0.beginChange(of: lun) } : nil
         return try await Blocking.run("\(command.name) on \(disk.device)", within: limit) { [self] () throws(SCSITransportError) in
             defer { if let change { known.withLock { _ = $0.changes[lun]?.remove(change) } } }
-            return try DiskWork(disk: disk, command: command, limit: limit, devices: devices).reply()
+            let reply = try DiskWork(disk: disk, command: command, limit: limit, devices: devices).reply()
+            if reply.status == .good, let new = PathRegistration(command) { known.withLock { $0.registrations[lun] = new } }
+            return reply
         }
     }
+
+    /// The size of the block device, which lags behind a LUN that has grown.
+    public func accessibleByteCount(of lun: LogicalUnitNumber) -> UInt64? { disk(lun)?.byteCount(in: system) }
+
+    /// Makes the kernel and multipath adopt the new size of a LUN.
+    public func rescan(_ lun: LogicalUnitNumber) async throws { try await disk(lun)?.rescan(in: system) }
+
+    /// Closes the block device, so that an administrator can remove it from the host. The next write opens it again.
+    public func closeDevice(of lun: LogicalUnitNumber) { if let disk = disk(lun) { devices.release(disk) } }
 
     /// The list that REPORT LUNS gives (SPC-4 6.33).
     private func reportLUNs() -> SCSIReply {
@@ -134,28 +146,29 @@ public final class KernelTransport: SCSITransport {
         return devices.unregisteredPaths(of: disk)
     }
 
-    /// Registers a key through paths that lack it.
-    ///
-    /// - Parameter key: One that is registered through another path.
-    /// - Returns: The paths that did not have it before.
-    public func register(
-        _ key: ReservationKey, through paths: Set<String>, of lun: LogicalUnitNumber
-    ) async throws(SCSITransportError) -> Set<String> {
-        // The array keeps the key of a path that was only away. This changes nothing, and is refused on the others.
-        try await send(.register(old: key, new: key, persistent: true), through: paths, of: lun)
-        let lacking = paths.intersection(unregisteredPaths(of: lun))
-        try await send(.registerAndIgnore(new: key, persistent: true), through: lacking, of: lun)
-        return lacking.subtracting(unregisteredPaths(of: lun))
-    }
+    /// The last registration that this transport made at each disk, unless it has unregistered since.
+    public var registrations: [LogicalUnitNumber: PathRegistration] { known.withLock(\.registrations).filter { $0.value.key != .none } }
 
-    private func send(_ action: ReservationAction, through paths: Set<String>, of lun: LogicalUnitNumber) async throws(SCSITransportError) {
-        guard var disk = disk(lun) else { return }
-        disk.paths = disk.paths.filter(paths.contains)
-        guard !disk.paths.isEmpty else { return }
-        let command = SCSICommand.reserve(action)
-        let work = DiskWork(disk: disk, command: command, limit: DiskPatience.change, devices: devices)
-        _ = try await Blocking.run("\(command.name) on \(disk.device)", within: DiskPatience.change) { () throws(SCSITransportError) in
-            try work.reply()
+    /// A transport that sends every command through one path.
+    public func through(_ path: String) -> any SCSITransport { SinglePath(name: path, whole: self) }
+
+    private struct SinglePath: SCSITransport {
+        let name: String
+        let whole: KernelTransport
+
+        func execute(
+            _ command: SCSICommand, on lun: LogicalUnitNumber, within limit: Duration
+        ) async throws(SCSITransportError) -> SCSIReply {
+            guard var disk = whole.disk(lun), disk.paths.contains(name) else {
+                throw SCSITransportError(cause: .refused, outcome: .notSent, description: "\(name) is not a path of \(lun).")
+            }
+            disk.paths = [name]
+            let work = DiskWork(disk: disk, command: command, limit: limit, devices: whole.devices)
+            return try await Blocking.run("\(command.name) on \(name)", within: limit) { () throws(SCSITransportError) in try work.reply() }
+        }
+
+        func resetLogicalUnit(_ lun: LogicalUnitNumber, within limit: Duration) async throws(SCSITransportError) {
+            try await whole.resetLogicalUnit(lun, within: limit)
         }
     }
 }

@@ -132,6 +132,9 @@ public struct MappedDevice: Hashable, Sendable {
         // A mirror goes before what it stands on.
         for name in names(beginningWith: prefix) { try await run(["remove", "--deferred", name]) }
     }
+    /// Removes one device. Fails if it is open.
+    public static func remove(_ name: String) async throws(DeviceMapperError) { try await run(["remove", "--retry", name]) }
+
     /// Waits until there is none of them any more.
     public static func awaitRemoval(beginningWith prefix: String, within limit: Duration) async throws {
         let end = ContinuousClock.now + limit

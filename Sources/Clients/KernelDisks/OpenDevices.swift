@@ -8,6 +8,7 @@ final class OpenDevices: Sendable {
     private struct Entry {
         var descriptor: Int32
         var users = 0
+        var isReleased = false
         var lastUse = ContinuousClock.now
     }
     /// By ``KernelDisk/name`` and device: another disk may get the device's name.
@@ -20,8 +21,14 @@ final class OpenDevices: Sendable {
     private static let patience = Duration.seconds(3_600)
 
     /// - Returns: What `body` makes of the descriptor, or of `-errno`.
-    func use<Result>(_ disk: KernelDisk, _ body: (Int32) -> Result) -> Result {
+    func use<Result>(_ disk: KernelDisk, isReadOnly: Bool, _ body: (Int32) -> Result) -> Result {
         let key = disk.name + " " + disk.device
+        // udev ignores readers. Listing the disks must not keep a removed volume open.
+        if isReadOnly, entries.withLock({ $0[key] == nil }) {
+            let descriptor = cblock_open_read_only(disk.device)
+            defer { if descriptor >= 0 { close(descriptor) } }
+            return body(descriptor)
+        }
         let descriptor = entries.withLock { entries in
             if entries[key] == nil {
                 let descriptor = cblock_open(disk.device)
@@ -33,6 +40,12 @@ final class OpenDevices: Sendable {
         }
         defer { if descriptor >= 0 { letGo(key) } }
         return body(descriptor)
+    }
+
+    /// Closes the device of a disk, now or when its last request ends.
+    func release(_ disk: KernelDisk) {
+        entries.withLock { $0[disk.name + " " + disk.device]?.isReleased = true }
+        closeIdleDevices()
     }
 
     /// The one to be asked first comes first.
@@ -55,11 +68,17 @@ final class OpenDevices: Sendable {
     }
 
     private func letGo(_ key: String) {
+        entries.withLock { entries in
+            entries[key]?.users -= 1
+            entries[key]?.lastUse = .now
+        }
+        closeIdleDevices()
+    }
+
+    private func closeIdleDevices() {
         let idle = entries.withLock { entries -> [Int32] in
             let now = ContinuousClock.now
-            entries[key]?.users -= 1
-            entries[key]?.lastUse = now
-            let old = entries.filter { $0.value.users == 0 && now - $0.value.lastUse > Self.patience }
+            let old = entries.filter { $0.value.users == 0 && ($0.value.isReleased || now - $0.value.lastUse > Self.patience) }
             for key in old.keys { entries[key] = nil }
             return old.values.map(\.descriptor)
         }

@@ -87,6 +87,7 @@ public actor HeartbeatAgent {
             timeout.noteRound(took: duration)
             guard await pause(for: max(HeartbeatTiming.interval - duration, .milliseconds(10))) else { return }
         }
+        await disks.close(disk)
     }
 
     private func writeHeartbeat(to volume: HeartbeatAssignment.Volume, timeout: Duration) async throws {

@@ -29,6 +29,9 @@ actor HeartbeatDisks {
         return disk
     }
 
+    /// Closes a volume that needs no heartbeat, so that it can be removed from the host.
+    func close(_ volume: DiskID) { if let disk = disks.removeValue(forKey: volume), dataPath == nil { kernel.closeDevice(of: disk.lun) } }
+
     /// Whether guests can use the volume. After a new login `apus-diskd` holds their requests until the node has quorum.
     func servesGuests(on volume: DiskID) -> Bool {
         dataPath == nil || session?.status.disks.contains { $0.disk == volume && $0.state == .served } == true

@@ -31,6 +31,7 @@ public struct NodeService: NodePart, Service {
     private let notifier: Notifier?
     private let backups: BackupCoordinator?
     private let hypervisorMonitor: HypervisorMonitor
+    private let volumeService: VolumeService
 
     /// - Parameter context: Lets the node be taken into a cluster; nil with a fixed list of nodes.
     /// - Throws: When the state folder cannot be used or QEMU cannot be asked what it offers.
@@ -66,6 +67,7 @@ public struct NodeService: NodePart, Service {
         machineService = try MachineService(
             configuration: configuration, storage: storage, volumes: volumes, registry: registry, peers: peers, host: host, logger: logger
         )
+        volumeService = VolumeService(tools: machineService.tools, access: volumes)
         dataPath?.tell { [gate = machineService.tools.gate] in gate.changes.put(()) }
         guard let context, let volumes else {
             cluster = FixedNodes(configuration: configuration)
@@ -89,7 +91,7 @@ public struct NodeService: NodePart, Service {
     }
 
     /// What answers for it.
-    public var parts: NodeParts { NodeParts(machines: machineService, cluster: cluster, service: self) }
+    public var parts: NodeParts { NodeParts(machines: machineService, cluster: cluster, service: self, volumes: volumeService) }
 
     /// Knows who may sign in at the console; nil with a fixed list of nodes, which has no users.
     public var signInAuthority: (any SignInAuthority)? { membershipService }
@@ -110,6 +112,7 @@ public struct NodeService: NodePart, Service {
                     group.addTask { await notifier?.run() }
                     group.addTask { await backups?.run() }
                     group.addTask { await hypervisorMonitor.run() }
+                    group.addTask { await volumeService.endInterruptedTransfers() }
                     await group.waitForAll()
                 }
             }

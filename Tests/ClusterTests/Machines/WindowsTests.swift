@@ -61,6 +61,11 @@ struct WindowsTests {
             #expect(try await machine.run(Self.readSpace, on: node).hasPrefix("80010000003e00000000"))
         }
 
+        // After a drain the TPM must write to the new volume.
+        try await stage.lab.makeVolume(lun: 3, label: "csv2")
+        #expect(try await client.drainVolume(DrainVolumeRequest(volume: "csv1")).extents.isEmpty)
+        _ = try await client.resumeVolume(VolumeRequest(volume: "csv1"))
+
         // What it was told just before the end counts, too.
         let second = Self.defineSpace.replacing("\\x50\\x00\\x01", with: "\\x50\\x00\\x02")
         #expect(try await machine.run(second, on: n2).hasPrefix("80020000001300000000"))

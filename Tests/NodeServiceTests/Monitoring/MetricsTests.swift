@@ -53,6 +53,7 @@ struct MetricsTests {
                     freeByteCount: nil, extents: []),
             ])
         metrics.cluster?.backups = [web: WallTime(milliseconds: 90_500)]
+        metrics.cluster?.disks?[0].extentLimit = VolumeLimits.extentCount
         return metrics
     }
 

@@ -105,9 +105,9 @@ struct PartitionTableTests {
         var table = Self.table(blockByteCount: 512)
         #expect(table.isClusterSharedVolume)
         table.partitions.append(
-            .init(slot: 1_500, type: VolumeLayout.extentType, id: UUID(), firstBlock: 100_000, lastBlock: 100_001, name: "x"))
+            .init(slot: 8_000, type: VolumeLayout.extentType, id: UUID(), firstBlock: 100_000, lastBlock: 100_001, name: "x"))
         #expect(!table.isClusterSharedVolume)
-        table.partitions.removeAll { $0.slot == 1_500 }
+        table.partitions.removeAll { $0.slot == 8_000 }
         table.partitions[0].firstBlock += 1
         #expect(!table.isClusterSharedVolume)
     }

@@ -212,16 +212,4 @@ struct VolumeTests {
         await #expect(throws: VolumeError.self) { try await ClusterSharedVolume.initialize(disk, label: "csv1", cluster: "a\u{7}") }
         await #expect(throws: VolumeError.notAVolume(disk.id, content: "nothing")) { try await ClusterSharedVolume.open(disk) }
     }
-
-    @Test("A disk that grew is a volume whose backup has to move")
-    func grown() async throws {
-        let (target, volume) = try await Self.make()
-        target.edit { $0.bytes += [UInt8](repeating: 0, count: 32 << 20) }
-        let disk = try await SharedDisk.attach(lunOne, of: target)
-        let again = try await ClusterSharedVolume.open(disk)
-        #expect(again.id == volume.id)
-        #expect(try await !again.repair().isEmpty)
-        #expect(try await again.freeByteCount() == 46 << 20)
-        #expect(try await again.repair() == [])
-    }
 }

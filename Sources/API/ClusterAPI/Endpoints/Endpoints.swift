@@ -457,7 +457,7 @@ public enum Endpoints {
             validationReport.description, keptReports.description, fetchReports.description, probe.description, probeFree.description,
             prepareJoin.description, deliverMembership.description, activateMembership.description, joinState.description,
             abortJoin.description,
-        ] + ofBackups + ofNetworks
+        ] + ofBackups + ofNetworks + ofVolumes
 }
 
 /// The body of ``Endpoints/stopMachine``.

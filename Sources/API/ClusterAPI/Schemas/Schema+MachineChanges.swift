@@ -84,6 +84,12 @@ extension RoomOrder: Described {
                 ]),
             .enumCase("removeImage", [Schema.property("name", ImageName.self)]),
             .enumCase("discard", [.init("machine", .uuid)]),
+            .enumCase("grow", [Schema.property("disk", DiskID.self)]),
+            .enumCase("moveOwnership", [.init("machine", .uuid), .init("volume", .text())]),
+            .enumCase(
+                "beginTransfer",
+                [.init("id", .uuid), Schema.property("node", NodeID.self), .init("subject", .transferSubject), .init("volume", .text())]),
+            .enumCase("endTransfer", [.init("id", .uuid)]),
         ])
     }
 }

@@ -60,6 +60,8 @@ extension SharedDiskStatus: Described {
     public static var notes: [String: Note] {
         [
             "freeByteCount": "only of a Cluster Shared Volume",
+            "grownByteCount": "the size of the LUN, if it has grown and byteCount has not followed yet",
+            "deletedExtents": "the extents that belong to deleted VMs", "extentLimit": "how many extents the volume can hold",
             "deletedByteCount": "held by deleted machines, and free as soon as somebody needs it",
         ]
     }

@@ -20,6 +20,11 @@ int cblock_open(const char *path) {
     return descriptor < 0 ? -errno : descriptor;
 }
 
+int cblock_open_read_only(const char *path) {
+    int descriptor = open(path, O_RDONLY | O_DIRECT | O_CLOEXEC);
+    return descriptor < 0 ? -errno : descriptor;
+}
+
 int cblock_scsi(int descriptor, const uint8_t *command, uint8_t command_length, enum cblock_direction direction, void *data, uint32_t length,
                 uint32_t milliseconds, struct cblock_answer *answer) {
     memset(answer, 0, sizeof *answer);

@@ -50,6 +50,14 @@ extension DiskAttachment {
         }
     }
 
+    /// The block node of the UEFI variables.
+    public static let firmwareVariablesNode = "firmware-variables"
+
+    /// The block nodes of the UEFI variables, from the protocol upwards: JSON.
+    public var firmwareVariablesOptions: [String] {
+        blockNodes(node: Self.firmwareVariablesNode, secretID: nil, byteCount: UEFIFirmware().variablesByteCount).map(\.json)
+    }
+
     /// What a thin disk's image is read from, as QEMU knows it.
     public static func fileNode(of node: String) -> String { node + "-file" }
 

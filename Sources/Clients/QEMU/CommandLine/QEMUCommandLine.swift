@@ -249,7 +249,7 @@ private struct Builder {
             add(blockNode: ["driver": "file", "node-name": "firmware-code-file", "filename": .text(code), "read-only": true])
             add(blockNode: ["driver": "raw", "node-name": "firmware-code", "file": "firmware-code-file", "read-only": true])
             // The extent is rounded up to whole MiB; the flash chip is not.
-            add(variables, node: "firmware-variables", byteCount: host.uefi.variablesByteCount)
+            add(variables, node: DiskAttachment.firmwareVariablesNode, byteCount: host.uefi.variablesByteCount)
         case .kernel(let path, let initrd, let commandLine):
             // Each of these takes its argument as it stands, commas and all.
             add("-kernel", path)

@@ -24,7 +24,8 @@ public struct MachineTPM: Hashable, Sendable {
     /// As Debian's package `swtpm` installs it.
     public static let program = "/usr/bin/swtpm"
     private static let stateNode = "tpm-state"
-    private static let extentNode = "tpm-extent"
+    /// The storage daemon's block node for the extent of the UEFI variables.
+    public static let extentNode = "tpm-extent"
     static func stateFile(in folder: MachineFolder) -> String { folder.file("tpm-state") }
     /// What a machine that arrives brings; gone once that is on the volume. As large as the extent.
     public static func arrivedState(in folder: MachineFolder) -> String { folder.file("tpm-arrived") }

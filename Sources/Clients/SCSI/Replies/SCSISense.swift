@@ -48,6 +48,9 @@ public struct SCSISense: Hashable, Sendable, CustomStringConvertible {
     /// The target has no logical unit of this number, or no longer: 25h/00h, LOGICAL UNIT NOT SUPPORTED (SPC-4, table 56).
     public var isUnitGone: Bool { key == .illegalRequest && code == 0x2500 }
 
+    /// The array cannot store another registration: 55h/04h, or the more general 55h/02h and 55h/03h.
+    public var isRegistrationTableFull: Bool { (0x5502...0x5504).contains(code) }
+
     /// The logical unit was reset or powered on, or commands were cleared by another initiator.
     public var isReset: Bool { key == .unitAttention && (code >> 8 == 0x29 || code >> 8 == 0x2f) }
 

@@ -77,7 +77,10 @@ public actor PersistentReservations {
     ) async throws(ReservationError) {
         do throws(ReservationError) {
             return try await change(action(survivePowerLoss), until: deadline)
-        } catch .refused(_, _, .checkCondition, let sense?) where survivePowerLoss && sense.key == .illegalRequest {
+        } catch .refused(_, _, .checkCondition, let sense?)
+            where survivePowerLoss && sense.key == .illegalRequest && !sense.isRegistrationTableFull && !sense.isUnitGone
+        {
+            // A registration without APTPL switches it off for all nodes, so no other error may lead here.
             survivePowerLoss = false
         }
         try await change(action(false), until: deadline)

@@ -27,6 +27,9 @@ public enum ReservationError: Error, Hashable, CustomStringConvertible {
             "\(command) on \(disk) was interrupted (\(last)); whether it was done has to be read from the disk."
         case .notReady(let disk, let command, let last):
             "\(disk) was not ready for \(command) in time; its last answer was \(last). Check the storage array."
+        case .refused(let disk, let command, _, let sense?) where sense.isRegistrationTableFull:
+            "\(command) on \(disk) failed: the array's registration table is full (\(sense)). Each path of each node needs one entry. "
+                + "Reduce the number of paths, or raise the limit on the array."
         case .refused(let disk, let command, let status, let sense):
             "\(command) on \(disk) failed: \(status)\(sense.map { " (\($0))" } ?? ""). Check the storage array's log."
         case .malformed(let disk, let error): "\(disk): \(error)"

@@ -19,6 +19,16 @@ public protocol SCSITransport: Sendable {
     /// Returns when the target has answered. The answer is a barrier: no command that reached the target before can change the medium
     /// after it. Commands of this transport that the reset ended fail with ``SCSITransportError/Cause/reset``.
     func resetLogicalUnit(_ lun: LogicalUnitNumber, within limit: Duration) async throws(SCSITransportError)
+
+    /// How many bytes of a logical unit this transport can read and write; nil for all of them.
+    ///
+    /// A kernel block device keeps its old size after the LUN has grown.
+    func accessibleByteCount(of lun: LogicalUnitNumber) -> UInt64?
+}
+
+extension SCSITransport {
+    /// A transport that sends commands directly to the target has no size limit of its own.
+    public func accessibleByteCount(of lun: LogicalUnitNumber) -> UInt64? { nil }
 }
 
 /// No answer to a command.

@@ -66,7 +66,7 @@ struct DiskInspection: Sendable {
             return DiskInspection(content: .damaged("a \(overwritten) was written over it"))
         }
         var defects = copies.defects + slots.defects
-        if !head.starts(with: table.encoded().protectiveMBR) { defects.append("the protective MBR is missing") }
+        if !head.starts(with: table.protectiveMBR()) { defects.append("the protective MBR is missing") }
         if header.state == .preparing { defects.append("initialising it was interrupted") }
         return DiskInspection(
             content: .clusterSharedVolume(id: header.id, label: header.label), table: table, header: header, defects: defects)
@@ -76,6 +76,7 @@ struct DiskInspection: Sendable {
         head: [UInt8], tail: [UInt8], copies: PartitionTableCopies, slots: VolumeHeaderSlots, _ disk: SharedDisk
     ) -> DiskContent {
         if slots.header?.state == .complete {
+            if copies.primary == .truncated { return .damaged("the volume is larger than the disk that this node sees") }
             return .damaged("both partition tables are unreadable, although it has the header of a Cluster Shared Volume")
         }
         // Initialising got as far as the header and not as far as a table: it was empty then, and nobody has used it since.

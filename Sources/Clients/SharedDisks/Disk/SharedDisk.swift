@@ -13,7 +13,10 @@ public struct SharedDisk: Sendable {
     public let vendor: String
     public let product: String
     public let serial: String
+    /// The part of the LUN that this transport can access.
     public let capacity: ReadCapacity
+    /// The size that the array reports. It exceeds ``byteCount`` until the host has rescanned a LUN that has grown.
+    public let arrayByteCount: UInt64
     public let limits: BlockLimits
     /// For one command, its repetitions included.
     public var commandLimit = DiskPatience.question
@@ -54,10 +57,15 @@ public struct SharedDisk: Sendable {
         if pages.contains(.blockLimits) {
             limits = try unit.parse(BlockLimits.init, try await unit.run(.inquiry(page: .blockLimits), until: deadline))
         }
-        let capacity = try unit.parse(ReadCapacity.init, try await unit.run(.readCapacity16, until: deadline))
+        var capacity = try unit.parse(ReadCapacity.init, try await unit.run(.readCapacity16, until: deadline))
+        let arrayByteCount = capacity.blockCount * UInt64(capacity.blockByteCount)
+        if let accessible = transport.accessibleByteCount(of: lun) {
+            capacity.blockCount = min(accessible, arrayByteCount) / UInt64(capacity.blockByteCount)
+        }
         guard let id = DiskID(inquiry: inquiry, serial: serial, designators: designators) else { throw .noIdentity(unit.name) }
         return SharedDisk(
             transport: transport, lun: lun, id: id, vendor: inquiry.vendor, product: inquiry.product, serial: serial, capacity: capacity,
+            arrayByteCount: arrayByteCount,
             limits: limits)
     }
 

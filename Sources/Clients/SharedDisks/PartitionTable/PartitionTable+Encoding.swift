@@ -24,9 +24,9 @@ extension PartitionTable {
     }
 
     private func encodedEntries() -> [UInt8] {
-        var bytes = [UInt8](repeating: 0, count: Self.entryCount * Self.entryByteCount)
+        var bytes = [UInt8](repeating: 0, count: entryCount * Self.entryByteCount)
         for partition in partitions {
-            precondition((0..<Self.entryCount).contains(partition.slot), "slot \(partition.slot)")
+            precondition((0..<Self.largeEntryCount).contains(partition.slot), "slot \(partition.slot)")
             var entry = partition.type.guidBytes + partition.id.guidBytes
             entry.append(littleEndian: partition.firstBlock)
             entry.append(littleEndian: partition.lastBlock)
@@ -50,7 +50,7 @@ extension PartitionTable {
         for number in [block, other, firstUsableBlock, lastUsableBlock] { bytes.append(littleEndian: number) }
         bytes += diskID.guidBytes
         bytes.append(littleEndian: entries)
-        for number in [UInt32(Self.entryCount), UInt32(Self.entryByteCount), entryChecksum] { bytes.append(littleEndian: number) }
+        for number in [UInt32(entryCount), UInt32(Self.entryByteCount), entryChecksum] { bytes.append(littleEndian: number) }
         var checksum: [UInt8] = []
         checksum.append(littleEndian: CRC32.checksum(bytes))
         bytes.replaceSubrange(16..<20, with: checksum)
@@ -58,7 +58,7 @@ extension PartitionTable {
     }
 
     /// One entry of type EEh over the whole disk, so that tools which know only MBR see no free space (UEFI 5.2.3).
-    private func protectiveMBR() -> [UInt8] {
+    func protectiveMBR() -> [UInt8] {
         var bytes = [UInt8](repeating: 0, count: blockByteCount)
         var entry: [UInt8] = [0x00, 0x00, 0x02, 0x00, 0xee, 0xff, 0xff, 0xff]
         entry.append(littleEndian: 1 as UInt32)

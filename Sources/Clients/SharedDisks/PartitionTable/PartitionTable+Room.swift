@@ -18,15 +18,16 @@ extension PartitionTable {
 
     /// Enters extents that are missing, and gives those that are there the names that they have now. One whose blocks another entry has is
     /// left out: a table must not contradict itself.
-    mutating func add(_ extents: [NamedExtent]) {
+    mutating func add(_ extents: [NamedExtent], extentLimit: Int = VolumeLimits.legacyExtentCount) {
+        let indices = Dictionary(partitions.enumerated().map { ($1.firstBlock, $0) }) { first, _ in first }
         for named in extents {
             let run = blocks(of: named.extent)
-            if let known = partitions.firstIndex(where: { $0.firstBlock == run.lowerBound && $0.lastBlock == run.upperBound }) {
+            if let known = indices[run.lowerBound], partitions[known].lastBlock == run.upperBound {
                 if partitions[known].type == VolumeLayout.extentType { partitions[known].name = named.name }
                 continue
             }
             guard !partitions.contains(where: { $0.firstBlock <= run.upperBound && run.lowerBound <= $0.lastBlock }),
-                run.upperBound <= lastUsableBlock, let slot = freeSlot
+                run.upperBound <= lastUsableBlock, let slot = freeSlot(upTo: extentLimit)
             else { continue }
             enter(named.name, run, slot)
         }
@@ -37,14 +38,15 @@ extension PartitionTable {
     /// - Parameter given: What machines have by the configuration, also where this table does not say so. Nil where the table is all there
     ///   is: a name can then be there only once, because it is all by which its owner is known.
     mutating func take(
-        _ requests: [RoomRequest], besides given: [NamedExtent]?, on disk: DiskID, volume: String
+        _ requests: [RoomRequest], besides given: [NamedExtent]?, on disk: DiskID, volume: String,
+        extentLimit: Int = VolumeLimits.legacyExtentCount
     ) throws(VolumeError) -> [NamedExtent] {
         var taken: [NamedExtent] = []
         for request in requests {
             if given == nil, partitions.contains(where: { $0.name == request.name }) {
                 throw .duplicateExtent(request.name, volume: volume)
             }
-            guard let slot = freeSlot else { throw .tooManyExtents(volume: volume) }
+            guard let slot = freeSlot(upTo: extentLimit) else { throw .tooManyExtents(volume: volume) }
             let free = alignedFreeRuns(besides: given ?? [])
             guard let run = firstFit(byteCount: request.byteCount, in: free) else {
                 throw .noRoom(
@@ -63,9 +65,9 @@ extension PartitionTable {
 
     var freeByteCount: UInt64 { alignedFreeRuns(besides: []).reduce(0) { $0 + byteCount(of: $1) } }
 
-    private var freeSlot: Int? {
+    private func freeSlot(upTo last: Int) -> Int? {
         let used = Set(partitions.map(\.slot))
-        return (0..<Self.entryCount).first { !used.contains($0) }
+        return (0...last).first { !used.contains($0) }
     }
 
     private mutating func enter(_ name: String, _ run: ClosedRange<UInt64>, _ slot: Int) {

@@ -1,3 +1,4 @@
+import ClusterModel
 import Foundation
 import SCSI
 
@@ -30,15 +31,17 @@ public struct PartitionTable: Hashable, Sendable {
 
     /// What an entry has room for, in UTF-16 units.
     public static let nameLimit = 36
-    /// How many entries our tables have: 128 KiB of them.
-    public static let entryCount = 1_024
+    /// The number of entries of a table that every release can read.
+    static let smallEntryCount = VolumeLimits.legacyExtentCount + 1
+    /// The number of entries of a table that has outgrown the small size. They fill the reserved space at each end.
+    static let largeEntryCount = VolumeLimits.extentCount + 1
     static let entryByteCount = 128
     /// At both ends of the disk: MBR, header and entries, and room besides.
     static let reservedByteCount: UInt64 = 1 << 20
 
     public var diskID: UUID
     public var blockByteCount: Int
-    /// Of the whole disk.
+    /// The size that the table describes; its backup is in the last block. The disk can be larger.
     public var blockCount: UInt64
     /// In ascending order of slots.
     public var partitions: [Partition]
@@ -50,7 +53,9 @@ public struct PartitionTable: Hashable, Sendable {
         self.partitions = partitions
     }
 
-    var entryBlockCount: UInt64 { UInt64(Self.entryCount * Self.entryByteCount / blockByteCount) }
+    var byteCount: UInt64 { blockCount * UInt64(blockByteCount) }
+    var entryCount: Int { partitions.contains { $0.slot >= Self.smallEntryCount } ? Self.largeEntryCount : Self.smallEntryCount }
+    var entryBlockCount: UInt64 { UInt64(entryCount * Self.entryByteCount / blockByteCount) }
     /// Everything starts on a whole MiB.
     var firstUsableBlock: UInt64 { Self.reservedByteCount / UInt64(blockByteCount) }
     var lastUsableBlock: UInt64 {
@@ -64,7 +69,7 @@ public struct PartitionTable: Hashable, Sendable {
         var runs: [ClosedRange<UInt64>] = []
         var next = firstUsableBlock
         let taken = partitions.map { $0.firstBlock...$0.lastBlock } + given
-        for run in taken.sorted(by: { $0.lowerBound < $1.lowerBound }) {
+        for run in taken.sorted(by: { $0.lowerBound < $1.lowerBound }) where run.lowerBound <= lastUsableBlock {
             if run.lowerBound > next { runs.append(next...run.lowerBound - 1) }
             next = max(next, run.upperBound + 1)
         }

@@ -8,6 +8,9 @@ struct PartitionTableCopies: Sendable {
         case damaged(String)
         case valid(PartitionTable)
 
+        /// The table describes a disk that is larger than this one.
+        static let truncated = Copy.damaged("it describes a larger disk")
+
         var table: PartitionTable? { if case .valid(let table) = self { table } else { nil } }
     }
     var primary: Copy
@@ -35,17 +38,26 @@ struct PartitionTableCopies: Sendable {
 extension SharedDisk {
     /// Reads both copies. `head` holds the first bytes of the disk, `tail` the last; entries outside of them are read.
     func partitionTableCopies(head: [UInt8], tail: [UInt8]) async throws(SharedDiskError) -> PartitionTableCopies {
-        let last = capacity.blockCount - 1
+        let primary = head[blockByteCount..<2 * blockByteCount]
+        var last = capacity.blockCount - 1
+        // The primary header locates the backup, which stays in place when the LUN grows. A damaged header is reported below.
+        if let header = try? PartitionTableHeader(parsing: primary, at: 1, blockCount: .max) {
+            // The last block of this disk then holds an outdated backup or a guest's data.
+            guard header.otherCopy <= last else { return PartitionTableCopies(primary: .truncated, backup: .truncated) }
+            if (header.otherCopy + 1) * UInt64(blockByteCount) >= VolumeLayout.smallestDisk { last = header.otherCopy }
+        }
+        var backup = tail.suffix(blockByteCount)
+        if last < capacity.blockCount - 1 { backup = try await read(byteOffset: last * UInt64(blockByteCount), count: blockByteCount)[...] }
         return PartitionTableCopies(
-            primary: try await partitionTable(headerBlock: 1, header: head[blockByteCount..<2 * blockByteCount]),
-            backup: try await partitionTable(headerBlock: last, header: tail.suffix(blockByteCount)))
+            primary: try await partitionTable(headerBlock: 1, header: primary, blockCount: last + 1),
+            backup: try await partitionTable(headerBlock: last, header: backup, blockCount: last + 1))
     }
 
     private func partitionTable(
-        headerBlock: UInt64, header bytes: ArraySlice<UInt8>
+        headerBlock: UInt64, header bytes: ArraySlice<UInt8>, blockCount: UInt64
     ) async throws(SharedDiskError) -> PartitionTableCopies.Copy {
         do {
-            guard let header = try PartitionTableHeader(parsing: bytes, at: headerBlock, blockCount: capacity.blockCount) else {
+            guard let header = try PartitionTableHeader(parsing: bytes, at: headerBlock, blockCount: blockCount) else {
                 return .absent
             }
             let count = (header.entriesByteCount + blockByteCount - 1) / blockByteCount * blockByteCount
@@ -56,7 +68,7 @@ extension SharedDisk {
             let entries = try await read(byteOffset: header.entriesBlock * block, count: count)
             return .valid(
                 try PartitionTable(
-                    header: header, entries: entries[...], blockByteCount: blockByteCount, blockCount: capacity.blockCount))
+                    header: header, entries: entries[...], blockByteCount: blockByteCount, blockCount: blockCount))
         } catch let error as MalformedData {
             return .damaged(error.problem)
         } catch let error as SharedDiskError {
@@ -81,6 +93,6 @@ extension SharedDisk {
 
     func writeBackup(_ image: PartitionTable.Image, _ table: PartitionTable) async throws(SharedDiskError) {
         try await write(byteOffset: table.backupEntriesBlock * UInt64(blockByteCount), bytes: image.entries, durable: true)
-        try await write(byteOffset: (capacity.blockCount - 1) * UInt64(blockByteCount), bytes: image.backupHeader, durable: true)
+        try await write(byteOffset: (table.blockCount - 1) * UInt64(blockByteCount), bytes: image.backupHeader, durable: true)
     }
 }

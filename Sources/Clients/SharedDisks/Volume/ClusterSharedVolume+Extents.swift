@@ -21,7 +21,10 @@ public struct VolumeUse: Hashable, Sendable {
     public var extents: [NamedExtent]
     /// Indices of ownership slots.
     public var slots: Set<Int>
-    public init(extents: [NamedExtent], slots: Set<Int>) {
+    /// The number of extents that all nodes can read from one volume.
+    public var extentLimit: Int
+    public init(extents: [NamedExtent], slots: Set<Int>, extentLimit: Int = VolumeLimits.legacyExtentCount) {
+        self.extentLimit = extentLimit
         self.extents = extents
         self.slots = slots
     }
@@ -71,9 +74,7 @@ extension ClusterSharedVolume {
             let use = try await use()
             let before = try await self.volume().table
             var table = before
-            // What a coordinator before this one did not get to writing.
-            table.add(use?.extents ?? [])
-            let extents = try table.take(requests, besides: use?.extents, on: self.disk.id, volume: self.label)
+            let extents = try self.take(requests, besides: use, from: &table)
             let (slot, copies, epoch) = try await self.freeSlot(for: vmID, besides: use?.slots)
             let allotment = Allotment(
                 extents: extents, slot: slot, record: OwnershipRecord(vmID: vmID, owner: owner, epoch: epoch + 1))
@@ -96,13 +97,21 @@ extension ClusterSharedVolume {
             let use = try await use()
             let before = try await self.volume().table
             var table = before
-            table.add(use?.extents ?? [])
-            let extents = try table.take(requests, besides: use?.extents, on: self.disk.id, volume: self.label)
+            let extents = try self.take(requests, besides: use, from: &table)
             try await commit(extents)
             // If this fails, whoever gives room the next time writes it.
             if table != before { try await self.disk.write(table) }
             return extents
         }
+    }
+
+    private nonisolated func take(
+        _ requests: [RoomRequest], besides use: VolumeUse?, from table: inout PartitionTable
+    ) throws(VolumeError) -> [NamedExtent] {
+        let limit = use?.extentLimit ?? VolumeLimits.legacyExtentCount
+        // A previous coordinator may have committed extents without writing them.
+        table.add(use?.extents ?? [], extentLimit: limit)
+        return try table.take(requests, besides: use?.extents, on: disk.id, volume: label, extentLimit: limit)
     }
 
     /// Coordinator only: names extents as they are called now.

@@ -40,6 +40,29 @@ extension ClusterSharedVolume {
         throw .noFreeSlot(volume: label)
     }
 
+    /// Coordinator only: stores the record of a VM that moves here from another volume. The record keeps its epoch.
+    ///
+    /// - Parameters:
+    ///   - record: The current ownership record.
+    ///   - use: Reads the slots that the configuration has allocated.
+    ///   - commit: Records the slot in the configuration. If the write after it fails, the owner of the VM restores the record.
+    public func adopt(
+        _ record: OwnershipRecord, besides use: @Sendable () async throws -> VolumeUse?,
+        commit: @Sendable (OwnershipSlot) async throws -> Void
+    ) async throws {
+        try await gate.run { () async throws in
+            let allocated = try await use()?.slots ?? []
+            for (index, copies) in try await self.allCopies().enumerated() where !allocated.contains(index) {
+                // The epoch of a slot must only rise.
+                guard case .free(let epoch) = copies.meaning, epoch < record.epoch else { continue }
+                let slot = OwnershipSlot(disk: self.disk.id, index: index)
+                try await commit(slot)
+                return try await self.put(.owned(record), copies: copies, in: slot, within: DiskPatience.change)
+            }
+            throw VolumeError.noFreeSlot(volume: self.label)
+        }
+    }
+
     /// The machine whose record is in a slot; nil when it is free, or cannot be read.
     func owner(of slot: OwnershipSlot) async throws(VolumeError) -> UUID? {
         if case .owned(let record) = try await copies(slot).meaning { record.vmID } else { nil }

@@ -77,6 +77,28 @@ public actor ClusterSharedVolume {
         }
     }
 
+    /// Coordinator only: extends the volume to the size of its disk. After a crash at any point it has the old or the new size.
+    ///
+    /// - Returns: Whether the volume has grown.
+    @discardableResult
+    public func grow() async throws(VolumeError) -> Bool {
+        // The new backup can overlap the old one, so the primary table must be intact.
+        try await repair()
+        let disk = disk.patient
+        return try await gate.run { () throws(VolumeError) in
+            var table = try await self.volume().table
+            guard table.blockCount < disk.capacity.blockCount else { return false }
+            table.blockCount = disk.capacity.blockCount
+            let image = table.encoded()
+            do throws(SharedDiskError) {
+                try await disk.writeBackup(image, table)
+                // The entries are unchanged, so the single block of the header commits the new size.
+                try await disk.writePrimary(image)
+            } catch { throw .disk(error) }
+            return true
+        }
+    }
+
     // MARK: Reading
 
     struct Found: Sendable {

@@ -41,7 +41,7 @@ public enum VolumeError: Error, Hashable, CustomStringConvertible {
         case .duplicateExtent(let name, let volume): "\(volume) has an extent \(name) already."
         case .noRoom(let volume, let asked, let largest, let free):
             "\(volume) has no room for \(size(asked)): the largest free run is \(size(largest)), \(size(free)) are free in all."
-        case .tooManyExtents(let volume): "\(volume) has as many extents as its table holds (\(PartitionTable.entryCount - 1))."
+        case .tooManyExtents(let volume): "The extent table of volume \(volume) is full. Move disks to another volume: apus vm move-disks"
         case .wrongDisk(let slot, let volume): "Ownership slot \(slot.index) belongs to \(slot.disk), not to \(volume)."
         case .noSuchSlot(let slot): "\(slot.disk) has no ownership slot \(slot.index)."
         case .noFreeSlot(let volume): "\(volume) has no free ownership slot: all \(VolumeLayout.ownershipSlotCount) are taken."

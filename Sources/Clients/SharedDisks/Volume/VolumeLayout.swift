@@ -3,7 +3,7 @@ import Foundation
 
 /// Where things are on a Cluster Shared Volume.
 ///
-///     block 0, 1, 2...     protective MBR, primary GPT header, 1,024 entries
+///     block 0, 1, 2...     protective MBR, primary GPT header, 1,024 or 8,000 entries
 ///     1 MiB                partition "apus-metadata", 16 MiB:
 ///       + 0, + 4 KiB         two slots of the volume header
 ///       + 1 MiB              ownership records: 1,024 slots, two copies each, 4 KiB apart
@@ -55,7 +55,7 @@ extension PartitionTable {
             $0.type == VolumeLayout.metadataType && $0.firstBlock == metadata.lowerBound && $0.lastBlock == metadata.upperBound
         }
             && partitions.allSatisfy {
-                $0.slot < Self.entryCount && $0.firstBlock >= firstUsableBlock && $0.lastBlock <= lastUsableBlock
+                $0.slot < Self.largeEntryCount && $0.firstBlock >= firstUsableBlock && $0.lastBlock <= lastUsableBlock
             }
     }
 }

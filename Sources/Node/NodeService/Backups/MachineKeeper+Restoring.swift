@@ -142,7 +142,7 @@ extension LocalMachine {
             let job = jobs.first { $0.id == origin }
             if job == nil {
                 // Refused as long as the disk reads there.
-                if try await removeUnused(of: [origin]).isEmpty { continue }
+                if try await monitor.removeUnused(of: [origin]).isEmpty { continue }
                 try await monitor.execute(.blockStream(id: origin, into: thin.node))
             } else if job?.status == .paused {
                 do throws(QMPError) {

@@ -17,6 +17,7 @@ package struct MachineService: MachinePart {
     let verifier: BackupVerifier
     let fileRestorer: FileRestorer
     let checker: RepositoryChecker
+    let volumeMonitor: VolumeMonitor
     let follower: ClusterFollower
     let loads: ClusterLoads
     let earlyDiscards = EarlyDiscards()
@@ -42,6 +43,7 @@ package struct MachineService: MachinePart {
         verifier = BackupVerifier(tools: tools)
         fileRestorer = FileRestorer(tools: tools)
         checker = RepositoryChecker(tools: tools)
+        volumeMonitor = VolumeMonitor(tools: tools)
         follower = ClusterFollower(tools: tools, volumes: volumes, maker: maker, images: images)
         loads = ClusterLoads(tools: tools)
         // Before anybody can ask: a node that does not know yet what it received must not say that it knows nothing of it.
@@ -65,6 +67,7 @@ package struct MachineService: MachinePart {
             group.addTask { await loads.measureForever() }
             group.addTask { await verifier.clearAway() }
             group.addTask { await networks.run() }
+            group.addTask { await volumeMonitor.run() }
             group.addTask { _ = await roster.askAll { await $0.endInterruptedBackup() } }
             await group.waitForAll()
         }

@@ -193,10 +193,16 @@ extension NodeMetrics.Cluster {
         text.add(
             .gauge, "apus_disk_free_bytes", "Room of a volume that no machine has.",
             disks.compactMap { disk in disk.freeByteCount.map { (labels(disk), Double($0)) } })
+        text.add(
+            .gauge, "apus_disk_extents", "Allocated extents of a volume.",
+            disks.filter { $0.extentLimit != nil }.map { (labels($0), Double($0.extents.count)) })
+        text.add(
+            .gauge, "apus_disk_extents_limit", "Maximum number of extents of a volume.",
+            disks.compactMap { disk in disk.extentLimit.map { (labels(disk), Double($0)) } })
     }
 }
 
 extension DiskContent {
     /// What operators call it; nil for anything but a Cluster Shared Volume.
-    fileprivate var volume: String? { if case .clusterSharedVolume(_, let label) = self { label } else { nil } }
+    var volume: String? { if case .clusterSharedVolume(_, let label) = self { label } else { nil } }
 }

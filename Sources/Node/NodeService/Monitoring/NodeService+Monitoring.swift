@@ -26,7 +26,7 @@ extension NodeService: MonitoringOperations {
             await disksSeen.renew(after: .seconds(60)) { [storage] _ in try? await storage.inventory() }
             metrics.cluster = .init(
                 report: report, machines: state?.machines.mapValues(\.desired) ?? [:], backups: state?.lastBackups ?? [:],
-                disks: await disksSeen.known)
+                disks: await disksSeen.known?.map { state?.annotated($0) ?? $0 })
         }
         return metrics.page
     }

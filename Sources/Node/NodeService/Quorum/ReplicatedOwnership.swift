@@ -38,6 +38,11 @@ struct ReplicatedOwnership: MachineRegistry {
     // MARK: Reading
 
     func read(_ machine: VirtualMachine) async throws -> OwnershipRecord {
+        var machine = machine
+        // A drain may have moved the record while this node was away.
+        if let current = await engine.view?.state.machines[machine.name]?.machine, current.definition.id == machine.definition.id {
+            machine.ownershipSlot = current.ownershipSlot
+        }
         // The disk first: the log is written before it, so what is read of the log afterwards is not older.
         let disk = try await storage.findOwnership(machine.ownershipSlot, of: machine.definition.id)
         let end = ContinuousClock.now + Self.skew
@@ -231,8 +236,9 @@ struct ReplicatedOwnership: MachineRegistry {
     // MARK: Existence
 
     func use(of disk: DiskID, besides machine: UUID) async throws -> VolumeUse? {
-        let room = try await currentState().room(on: disk, besides: machine)
-        return VolumeUse(extents: room.extents, slots: room.slots)
+        let state = try await currentState()
+        let room = state.room(on: disk, besides: machine)
+        return VolumeUse(extents: room.extents, slots: room.slots, extentLimit: state.extentLimit)
     }
 
     func add(_ machine: VirtualMachine, _ record: OwnershipRecord) async throws {

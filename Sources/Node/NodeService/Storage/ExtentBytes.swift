@@ -7,6 +7,11 @@ import SharedDisks
 struct StoredBytes: ImageBytes {
     let disk: SharedDisk
     let export: DataPathExport
+    /// Whether a cancelled task waits for its write in progress.
+    var finishesWrites = false
+
+    /// For space that is released after a cancellation: a late write would land in the data of its next user.
+    var finishingWrites: StoredBytes { StoredBytes(disk: disk, export: export, finishesWrites: true) }
 
     var byteCount: UInt64 { export.byteCount }
     var blockByteCount: Int { disk.blockByteCount }
@@ -20,7 +25,8 @@ struct StoredBytes: ImageBytes {
         var written = 0
         for place in export.places(at: offset, count: bytes.count) {
             let part = place.count == bytes.count ? bytes : Array(bytes[written..<written + place.count])
-            try await disk.write(byteOffset: place.offset, bytes: part, durable: false)
+            let send = { @Sendable () async throws in try await disk.write(byteOffset: place.offset, bytes: part, durable: false) }
+            if finishesWrites { try await toItsEnd(send) } else { try await send() }
             written += place.count
         }
     }

@@ -149,6 +149,17 @@ final class KernelDiskPath: DiskPath {
         return busy
     }
 
+    /// Stops using a disk that has left the cluster. Devices of ejected images and detached disks can still refer to it.
+    func release(_ disk: DiskID, at lun: LogicalUnitNumber) async throws {
+        session.release(disk, at: lun)
+        try await gate.run { () async throws in
+            for device in session.devices(on: [lun]) {
+                state.withLock { $0.devices[device.name] = nil }
+                try await MappedDevice.remove(device.name)
+            }
+        }
+    }
+
     private func removeDevices(of machine: UUID) async throws {
         try await gate.run { () async throws in
             guard state.withLock({ $0.closed.contains(machine) }) else { return }
@@ -169,9 +180,8 @@ final class KernelDiskSession: ServingSession {
 
     private struct State {
         var units: [DiskID: Unit] = [:]
-        /// Whose registrations are being read, and whose paths are being registered.
+        /// The disks whose registrations are being read.
         var asked: Set<DiskID> = []
-        var registering: Set<DiskID> = []
         var disksInUse: [UUID: [DiskID]] = [:]
         /// Devices with a copy, by the names of their exports.
         var copies: [String: (device: MappedDevice, copy: DataPathStatus.Export.Copy)] = [:]
@@ -182,8 +192,6 @@ final class KernelDiskSession: ServingSession {
         var isRefused = false
         /// When it was asked the question that it has not answered yet.
         var asked: ContinuousClock.Instant?
-        /// Paths that cannot be registered, as was logged last.
-        var silentPaths: Set<String> = []
     }
 
     let number: UInt64 = 1
@@ -192,6 +200,14 @@ final class KernelDiskSession: ServingSession {
     var name: String { transport.name }
     func close() async {}
     func disk(_ lun: LogicalUnitNumber) -> KernelDisk? { transport.disk(lun) }
+    func accessibleByteCount(of lun: LogicalUnitNumber) -> UInt64? { transport.accessibleByteCount(of: lun) }
+    func rescan(_ lun: LogicalUnitNumber) async throws { try await transport.rescan(lun) }
+
+    fileprivate func release(_ disk: DiskID, at lun: LogicalUnitNumber) {
+        state.withLock { $0.units[disk] = nil }
+        transport.closeDevice(of: lun)
+        changes.note(status)
+    }
 
     func execute(
         _ command: SCSICommand, on lun: LogicalUnitNumber, within limit: Duration
@@ -249,7 +265,7 @@ final class KernelDiskSession: ServingSession {
     }
 
     /// What machines have of these disks.
-    private func devices(on luns: [LogicalUnitNumber]) -> [MappedDeviceState] {
+    func devices(on luns: [LogicalUnitNumber]) -> [MappedDeviceState] {
         let disks = Set(luns.compactMap { transport.disk($0)?.device })
         return MappedDeviceState.all(beginningWith: "apus-").filter { !disks.isDisjoint(with: $0.disks) }
     }
@@ -294,31 +310,22 @@ final class KernelDiskSession: ServingSession {
 
     /// Until cancelled. That a path is dead must not hide that this node was fenced.
     func watch(_ logger: Logger) async {
-        await withTaskGroup(of: Void.self) { group in
-            group.addTask { await self.again(\.asked) { await self.look(at: $0, $1, logger) } }
-            group.addTask { await self.again(\.registering) { await self.registerPaths(of: $0, $1, logger) } }
-        }
-    }
-
-    /// Each disk by itself, and not again before it has answered.
-    private func again(
-        _ busy: any WritableKeyPath<State, Set<DiskID>> & Sendable, _ work: @escaping @Sendable (DiskID, Unit) async -> Void
-    ) async {
         await withDiscardingTaskGroup { group in
-            while !Task.isCancelled {
+            group.addTask { await PathRegistrar(transport: self.transport, logger: logger).run() }
+            repeat {
+                // Each disk is queried separately, and not again before it has responded.
                 let idle = state.withLock { state in
-                    let idle = state.units.filter { $0.value.key != nil && !$0.value.isRefused && !state[keyPath: busy].contains($0.key) }
-                    state[keyPath: busy].formUnion(idle.keys)
+                    let idle = state.units.filter { $0.value.key != nil && !$0.value.isRefused && !state.asked.contains($0.key) }
+                    state.asked.formUnion(idle.keys)
                     return idle
                 }
                 for (disk, unit) in idle {
                     group.addTask {
-                        await work(disk, unit)
-                        _ = self.state.withLock { $0[keyPath: busy].remove(disk) }
+                        await self.look(at: disk, unit, logger)
+                        _ = self.state.withLock { $0.asked.remove(disk) }
                     }
                 }
-                await pause(for: .milliseconds(500))
-            }
+            } while await pause(for: .milliseconds(500))
         }
     }
 
@@ -339,32 +346,5 @@ final class KernelDiskSession: ServingSession {
         guard isNews else { return }
         logger.error("this node was fenced: its registration is gone", metadata: ["disk": "\(disk)"])
         changes.note(status)
-    }
-
-    /// Registers through paths that were down when the others were registered, or have come since: multipath would send writes there, and the disk refuse
-    /// them.
-    private func registerPaths(of disk: DiskID, _ unit: Unit, _ logger: Logger) async {
-        let paths = transport.unregisteredPaths(of: unit.lun)
-        guard let key = unit.key.map(ReservationKey.init(rawValue:)), !paths.isEmpty else { return }
-        let reservations = PersistentReservations(unit.lun, of: transport, disk: disk.description)
-        do {
-            // Not after a fence.
-            guard try await reservations.keys(until: .now + DiskPatience.question).keys.contains(key) else { return }
-            let new = try await transport.register(key, through: paths, of: unit.lun)
-            let left = transport.unregisteredPaths(of: unit.lun)
-            // Nor during one: that took the key from the other paths, and would have left it here.
-            let after = try await reservations.keys(until: .now + DiskPatience.change).keys.count { $0 == key }
-            guard after > new.count else {
-                try await reservations.unregister(key, until: .now + DiskPatience.change)
-                return logger.error("this node was fenced while it registered through a path", metadata: ["disk": "\(disk)"])
-            }
-            state.withLock { if $0.units[disk]?.key == key.rawValue { $0.units[disk]?.silentPaths = left } }
-            logger.notice("registered through new paths", metadata: ["disk": "\(disk)", "paths": "\(paths.subtracting(left).sorted())"])
-        } catch {
-            guard unit.silentPaths != paths else { return }
-            state.withLock { if $0.units[disk]?.key == key.rawValue { $0.units[disk]?.silentPaths = paths } }
-            logger.warning(
-                "paths are not registered yet", metadata: ["disk": "\(disk)", "paths": "\(paths.sorted())", "reason": "\(error)"])
-        }
     }
 }

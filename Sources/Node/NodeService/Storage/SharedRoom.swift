@@ -13,14 +13,10 @@ struct SharedRoom: MachinePart {
     let tools: MachineTools
 
     func disks() async throws(APIError) -> [SharedDiskStatus] {
-        var disks: [SharedDiskStatus]
+        let disks: [SharedDiskStatus]
         do { disks = try await storage.inventory() } catch { throw translate(error, while: "Listing the shared disks") }
-        let deleted = await registry.state?.deletedMachines?.flatMap(\.machine.namedExtents) ?? []
-        for index in disks.indices {
-            let byteCount = deleted.reduce(0) { $1.extent.disk == disks[index].id ? $0 + $1.extent.byteCount : $0 }
-            if byteCount > 0 { disks[index].deletedByteCount = byteCount }
-        }
-        return disks
+        guard let state = await registry.state else { return disks }
+        return disks.map(state.annotated)
     }
 
     func initializeDisk(_ request: InitializeDiskRequest) async throws(APIError) -> SharedDiskStatus {

@@ -59,15 +59,25 @@ extension StorageAccess {
     /// - Parameter label: nil for the one with the most room.
     func volume(labelled label: String?, in registry: any MachineRegistry) async throws -> ClusterSharedVolume {
         let found = try await surveyAgain()
+        let known = await registry.state?.disks ?? [:]
         if let label {
             guard let volume = found.volumes.values.first(where: { $0.label == label }) else {
                 let known = found.volumes.values.map(\.label).sorted().joined(separator: ", ")
                 throw APIError(.notFound, "There is no volume \(label); there is: \(known.isEmpty ? "none" : known).", node: name)
             }
+            guard known[volume.disk.id]?.isDraining != true else {
+                throw APIError(
+                    .refused, "Volume \(label) is being drained. Choose another volume, or run: apus disk resume \(label)", node: name)
+            }
             return volume
         }
-        let inUse = Set((await registry.state?.disks ?? [:]).keys)
-        guard let id = Self.roomiest(found.inventory.statuses, inUse: inUse), let volume = found.volumes[id] else {
+        let draining = Set(known.filter { $0.value.isDraining == true }.keys)
+        let candidates = found.inventory.statuses.filter { draining.isEmpty || known[$0.id] != nil && !draining.contains($0.id) }
+        guard let id = Self.roomiest(candidates, inUse: Set(known.keys)), let volume = found.volumes[id] else {
+            guard draining.isEmpty else {
+                throw APIError(
+                    .refused, "All volumes are being drained. Add one with `apus disk init`, or run `apus disk resume`.", node: name)
+            }
             throw APIError(
                 .refused,
                 "There is no Cluster Shared Volume yet. See the disks with: apus disk list, then: apus disk init DISK --label NAME",
@@ -95,7 +105,7 @@ extension StorageAccess {
 
     /// Makes an extent read as zeros.
     func clear(_ extent: Extent, progress: @Sendable (UInt64) -> Void) async throws {
-        try await volume(extent.disk).clear(extent, progress: progress)
+        try await volume(extent.disk, covering: [extent]).clear(extent, progress: progress)
     }
 
     /// A disk of a machine, or any other room, by its bytes.
@@ -106,7 +116,7 @@ extension StorageAccess {
             throw APIError(.failed, "Its extents are on different disks.", node: name)
         }
         // The flush after a large copy can take much longer than a query.
-        return StoredBytes(disk: try await volume(export.disk).disk.patient, export: export)
+        return StoredBytes(disk: try await volume(export.disk, covering: extents).disk.patient, export: export)
     }
 }
 

@@ -20,11 +20,15 @@ extension StorageAccess {
             return RoomGrant(image: try await makeImage(name, byteCount, on: volume, maker, in: registry))
         case .removeImage(let name):
             try await removeImage(name, in: registry)
-            return RoomGrant()
         case .discard(let id):
             try await discard(id, in: registry)
-            return RoomGrant()
+        case .grow(let disk): try await volume(disk).grow()
+        case .moveOwnership(let id, let label): return RoomGrant(machine: try await moveOwnership(of: id, to: label, in: registry))
+        case .beginTransfer(let id, let node, let subject, let label):
+            try await beginTransfer(id, by: node, of: subject, to: label, in: registry)
+        case .endTransfer(let id): try await endTransfer(id, in: registry)
         }
+        return RoomGrant()
     }
 
     // MARK: Machines
@@ -46,7 +50,7 @@ extension StorageAccess {
     ) async throws -> VirtualMachine {
         let machine = try await machine(name, in: registry)
         let volume = try await volume(labelled: label, in: registry)
-        let room = disks.filter { name in machine.extents[name].map { $0.disk != volume.disk.id || sizes[name] != nil } ?? false }
+        let room = disks.filter { name in machine.extents(of: name).first.map { $0.disk != volume.disk.id || sizes[name] != nil } ?? false }
             .map { ($0, sizes[$0] ?? machine.room(of: $0)) }
         guard !room.isEmpty else { return machine }
         return try await give(Dictionary(room) { first, _ in first }, on: volume, to: name, in: registry) { machine, extents in
@@ -87,7 +91,7 @@ extension StorageAccess {
         }
     }
 
-    private func give(
+    func give(
         _ requests: [RoomRequest], on volume: ClusterSharedVolume, in registry: any MachineRegistry,
         commit: @Sendable ([NamedExtent]) async throws -> Void
     ) async throws -> [NamedExtent] {

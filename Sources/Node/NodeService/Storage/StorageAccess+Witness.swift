@@ -52,7 +52,7 @@ extension StorageAccess: WitnessPreparation {
 
     /// Removes the reservation and every registration. Only where no node arbitrates any more, or an operator says so: the one that held it
     /// would find itself excluded.
-    private func endReservations(on disk: SharedDisk, cluster: UUID) async throws {
+    func endReservations(on disk: SharedDisk, cluster: UUID) async throws {
         guard let node = NodeID(rawValue: .max) else { return }
         let reservations = PersistentReservations(disk.lun, of: try await transport(), disk: disk.id.description)
         let end = ContinuousClock.now + DiskPatience.change

@@ -202,7 +202,7 @@ package actor StorageAccess {
     }
 
     private func initializeAlone(_ id: DiskID, label: String, cluster: String, force: Bool) async throws -> SharedDiskStatus {
-        let disk = try await disk(id)
+        let disk = try await rescan(id)
         if try await connected().volumes.values.contains(where: { $0.label == label && $0.disk.id != id }) {
             throw APIError(.refused, "Another volume is labelled \(label) already; choose another label.", node: node)
         }
@@ -251,8 +251,14 @@ package actor StorageAccess {
     ) async throws -> (disks: [String: DiskAttachment], firmwareVariables: DiskAttachment?) {
         var exports = try exports(of: machine, images: images)
         if areCopied { for (disk, move) in machine.moves ?? [:] where !move.isDone { exports[disk]?.copy = move.extents } }
+        // Variables that the firmware does not use are copied like a detached disk.
+        if machine.definition.firmware != .uefi { exports[VirtualMachine.firmwareVariablesName]?.copy = nil }
         var attachments: [String: DiskAttachment] = [:]
         if let dataPath {
+            if usesKernelDisks {
+                let extents = exports.values.flatMap { $0.extents + ($0.copy ?? []) }
+                for disk in Set(extents.map(\.disk)) { try await rescanIfNeeded(disk, for: extents) }
+            }
             attachments = try await dataPath.open(exports, of: machine.definition.id, for: user.userID)
         } else {
             // Nothing grows there.

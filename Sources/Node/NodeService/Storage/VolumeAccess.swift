@@ -285,6 +285,30 @@ actor VolumeAccess {
         registration.served = served
     }
 
+    /// Stops serving a disk that has left the cluster, and removes this node's registration there.
+    func release(_ disk: SharedDisk) async throws {
+        guard let place = try await place() else { throw FenceFailure("This node has no quorum.") }
+        guard place.state.disks[disk.id] == nil else { throw FenceFailure("The cluster still uses \(place.name(disk.id)).") }
+        try await place.session.hold([disk.id])
+        try await (storage.dataPath as? KernelDiskPath)?.release(disk.id, at: disk.lun)
+        registration.unreservable.remove(disk.id)
+        guard let key = registration.keys.removeValue(forKey: disk.id) else { return }
+        try await place.reservations(disk).unregister(ReservationKey(key), until: .now + DiskPatience.change)
+    }
+
+    /// Removes the registrations that absent nodes and earlier sessions have left at a disk that has left the cluster.
+    func clearRegistrations(at disk: SharedDisk) async throws {
+        guard let place = try await place() else { throw FenceFailure("This node has no quorum.") }
+        guard place.state.disks[disk.id] == nil else { throw FenceFailure("The cluster still uses \(place.name(disk.id)).") }
+        let (reservations, end) = (place.reservations(disk), ContinuousClock.now + DiskPatience.change)
+        guard try await Self.areSupported(reservations, until: end) else { return }
+        let keys = try await reservations.keys(until: end).keys
+        if let foreign = keys.first(where: { !NodeReservationKey(rawValue: $0.rawValue).belongs(to: place.cluster) }) {
+            throw FenceFailure("Another system is registered at \(disk.id) with key \(foreign). Do not unmap the LUN from that system.")
+        }
+        try await storage.endReservations(on: disk, cluster: place.cluster)
+    }
+
     /// Rises with every registration, so that a key that was taken away is never in use again.
     func nextEpoch() throws -> UInt16 {
         let file = context.folder.path + "/volume-epoch"

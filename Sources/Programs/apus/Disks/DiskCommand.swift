@@ -10,8 +10,10 @@ struct DiskCommand: AsyncParsableCommand {
             EXAMPLES
               apus disk list
               apus disk init naa.6001405abcdef --label csv1
+              apus disk grow csv1
+              apus disk drain csv1 --to csv2
             """,
-        subcommands: [List.self, Initialize.self])
+        subcommands: [List.self, Initialize.self, GrowVolume.self, DrainVolume.self, ResumeVolume.self, RemoveVolume.self])
 
     struct List: RemoteCommand {
         static let configuration = CommandConfiguration(
@@ -33,10 +35,16 @@ struct DiskCommand: AsyncParsableCommand {
             var table = Table(">LUN", "DISK", ">SIZE", "CONTENT", ">FREE", "PRODUCT", "SERIAL")
             for disk in disks {
                 table.add(
-                    String(disk.lun), disk.id.rawValue, Units.bytes(disk.byteCount), content(disk.content),
+                    String(disk.lun), disk.id.rawValue, Units.bytes(disk.byteCount),
+                    content(disk.content) + (disk.volumeState.flatMap { $0 == .active ? nil : " (\($0.rawValue))" } ?? ""),
                     disk.freeByteCount.map(Units.bytes), "\(disk.vendor) \(disk.product)", disk.serial)
             }
-            let text = table.text(none: "No shared disk is visible. Check the SAN settings in /etc/apus/node.yaml.")
+            var text = table.text(none: "No shared disk is visible. Check the SAN settings in /etc/apus/node.yaml.")
+            for disk in disks where disk.freeByteCount != nil && disk.volumeState != .unused {
+                guard let grown = disk.grownByteCount else { continue }
+                text +=
+                    "\n\nThe LUN of \(label(disk)) has grown to \(Units.bytes(grown)). To use the new space, run: apus disk grow \(label(disk))"
+            }
             let deleted = disks.reduce(0) { $0 + ($1.deletedByteCount ?? 0) }
             guard deleted > 0 else { return text }
             return text + "\n\n\(Units.bytes(deleted)) more belong to deleted machines, and are free as soon as somebody needs them. See: "
@@ -48,13 +56,14 @@ struct DiskCommand: AsyncParsableCommand {
             for disk in disks {
                 for extent in disk.extents.sorted(by: { $0.extent.byteOffset < $1.extent.byteOffset }) {
                     table.add(
-                        extent.name, label(disk), Units.bytes(extent.extent.byteCount), Units.bytes(extent.extent.byteOffset))
+                        extent.name + (disk.deletedExtents?.contains(extent.extent) == true ? " (deleted)" : ""), label(disk),
+                        Units.bytes(extent.extent.byteCount), Units.bytes(extent.extent.byteOffset))
                 }
             }
             return table.text(none: "No machine uses any of them.")
         }
 
-        private static func label(_ disk: SharedDiskStatus) -> String {
+        static func label(_ disk: SharedDiskStatus) -> String {
             if case .clusterSharedVolume(_, let label) = disk.content { label } else { disk.id.rawValue }
         }
 

@@ -25,6 +25,7 @@ enum cblock_direction { CBLOCK_NO_DATA = 0, CBLOCK_TO_DEVICE = 1, CBLOCK_FROM_DE
 
 // Opens a device past the page cache, which hosts do not share.
 int cblock_open(const char *path);
+int cblock_open_read_only(const char *path);
 // Sends one SCSI command, and waits for its answer.
 int cblock_scsi(int descriptor, const uint8_t *command, uint8_t command_length, enum cblock_direction direction, void *data, uint32_t length,
                 uint32_t milliseconds, struct cblock_answer *answer);

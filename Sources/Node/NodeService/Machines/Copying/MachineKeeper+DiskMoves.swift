@@ -14,24 +14,63 @@ import QEMU
 /// lies on its new volume: whichever node starts the machine before that finds all of it in the old place, and after it in the new one.
 extension MachineKeeper {
     func moveDisks(_ request: MoveDisksRequest) async throws(APIError) {
+        try await withDiskMove { progress in
+            let known = stored.machine.definition.disks.map(\.name)
+            if let unknown = request.disks?.first(where: { !known.contains($0) }) {
+                throw error(.notFound, "\(name) has no disk \(unknown). It has: \(known.isEmpty ? "none" : known.joined(separator: ", ")).")
+            }
+            try await moveDisks(request, progress)
+        }
+    }
+
+    /// Moves everything that the VM has on a volume: disks, detached disks, UEFI variables, TPM state and the ownership record.
+    func evacuate(_ volume: DiskID, to destination: String) async throws(APIError) {
+        try await withDiskMove { progress in
+            guard stored.machine.isIncomplete != true else { throw error(.refused, "\(name) is being created or deleted.") }
+            // One disk at a time, so that an interruption does not undo the others.
+            for disk in stored.machine.diskNames(on: volume) {
+                if let local { await settleTPM(local) }
+                try await moveDisks(MoveDisksRequest(volume: destination, disks: [disk]), progress)
+                try await endMoves()
+            }
+            guard stored.machine.ownershipSlot.disk == volume,
+                let moved = try await sharedRoom.change(.moveOwnership(machine: stored.machine.definition.id, volume: destination)).machine
+            else { return }
+            try update { $0.machine.ownershipSlot = moved.ownershipSlot }
+        }
+    }
+
+    /// Switches the CD-ROM drives to the current location of their images. The guest sees no media change.
+    func reopenImages() async throws(APIError) {
+        try await withTurn(for: .change) { () async throws(APIError) in
+            guard !isMigrating else { throw error(.refused, "\(name) is being migrated. Try again when that is done.") }
+            guard let local else { return }
+            do {
+                let attachments = try await storage.attachments(
+                    of: stored.machine, for: local.process.user, images: registry.state?.images ?? [:])
+                try await local.reopenDrives(of: stored.machine.definition, attachments.disks)
+            } catch { throw translate(error, while: "Reopening the CD-ROM drives of \(name)") }
+        }
+    }
+
+    private func withDiskMove(_ body: (DiskProgress) async throws -> Void) async throws(APIError) {
         try await withTurn(for: .copy) { () async throws(APIError) in
             guard !isMigrating else { throw error(.refused, "\(name) is being migrated. Move its disks when that is done.") }
             guard registry.needsQuorum else { throw error(.refused, "With a fixed list of nodes disks stay where they are.") }
             let progress = DiskProgress()
             copies.progress = progress
             defer { copies.progress = nil }
-            do { try await moveDisks(request, progress) } catch { throw translate(error, while: "Moving disks of \(name)") }
+            do {
+                // Clean up after an interrupted move.
+                try await endMoves()
+                try await body(progress)
+            } catch { throw translate(error, while: "Moving disks of \(name)") }
         }
     }
 
     private func moveDisks(_ request: MoveDisksRequest, _ progress: DiskProgress) async throws {
-        // What an earlier one left that broke off.
-        try await endMoves()
         let before = stored.machine
         let known = before.definition.disks.map(\.name)
-        if let stranger = request.disks?.first(where: { !known.contains($0) }) {
-            throw error(.notFound, "\(name) has no disk \(stranger). It has: \(known.isEmpty ? "none" : known.joined(separator: ", ")).")
-        }
         let sizes = request.isCompacted == true ? try await neededRoom(of: request.disks ?? known) : [:]
         let order = RoomOrder.move(machine: name, disks: request.disks ?? known, volume: request.volume, sizes: sizes.isEmpty ? nil : sizes)
         guard let machine = try await sharedRoom.change(order).machine, let moves = machine.moves else {
@@ -47,9 +86,18 @@ extension MachineKeeper {
             if let local {
                 // Whoever looks after the machine meanwhile finds nothing to change.
                 local.noteFollowed(machine)
+                let attached = disks.filter { machine.exportedByteCount(of: $0) != nil }
+                try await zeroUnexportedSpace(of: attached, machine)
+                let detached = Task { try await copyStopped(disks.subtracting(attached), of: machine, compacting: [], progress) }
+                copies.detachedDisks = detached
                 let isCopied: Void? = try await yielding { () async throws in
-                    try await open(disks, of: machine, local, areCopied: true)
-                    try await storage.awaitCopies(of: disks, machine) { progress.advance(to: $0) }
+                    try await open(attached, of: machine, local, areCopied: true)
+                    try await storage.awaitCopies(of: attached, machine) { progress.advance(to: $0) }
+                    try await withTaskCancellationHandler {
+                        try await detached.value
+                    } onCancel: {
+                        detached.cancel()
+                    }
                 }
                 isOvertaken = isCopied == nil
                 if isOvertaken {
@@ -69,6 +117,15 @@ extension MachineKeeper {
             "\(disks.count == 1 ? "A disk" : "\(disks.count) disks") of \(name) "
                 + (sizes.isEmpty ? "went to the volume \(request.volume)." : "gave \(saved) MiB of room back."))
         await clearAwayMoves()
+    }
+
+    /// The data path copies only what the guest sees. Space for a pending resize must not keep the data of its previous user.
+    private func zeroUnexportedSpace(of disks: Set<String>, _ machine: VirtualMachine) async throws {
+        for disk in disks {
+            guard let extents = machine.moves?[disk]?.extents, let end = machine.exportedByteCount(of: disk) else { continue }
+            let target = try await storage.bytes(of: extents)
+            if end < target.byteCount { try await target.zero(at: end, count: target.byteCount - end) }
+        }
     }
 
     /// How much room thin disks would have that were made today with what they hold; those that have no more are left out.
@@ -104,7 +161,7 @@ extension MachineKeeper {
                 progress.endStep(of: source.byteCount)
                 continue
             }
-            let target = try await storage.bytes(of: move.extents, byteCount: source.byteCount)
+            let target = try await storage.bytes(of: move.extents, byteCount: source.byteCount).finishingWrites
             try await target.copy(source, isBlank: false) { progress.advance(to: $0) }
             try await target.synchronize()
             progress.endStep(of: source.byteCount)
@@ -115,6 +172,12 @@ extension MachineKeeper {
     func endMoves() async throws {
         guard let moves = stored.machine.moves else { return }
         let (disks, id) = (Set(moves.keys), stored.machine.definition.id)
+        if let copy = copies.detachedDisks {
+            copy.cancel()
+            // The move that started the copy reports its error.
+            _ = await copy.result
+            copies.detachedDisks = nil
+        }
         if let local {
             try await open(disks, of: stored.machine, local, areCopied: false)
         } else if let process = unreachableProcess {
@@ -142,6 +205,11 @@ extension MachineKeeper {
         let images = await registry.state?.images ?? [:]
         let attachments = try await storage.attachments(of: machine, for: local.process.user, images: images, areCopied: areCopied)
         try await local.reopen(disks, of: machine, attachments.disks)
+        if disks.contains(VirtualMachine.firmwareVariablesName), machine.definition.firmware == .uefi,
+            let variables = attachments.firmwareVariables
+        {
+            try await local.reopenFirmwareVariables(variables, logger: logger)
+        }
     }
 }
 
@@ -151,9 +219,7 @@ extension StorageAccess {
     /// - Parameter progress: Bytes of all of them.
     func awaitCopies(of disks: Set<String>, _ machine: VirtualMachine, progress: (UInt64) -> Void) async throws {
         let names = disks.map { DataPathFolder.exportName(machine.definition.id, disk: $0) }
-        let whole = machine.definition.disks.filter { disks.contains($0.name) }.reduce(0) {
-            $0 + ($1.isThin == true ? machine.room(of: $1.name) : $1.byteCount)
-        }
+        let whole = disks.reduce(0) { $0 + (machine.exportedByteCount(of: $1) ?? 0) }
         // The data path may be starting anew; QEMU finds it again within a second.
         var end = ContinuousClock.now + .seconds(60)
         while true {
@@ -186,5 +252,13 @@ extension StorageAccess {
     private func copies(of names: [String]) async throws -> [DataPathStatus.Export.Copy] {
         guard let link = try await servedLink() else { throw APIError(.failed, "\(name) has no data path.", node: name) }
         return (link.session.status.exports ?? []).filter { names.contains($0.name) }.compactMap(\.copy)
+    }
+}
+
+extension VirtualMachine {
+    /// The size of the export through which a running QEMU uses a disk or the UEFI variables; nil if it does not use them.
+    fileprivate func exportedByteCount(of name: String) -> UInt64? {
+        if name == Self.firmwareVariablesName { return definition.firmware == .uefi ? room(of: name) : nil }
+        return definition.disks.first { $0.name == name }.map { $0.isThin == true ? room(of: name) : $0.byteCount }
     }
 }

@@ -41,7 +41,7 @@ extension LocalMachine {
             let room = isThin ? machine.room(of: disk.name) : disk.byteCount
             let name = isThin ? DiskAttachment.fileNode(of: device.id) : device.id
             guard let node = nodes.first(where: { $0.nodeName == name }), node.image.virtualSizeBytes < room else { continue }
-            guard try await reopen(device, name, nodes) else { continue }
+            guard try await monitor.reopen(name, as: device.blockNodeOptions, among: nodes) else { continue }
             if !isThin { try await monitor.execute(.blockResize(nodeName: name, to: room)) }
         }
         for (index, drive) in (definition.cdroms ?? []).enumerated() {
@@ -117,55 +117,10 @@ extension LocalMachine {
         }
     }
 
-    /// Opens disks anew as they are exported now; the guest goes on. What it sent before is done by then.
-    func reopen(_ disks: Set<String>, of machine: VirtualMachine, _ attachments: [String: DiskAttachment]) async throws {
-        let nodes = try await monitor.execute(.queryNamedBlockNodes)
-        for (index, disk) in machine.definition.disks.enumerated() where disks.contains(disk.name) {
-            guard let attachment = attachments[disk.name] else { throw CommandLineError.noAttachment(machine.name, disk: disk.name) }
-            let device = MachineDevice(disk: index, of: machine.definition, attachment, layout: process.layout)
-            _ = try await reopen(device, disk.isThin == true ? DiskAttachment.fileNode(of: device.id) : device.id, nodes)
-        }
-    }
-
-    /// Opens anew what a node is read from, which has more room now, or another place.
-    ///
-    /// - Returns: Whether that can have more.
-    private func reopen(_ device: MachineDevice, _ name: String, _ nodes: [QMPBlockNode]) async throws -> Bool {
-        var options = try device.blockNodeOptions.map(Self.members)
-        guard options.count >= 2 else { return false }
-        // Two take turns below the node.
-        let names = [name + "-lun", name + "-more"]
-        var there = names.filter { name in nodes.contains { $0.nodeName == name } }
-        // A service that died in between left both. QEMU keeps the one that the disk is read from.
-        if there.count == 2 { there = try await removeUnused(of: there) }
-        let old = there.last == names[1] ? 1 : 0
-        options[0]["node-name"] = .string(names[1 - old])
-        options[1]["file"] = .string(names[1 - old])
-        try await monitor.execute(.blockdevAdd(options[0]))
-        do { try await monitor.execute(.blockdevReopen(options[1])) } catch {
-            _ = try? await monitor.execute(.blockdevDel(nodeName: names[1 - old]))
-            throw error
-        }
-        try await monitor.execute(.blockdevDel(nodeName: names[old]))
-        return true
-    }
-
-    /// - Returns: The block nodes that are in use.
-    func removeUnused(of names: [String]) async throws -> [String] {
-        var used: [String] = []
-        for name in names {
-            do { try await monitor.execute(.blockdevDel(nodeName: name)) } catch {
-                guard error.isRefusal else { throw error }
-                used.append(name)
-            }
-        }
-        return used
-    }
-
     /// Changes what is in a drive, if it is something else.
     private func load(_ drive: MachineDevice, _ nodes: [QMPBlockNode]) async throws {
         let options = try drive.blockNodeOptions.map(Self.members)
-        let isThere = nodes.first { $0.nodeName == drive.id + "-lun" }
+        let isThere = nodes.first { $0.nodeName == drive.id + "-lun" || $0.nodeName == drive.id + "-more" }
         // The name of the export, or the device, is a part of what QEMU calls the file.
         let export = options.first?["export"] ?? options.first?["filename"]
         if case .string(let name)? = export, isThere?.image.filename.contains(name) == true { return }

@@ -60,7 +60,7 @@ extension LocalMachine {
         let lent = thin.file + "-lent"
         if nodes.contains(lent) { throw DiskHeld(disk: thin.disk.name) }
         var there = [thin.file + "-lun", thin.file + "-more"].filter { nodes.contains($0) }
-        if there.count > 1 { there = try await removeUnused(of: there) }
+        if there.count > 1 { there = try await monitor.removeUnused(of: there) }
         guard let own = there.first else { throw CommandLineError.noAttachment(machine.name, disk: thin.disk.name) }
         let options = DiskAttachment.lentOptions(node: lent, export: IncomingMachine.exportName(of: thin, in: migration), by: lender)
         try await monitor.execute(.blockdevAdd(Self.members(options)))

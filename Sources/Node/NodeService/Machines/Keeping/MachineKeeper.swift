@@ -71,6 +71,8 @@ actor MachineKeeper: MachinePart {
         /// Into files: those under way, and that ended a short while ago, the oldest first.
         var backups: [Backup] = []
         var restoring = Restoring()
+        /// Copies the detached disks of a running VM to another volume.
+        var detachedDisks: Task<Void, any Error>?
     }
 
     /// - Parameters:

@@ -1,0 +1,26 @@
+import ClusterModel
+
+extension Endpoints {
+    /// See ``VolumeOperations/growVolume(_:)``.
+    public static let growVolume = Endpoint<VolumeRequest, SharedDiskStatus>(
+        .post, "/v1/disks/grow", "Extend a volume to the size of its LUN", for: .operators, role: .administrator, deadline: .seconds(600),
+        mayBeLeft: true)
+    /// See ``VolumeOperations/drainVolume(_:)``.
+    public static let drainVolume = Endpoint<DrainVolumeRequest, SharedDiskStatus>(
+        .post, "/v1/disks/drain", "Move all VMs, images and deleted VMs off a volume", for: .operators, role: .administrator,
+        deadline: .seconds(14 * 86_400), mayBeLeft: true)
+    /// See ``VolumeOperations/resumeVolume(_:)``.
+    public static let resumeVolume = Endpoint<VolumeRequest, SharedDiskStatus>(
+        .post, "/v1/disks/resume", "End the drain of a volume", for: .operators, role: .administrator, deadline: .seconds(120))
+    /// See ``VolumeOperations/removeVolume(_:)``.
+    public static let removeVolume = Endpoint<VolumeRequest, NoContent>(
+        .post, "/v1/disks/remove", "Remove an empty volume from the cluster and release its reservations", for: .operators,
+        role: .administrator, deadline: .seconds(600))
+    /// See ``VolumeOperations/performVolumeStep(_:)``.
+    public static let performVolumeStep = Endpoint<VolumeStepRequest, NoContent>(
+        .post, "/v1/peer/volume", "Perform this node's part of a volume operation", for: .peers, deadline: .seconds(7 * 86_400))
+
+    static let ofVolumes: [EndpointDescription] = [
+        growVolume.description, drainVolume.description, resumeVolume.description, removeVolume.description, performVolumeStep.description,
+    ]
+}
