@@ -47,6 +47,19 @@ struct HostUpdateTests {
         #expect(broken.phase == "7 failed\n" && broken.calls.split(separator: "\n").count == 1)
     }
 
+    @Test("A mirror that does not respond fails the check")
+    func deadMirror() throws {
+        let apt = #"case "$*" in *Error-Mode=any*) echo "E: Failed to fetch" >&2; exit 100 ;; esac"#
+        #expect(try run("look", apt: apt).phase == "7 failed\n")
+    }
+
+    @Test("A disk with fewer paths than before the update is reported")
+    func paths() {
+        let before = "2 naa.1\n2 t10.A B\n2 naa.unmapped\n"
+        #expect(HostPackages.missingPath(since: before, now: ["naa.1": 2, "t10.A B": 1]) == "t10.A B")
+        #expect(HostPackages.missingPath(since: before, now: ["naa.1": 4, "t10.A B": 2]) == nil)
+    }
+
     @Test("A host with nothing to install says so")
     func nothingDue() throws {
         #expect(try run("look", apt: "exit 0").phase == "7 current\n")

@@ -2,6 +2,7 @@ import ClusterAPI
 import ClusterModel
 import DurableFiles
 import Foundation
+import KernelDisks
 import Subprocess
 
 /// This host's part when all hosts are updated. `host-update` of the package apus-node does the work in a unit of its own, which outlives this service,
@@ -42,6 +43,9 @@ struct HostPackages: HostOperations {
             let before = text("failed-services")?.split(separator: "\n").map(String.init) ?? []
             host.failedServices = try await failedServices().filter { !before.contains($0) }
         }
+        if [.installed, .current].contains(host.phase) {
+            host.missingPath = Self.missingPath(since: text("paths") ?? "", now: Self.pathCounts)
+        }
         if host.phase == .failed, host.problem == nil { host.problem = lastWords }
         let restart = text("restart")?.split(separator: " ")
         // Once for each update: a host may be set to start another kernel than the newest.
@@ -61,6 +65,7 @@ struct HostPackages: HostOperations {
         switch order.action {
         case .look, .install:
             if order.action == .install { try write(try await failedServices().joined(separator: "\n"), to: "failed-services") }
+            if order.action == .look { try write(Self.pathCounts.map { "\($1) \($0)\n" }.joined(), to: "paths") }
             let lines = [order.update.uuidString, order.action.rawValue, order.release ?? "", order.packages ?? ""]
             try write(lines.joined(separator: "\n") + "\n", to: "order")
             // Before it begins: the next who looks must not order it again.
@@ -73,6 +78,24 @@ struct HostPackages: HostOperations {
         }
         let answer = try await run(words)
         guard answer.isSuccess else { throw APIError(.failed, "\(words[0]) failed on \(node): \(answer.text)", node: node) }
+    }
+
+    /// The number of working paths of each shared disk, by its worldwide name.
+    private static var pathCounts: [String: Int] {
+        Dictionary(KernelDisk.all().map { ($0.name, $0.workingPathCount()) }, uniquingKeysWith: +)
+    }
+
+    /// A disk that has fewer paths than before the update. The coordinator checks for volumes that are missing entirely.
+    ///
+    /// - Parameters:
+    ///   - before: One line for each disk: the number of paths and the name.
+    ///   - now: The current number of paths, by name.
+    static func missingPath(since before: String, now: [String: Int]) -> String? {
+        before.split(separator: "\n").compactMap { line -> String? in
+            let fields = line.split(separator: " ", maxSplits: 1).map(String.init)
+            guard fields.count == 2, let expected = Int(fields[0]), let found = now[fields[1]] else { return nil }
+            return found < expected ? fields[1] : nil
+        }.min()
     }
 
     private func isAtWork() async throws(APIError) -> Bool {
