@@ -9,7 +9,8 @@ public struct ProvenIdentity: Hashable, Sendable {
     public var subject: String
     /// As people call him there: a login, or a mail address.
     public var name: String
-    public var groups: [String]
+    /// nil if the provider sent no groups claim.
+    public var groups: [String]?
 }
 
 /// What a provider says of somebody, signed (OpenID Connect Core 1.0, section 2; RFC 7519).
@@ -69,9 +70,28 @@ struct IDToken {
         }
         guard claims["nonce"] as? String == expected.nonce else { throw .invalidToken("it answers another question") }
         guard let subject = claims["sub"] as? String, (1...255).contains(subject.utf8.count) else { throw .invalidToken("it names nobody") }
-        let name = claims["preferred_username"] as? String ?? claims["email"] as? String ?? subject
-        let groups = claims[expected.groupsClaim] as? [String] ?? [claims[expected.groupsClaim] as? String].compactMap(\.self)
-        return ProvenIdentity(subject: subject, name: name, groups: groups)
+        return ProvenIdentity(subject: subject, name: name(in: claims) ?? subject, groups: try groups(expected.groupsClaim, in: claims))
+    }
+
+    /// Adds the claims of a UserInfo response (section 5.3.2), which some providers leave out of the ID token.
+    static func identity(_ proven: ProvenIdentity, completedBy userInfo: Data, groupsClaim: String) throws(SignOnError) -> ProvenIdentity {
+        guard let claims = try? JSONSerialization.jsonObject(with: userInfo) as? [String: Any] else {
+            throw .invalidToken("the UserInfo response is not JSON; turn off signed UserInfo responses for this client")
+        }
+        guard claims["sub"] as? String == proven.subject else { throw .invalidToken("the UserInfo response is about another user") }
+        let name = proven.name == proven.subject ? name(in: claims) ?? proven.name : proven.name
+        return ProvenIdentity(subject: proven.subject, name: name, groups: try groups(groupsClaim, in: claims))
+    }
+
+    private static func name(in claims: [String: Any]) -> String? { claims["preferred_username"] as? String ?? claims["email"] as? String }
+
+    private static func groups(_ claim: String, in claims: [String: Any]) throws(SignOnError) -> [String]? {
+        if let groups = claims[claim] as? [String] ?? (claims[claim] as? String).map({ [$0] }) { return groups }
+        // Entra ID replaces a long list with a reference to another service (section 5.6.2).
+        if (claims["_claim_names"] as? [String: Any])?[claim] != nil || claim == "groups" && claims["hasgroups"] != nil {
+            throw .groupOverage
+        }
+        return nil
     }
 }
 
@@ -101,11 +121,16 @@ public enum SignOnError: Error, Hashable, CustomStringConvertible {
     case noAnswer(what: String, reason: String)
     case refused(String)
     case invalidToken(String)
+    /// The user is in more groups than the provider puts into a token.
+    case groupOverage
 
     public var description: String {
         switch self {
         case .noAnswer(let what, let reason): "The provider does not tell \(what): \(reason). Its address is set with: apus user sign-on"
         case .refused(let reason): "The provider refused it: \(reason)"
+        case .groupOverage:
+            "The identity provider did not send your groups, because you are in too many (group overage). Ask an administrator to send "
+                + "only the groups that are assigned to the application, or to use app roles with --groups-claim roles."
         case .invalidToken(let reason): "What the provider says of you is not taken: \(reason)."
         }
     }

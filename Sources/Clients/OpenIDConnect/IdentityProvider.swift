@@ -33,9 +33,14 @@ public final class IdentityProvider: Sendable {
         var authorizationEndpoint: String
         var tokenEndpoint: String
         var jwksUri: String
+        var userinfoEndpoint: String?
+        var scopesSupported: [String]?
         var tokenEndpointAuthMethodsSupported: [String]?
     }
-    private struct Tokens: Decodable { var idToken: String }
+    private struct Tokens: Decodable {
+        var idToken: String
+        var accessToken: String?
+    }
     private struct Refusal: Decodable {
         var error: String
         var errorDescription: String?
@@ -55,10 +60,14 @@ public final class IdentityProvider: Sendable {
     /// - Parameter place: Where it comes back to; the provider has to know it.
     public func address(for attempt: SignOnAttempt, returningTo place: String) async throws(SignOnError) -> String {
         let challenge = Data(SHA256.hash(data: Data(attempt.verifier.utf8))).base64URL
-        let address = try await facts().authorizationEndpoint
+        let facts = try await facts()
+        let (address, standard) = (facts.authorizationEndpoint, ["openid", "profile", "email"])
+        // Providers reject a scope that they do not know.
+        let extra = settings.scopes ?? (facts.scopesSupported?.contains("groups") == true ? ["groups"] : [])
+        let scope = (standard + extra.filter { !standard.contains($0) }).joined(separator: " ")
         return address + (address.contains("?") ? "&" : "?")
             + Self.form([
-                ("response_type", "code"), ("client_id", settings.client), ("redirect_uri", place), ("scope", "openid profile email"),
+                ("response_type", "code"), ("client_id", settings.client), ("redirect_uri", place), ("scope", scope),
                 ("state", attempt.state), ("nonce", attempt.nonce), ("code_challenge", challenge), ("code_challenge_method", "S256"),
             ])
     }
@@ -85,9 +94,17 @@ public final class IdentityProvider: Sendable {
         request.body = .bytes(ByteBuffer(string: Self.form(fields)))
         let tokens: Tokens = try await answer(to: request, "who you are")
         let keys: IDToken.KeySet = try await answer(to: HTTPClientRequest(url: facts.jwksUri), "its keys")
-        return try IDToken.identity(
+        let identity = try IDToken.identity(
             in: tokens.idToken, keys.keys,
             .init(issuer: settings.issuer, client: settings.client, nonce: attempt.nonce, groupsClaim: settings.groupsClaim, now: now))
+        guard identity.groups == nil, let endpoint = facts.userinfoEndpoint, let token = tokens.accessToken else { return identity }
+        guard SignOnProvider.isProtected(endpoint) else {
+            throw .noAnswer(what: "your groups", reason: "\(endpoint.prefix(200)) is not protected by TLS")
+        }
+        var query = HTTPClientRequest(url: endpoint)
+        query.headers.add(name: "authorization", value: "Bearer \(token)")
+        let userInfo: Data = try await answer(to: query, "your groups")
+        return try IDToken.identity(identity, completedBy: userInfo, groupsClaim: settings.groupsClaim)
     }
 
     private func facts() async throws(SignOnError) -> Facts {
@@ -106,7 +123,7 @@ public final class IdentityProvider: Sendable {
         return facts
     }
 
-    /// At most so much, and not for longer than that.
+    /// Sends a request with limits on size and time, and decodes the response unless `Value` is `Data`.
     private func answer<Value: Decodable & Sendable>(to request: HTTPClientRequest, _ what: String) async throws(SignOnError) -> Value {
         let decoder = JSONDecoder()
         decoder.keyDecodingStrategy = .convertFromSnakeCase
@@ -121,7 +138,7 @@ public final class IdentityProvider: Sendable {
             do { answer = .success(try await Self.exchange(request, with: http)) } catch { answer = .failure(error) }
             try await http.shutdown()
             let (status, body) = try answer.get()
-            if (200..<300).contains(status.code) { return try decoder.decode(Value.self, from: body) }
+            if (200..<300).contains(status.code) { return try body as? Value ?? decoder.decode(Value.self, from: body) }
             guard let refusal = try? decoder.decode(Refusal.self, from: body) else {
                 throw SignOnError.noAnswer(what: what, reason: "it answered \(status.code)")
             }

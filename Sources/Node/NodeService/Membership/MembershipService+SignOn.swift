@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import Foundation
+import Logging
 import Membership
 import OpenIDConnect
 import Synchronization
@@ -44,7 +45,14 @@ extension MembershipService {
             throw error(
                 .forbidden, "Another user has the name \(name) here. An administrator can remove that one: apus user remove \(name)")
         }
-        guard let rights = settings.rights(of: identity.groups) else {
+        // A missing claim can be a mistake in the provider's settings, so the user and the tokens stay.
+        guard let groups = identity.groups else {
+            throw error(
+                .forbidden,
+                "The identity provider sent no \"\(settings.groupsClaim)\" claim for \(name). Ask an administrator to check your groups, "
+                    + "and the options --groups-claim and --scope of: apus user sign-on")
+        }
+        guard let rights = settings.rights(of: groups) else {
             // He had some, perhaps: sessions and tokens go with them.
             if known != nil { try await removeUser(name) }
             throw error(.forbidden, "None of the groups of \(name) has a role here. Ask an administrator of the cluster.")
@@ -52,6 +60,12 @@ extension MembershipService {
         if known?.role != rights.role || known?.tags ?? [] != rights.tags {
             let change = UserChange(name: name, role: rights.role, credential: known == nil ? credential : nil, tags: rights.tags)
             try await changeUser(change)
+        }
+        if let last = known?.confirmedAt, abs(last.date.timeIntervalSinceNow) > 86_400 {
+            // Signing in must also work without quorum.
+            do throws(APIError) { try await change(.confirmUser(user: name)) } catch {
+                logger.warning("cannot record a sign-in", metadata: ["user": "\(name)", "error": "\(error)"])
+            }
         }
         guard let user = await user(name) else { throw error(.refused, "\(name) was removed by somebody else meanwhile.") }
         return user

@@ -47,6 +47,10 @@ extension MembershipService: UserOperations {
         if let days = request.lifetimeDays, !(1...3_650).contains(days) {
             throw error(.invalid, "A token lasts 1 to 3650 days, not \(days).")
         }
+        guard user.hasCurrentSignIn(at: WallTime(Date())) else {
+            throw error(
+                .refused, "\(name) has not signed in at the identity provider for \(ClusterUser.providerTokenDays) days. Sign in first.")
+        }
         let token = Self.tokenPrefix + JoinSecret.random(byteCount: 32).map { String(format: "%02x", $0) }.joined()
         let expires = request.lifetimeDays.map { Date(timeIntervalSinceNow: Double($0) * 86_400) }
         let kept = AccessToken(
@@ -64,7 +68,8 @@ extension MembershipService: UserOperations {
         let port = context.settings.console.port
         return peers.nodes.map { node in
             let host = node.cluster.contains(":") ? "[\(node.cluster)]" : node.cluster
-            return ConsoleDoor(node: node.name, url: "https://\(host):\(port)/")
+            let configured = context.settings.console.urls?[node.name.rawValue]
+            return ConsoleDoor(node: node.name, url: configured.map { $0.hasSuffix("/") ? $0 : $0 + "/" } ?? "https://\(host):\(port)/")
         }
     }
 
@@ -222,7 +227,7 @@ extension MembershipService: SignInAuthority {
         let (hash, now) = (Self.hash(of: token), WallTime(Date()))
         for user in users.values {
             guard let found = user.tokens.first(where: { $0.hash == hash }) else { continue }
-            guard found.expiresAt.map({ now < $0 }) ?? true, await isWelcome(user) else { return nil }
+            guard found.expiresAt.map({ now < $0 }) ?? true, user.hasCurrentSignIn(at: now), await isWelcome(user) else { return nil }
             var signedIn = await signedIn(user)
             signedIn.role = min(found.role, user.role)
             return signedIn

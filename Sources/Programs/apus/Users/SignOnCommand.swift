@@ -21,12 +21,13 @@ struct SetSignOn: RemoteCommand {
     @Option(help: ArgumentHelp("File with the client's secret; - reads it from standard input.", valueName: "path"), completion: .file())
     var secretFile: String?
     @Option(help: "The member of its tokens that has the groups.") var groupsClaim = "groups"
+    @Option(help: "An additional scope to request; may be repeated. (default: groups, if the provider offers it)") var scope: [String] = []
     @Option(help: "A group with its role; may be repeated.", transform: parseGroup) var group: [SignOnProvider.Group] = []
     @Flag(help: "Let nobody sign in by a provider any more.") var remove = false
     @OptionGroup var connection: ConnectionOptions
 
     func validate() throws {
-        let isSet = issuer != nil || client != nil || !group.isEmpty
+        let isSet = issuer != nil || client != nil || !group.isEmpty || !scope.isEmpty
         if remove, isSet { throw ValidationError("Give --remove alone.") }
         if isSet, issuer == nil || client == nil || group.isEmpty {
             throw ValidationError("Give --issuer, --client and at least one --group.")
@@ -35,9 +36,10 @@ struct SetSignOn: RemoteCommand {
 
     func run(asking client: NodeClient) async throws {
         if let issuer, let name = self.client {
-            let provider = SignOnProvider(
+            var provider = SignOnProvider(
                 issuer: issuer, client: name, secret: try secretFile.map { try PasswordFile.read($0) }, groupsClaim: groupsClaim,
                 groups: group)
+            provider.scopes = scope.isEmpty ? nil : scope
             return try Self.show(try await client.setSignOn(SignOnRequest(provider: provider)), self)
         }
         try Self.show(remove ? try await client.setSignOn(SignOnRequest(provider: nil)) : try await client.signOn(), self)
