@@ -58,6 +58,8 @@ addresses:
 #  certificate: /etc/apus/console-cert.pem
 #  key: /etc/apus/console-key.pem
 #  files: /usr/share/apus/web
+  # The URLs at which browsers reach the nodes. The default is each node's cluster address.
+#  urls: { n1: "https://n1.example.org:7061/", n2: "https://n2.example.org:7061/" }
 
 # TCP port of the API between the nodes, the same on all of them.
 #apiPort: 7060

@@ -85,6 +85,28 @@ struct SomeMachinesTests {
         }
     }
 
+    @Test("An error is the same for a hidden VM's name as for an unused name")
+    func guessing() async throws {
+        try await ConsoleStage.with { (browser) async throws in
+            browser.authority.show(Self.sight(seesWeb: false))
+            var replies: [[String]] = []
+            for guess in ["web", "zzz"] {
+                var order = Samples.order
+                order.vm = VMName(unchecked: guess)
+                await browser.node.fail(with: APIError(.notFound, "till has no snapshot \(guess)."))
+                let found = [
+                    try await browser.order(Endpoints.startMigration.description.path(["till"]), order, as: "tom"),
+                    try await browser.order(Endpoints.revertMachine.description.path(["till", guess]), NoContent(), as: "tom"),
+                    try await browser.order("/v1/machines/till/stop", [guess: true], as: "tom"),
+                    try await browser.order("/v1/machines/\(guess)/stop", StopMachineRequest(force: false), as: "tom"),
+                ]
+                let errors = try found.map { try JSONDecoder().decode(APIError.self, from: Data($0.body.utf8)) }
+                replies.append(errors.map { "\($0.code) \($0.message.replacing(guess, with: "NAME"))" })
+            }
+            #expect(replies[0] == replies[1])
+        }
+    }
+
     @Test("They change neither tags nor what all machines share, and leave secrets as they are")
     func changes() async throws {
         try await ConsoleStage.with { (browser) async throws in

@@ -56,8 +56,9 @@ function ActionButton({ action: { label, key, to, run, reason, isDangerous } }) 
 export function Disconnected() {
   const { heardAt, retryAt, doors, answering } = useStore(state => state.connection)
   const now = useNow()
-  const others = doors.filter(door => new URL(door.url).origin !== location.origin)
-  const open = others.filter(door => answering.includes(door.node))
+  const members = useStore(state => state.cluster.status?.nodes)
+  const others = doors.filter(door => members?.find(node => node.name === door.node)?.isPresent !== false)
+  const open = doors.filter(door => answering.includes(door.node))
   return h('div.banner',
     h(Sign, { name: 'warning', tone: 'warning' }),
     h('p',

@@ -79,17 +79,16 @@ async function learnDoors() {
   const ask = (/** @type {string} */ path) => call('GET', path).catch(() => [])
   const [doors, passes] = await Promise.all([ask('/v1/cluster/doors'), ask('/v1/session/passes')])
   const passAt = new Map(passes.map((/** @type {{ node: string, pass: string }} */ { node, pass }) => [node, pass]))
-  const withPass = doors.map((/** @type {Door} */ door) => ({ ...door, pass: passAt.get(door.node) }))
+  // The page can be open under any address of this node, so only the name identifies it.
+  const others = doors.filter((/** @type {Door} */ door) => door.node !== current().session?.node)
+  const withPass = others.map((/** @type {Door} */ door) => ({ ...door, pass: passAt.get(door.node) }))
   change({ connection: { ...current().connection, doors: withPass } })
 }
 
 function lose() {
   change({ connection: { ...current().connection, isLive: false, heardAt, retryAt: Date.now() + pauseBeforeRetry } })
-  for (const door of current().connection.doors) if (!isThisOne(door)) knock(door)
+  for (const door of current().connection.doors) knock(door)
 }
-
-/** @param {Door} door */
-const isThisOne = door => new URL(door.url).origin === location.origin
 
 /**
  * Whether another node's console answers. Its words are not for this page, so only that is learnt.

@@ -1,7 +1,7 @@
 import { byName } from '../words/numbers.js'
 
 /** @typedef {{ id: string, label: string, disk: SharedDiskStatus, usedPart: number, largestFree: number }} Volume */
-/** @typedef {{ name?: string, byteOffset: number, byteCount: number }} Piece name: MACHINE/DISK; absent where nothing lies */
+/** @typedef {{ name?: string, byteOffset: number, byteCount: number, isDeleted?: boolean }} Piece name: MACHINE/DISK; absent where nothing lies */
 
 /**
  * Cluster Shared Volumes, by name.
@@ -28,7 +28,8 @@ export function pieces(disk) {
   let end = 0
   for (const { name, extent } of [...disk.extents].sort((a, b) => a.extent.byteOffset - b.extent.byteOffset)) {
     if (extent.byteOffset > end) all.push({ byteOffset: end, byteCount: extent.byteOffset - end })
-    all.push({ name, byteOffset: extent.byteOffset, byteCount: extent.byteCount })
+    const isDeleted = disk.deletedExtents?.some(deleted => deleted.byteOffset === extent.byteOffset)
+    all.push({ name, byteOffset: extent.byteOffset, byteCount: extent.byteCount, ...isDeleted && { isDeleted } })
     end = extent.byteOffset + extent.byteCount
   }
   if (end < disk.byteCount) all.push({ byteOffset: end, byteCount: disk.byteCount - end })

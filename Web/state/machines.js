@@ -103,3 +103,10 @@ function remembered(source, make) {
     return last.result
   }
 }
+
+/**
+ * Whether the VM had its name at that time. Earlier records with the name are about another VM.
+ * @param {VMStatus} machine
+ * @param {string | number} [time] absent for now
+ */
+export const hadName = ({ namedAt }, time) => !namedAt || time === undefined || new Date(time) >= new Date(namedAt)

@@ -80,3 +80,15 @@ export function roomForMachines(cluster) {
   const last = smallestFirst.findIndex(size => (left -= size) <= 0)
   return { taking: taking.length, needed: last === -1 ? taking.length + 1 : last + 1 }
 }
+
+/**
+ * What happens to a VM if its node fails, according to the server's placement rule.
+ * @param {VMStatus} machine
+ * @param {ClusterStatusReport | undefined} status
+ */
+export function failoverOf(machine, status) {
+  if (!isOn(machine)) return 'Stays off while it is stopped'
+  if (!status?.failoverObstacles) return 'Not known yet'
+  const obstacle = status.failoverObstacles.find(one => one.machine === machine.machine.definition.name)
+  return obstacle ? `Stays off. ${obstacle.reason}` : 'Restarts on another node'
+}

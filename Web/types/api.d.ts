@@ -79,7 +79,7 @@ interface ClusterChange {
 interface ClusterEvent {
   cause?: string
   id: number
-  kind: 'cluster-created' | 'cluster-destroyed' | 'node-added' | 'node-evicted' | 'node-up' | 'node-stopped' | 'node-lost' | 'node-isolated' | 'node-fence-requested' | 'node-fenced' | 'node-confirmed-off' | 'fencing-changed' | 'node-paused' | 'node-draining' | 'node-resumed' | 'node-quarantined' | 'networks-changed' | 'memory-changed' | 'disk-added' | 'disk-removed' | 'quorum-changed' | 'votes-changed' | 'quorum-forced' | 'witness-set' | 'witness-lost' | 'witness-returned' | 'witness-maintenance' | 'machine-added' | 'machine-changed' | 'machine-removed' | 'machine-started' | 'machine-stopped' | 'machine-moved' | 'machine-reconciled' | 'image-added' | 'image-removed' | 'certificate-issued' | 'user-changed' | 'notifications-changed' | 'receiver-lost' | 'receiver-returned' | 'operation-began' | 'operation-ended' | 'noted'
+  kind: 'cluster-created' | 'cluster-destroyed' | 'node-added' | 'node-evicted' | 'node-up' | 'node-stopped' | 'node-lost' | 'node-isolated' | 'node-fence-requested' | 'node-fenced' | 'node-confirmed-off' | 'fencing-changed' | 'node-paused' | 'node-draining' | 'node-resumed' | 'node-quarantined' | 'networks-changed' | 'memory-changed' | 'disk-added' | 'disk-removed' | 'disk-changed' | 'quorum-changed' | 'votes-changed' | 'quorum-forced' | 'witness-set' | 'witness-lost' | 'witness-returned' | 'witness-maintenance' | 'machine-added' | 'machine-changed' | 'machine-removed' | 'machine-started' | 'machine-stopped' | 'machine-moved' | 'machine-reconciled' | 'image-added' | 'image-removed' | 'certificate-issued' | 'user-changed' | 'notifications-changed' | 'receiver-lost' | 'receiver-returned' | 'operation-began' | 'operation-ended' | 'noted'
   machine?: string
   node?: number
   sentence: string
@@ -111,6 +111,7 @@ interface ClusterNetwork {
 interface ClusterStatusReport {
   cluster: string
   configuration: string
+  failoverObstacles?: ({ cause: 'policy' | 'possible-owners' | 'incompatible' | 'capacity', machine: string, reason: string })[]
   index: number  // the last change that this node knows
   isDynamic: boolean
   isIsolated?: boolean  // whether the node that was asked has no quorum and keeps its VMs running
@@ -343,8 +344,10 @@ interface MigrationStatus {
 }
 
 interface NetworkReach {
+  bondProblem?: string
   bridge?: string  // that machines are plugged into; absent when there is a problem
   bytesPerSecond?: number  // what the node's machines send and receive in it
+  hostVLANs?: number[]
   isUnlinked?: boolean  // true when its uplink has no link now
   problem?: string
 }
@@ -364,6 +367,7 @@ interface NodeFacts {
   apusVersion: string
   bridgeDelays?: Record<string, number>  // seconds until a machine that moves here is heard on a bridge, where spanning tree is on
   bridges: string[]
+  certificateWarning?: string
   cpuAddressBits?: number  // width of the host's physical addresses
   cpuFeatures?: string[]  // what a guest's processor can have here, as QEMU calls it
   cpuModels: string[]
@@ -468,13 +472,17 @@ interface SharedDiskStatus {
   byteCount: number
   content: { empty: {} } | { clusterSharedVolume: { id: string, label: string } } | { foreign: { description: string } } | { damaged: { description: string } }
   deletedByteCount?: number  // held by deleted machines, and free as soon as somebody needs it
+  deletedExtents?: { byteCount: number, byteOffset: number, disk: string }[]  // the extents that belong to deleted VMs
+  extentLimit?: number  // how many extents the volume can hold
   extents: { extent: { byteCount: number, byteOffset: number, disk: string }, name: string }[]
   freeByteCount?: number  // only of a Cluster Shared Volume
+  grownByteCount?: number  // the size of the LUN, if it has grown and byteCount has not followed yet
   id: string
   lun: number
   product: string
   serial: string
   vendor: string
+  volumeState?: 'active' | 'draining' | 'unused'
 }
 
 type TestState = 'waiting' | 'running' | 'ended'
@@ -547,6 +555,7 @@ interface VMStatus {
   backedUpAt?: string  // when it was as its newest backup by a plan has it
   epoch: number  // counts changes of ownership
   machine: VirtualMachine
+  namedAt?: string
   note?: string  // why the state is what it is
   owner?: string  // the node that may run it
   planned?: VMDefinition  // what it becomes when it is started the next time

@@ -9,7 +9,8 @@ import { placeOf } from '../state/adapters.js'
 import { eventsAbout, pageOf } from '../state/address.js'
 import { useMigrations } from '../state/calls.js'
 import { volumesOf } from '../state/disks.js'
-import { isOn, machineLoads, movesUnderWay, ordersUnderWay } from '../state/machines.js'
+import { hadName, isOn, machineLoads, movesUnderWay, ordersUnderWay } from '../state/machines.js'
+import { failoverOf } from '../state/outlook.js'
 import { machineRefusal } from '../state/session.js'
 import { useCluster, useStore } from '../state/store.js'
 import { machineCondition } from '../words/conditions.js'
@@ -35,7 +36,7 @@ export function Machine({ name }) {
   const where = machine.owner ? `${is.word} on ${machine.owner}` : is.word
   const load = machineLoads(cluster).get(name)
   const note = movesUnderWay(cluster).get(name)?.step ?? machine.note
-  const events = cluster.events.filter(event => isAbout(event, name)).slice(0, 6)
+  const events = cluster.events.filter(event => isAbout(event, name) && hadName(machine, event.time)).slice(0, 6)
   return h(Page, { title: name, note: where, actions: machineActions([machine], session), shell: `apus vm show ${name}` },
     h(Heading, { title: name, is, note: `${where}. ${counted(definition.vcpus, 'vCPU')}, ${mebibytes(definition.memoryMiB)} of memory.` }),
     note && h('p.note', { className: is.tone }, h('bdi', note)),
@@ -61,10 +62,10 @@ export function Machine({ name }) {
             h('th', { scope: 'row' }, adapter.name), h('td', placeOf(adapter)), h('td', adapter.mac), h('td', sendersOf(adapter))))))),
       h('section',
         h('h2.subhead', 'Settings', h('a', { href: pageOf('machines', name, 'policy') }, 'Where and when it runs')),
-        h(Settings, { machine })),
+        h(Settings, { machine, failover: failoverOf(machine, cluster.status) })),
       h('section', h('h2.subhead', 'Events', h('a', { href: eventsAbout(name) }, `All about ${name}`)), h(EventList, { events }))),
     !session?.seesSomeMachines && h(RecentBackups, { name }),
-    h(MoveHistory, { migrations: migrations.filter(migration => migration.order.vm === name) }))
+    h(MoveHistory, { migrations: migrations.filter(migration => migration.order.vm === name && hadName(machine, migration.record?.startedAt)) }))
 }
 
 /** @param {ClusterEvent} event @param {string} name */
@@ -110,12 +111,12 @@ function Loads({ load }) {
 
 const priorities = { high: 'High', normal: 'Normal', low: 'Low' }
 
-/** @param {{ machine: VMStatus }} props */
-const Settings = ({ machine: { machine: { definition }, policy } }) => h('dl.facts',
+/** @param {{ machine: VMStatus, failover: string }} props */
+const Settings = ({ machine: { machine: { definition }, policy }, failover }) => h('dl.facts',
   h('dt', 'Processor'), h('dd', definition.cpuModel),
   h('dt', 'Machine type'), h('dd', `${definition.machineType}, ${firmwareOf(definition)}`),
   h('dt', 'After a crash'), h('dd', afterCrash(definition)),
-  h('dt', 'When its node is lost'), h('dd', policy?.startsByItself === false ? 'Stays off' : 'Starts on another one'),
+  h('dt', 'When its node is lost'), h('dd', failover),
   h('dt', 'Priority'), h('dd', priorities[policy?.priority ?? 'normal']),
   h('dt', 'Preferred nodes'), h('dd', listed(policy?.preferredOwners ?? [], 'then') || 'Any'),
   h('dt', 'Identifier'), h('dd', h('small', definition.id)))

@@ -14,7 +14,7 @@ export function Networks() {
   const session = useStore(state => state.session)
   const nodes = [...cluster.nodes.values()]
   const bridges = [...new Set(nodes.flatMap(node => node.facts?.bridges ?? []))].sort(byName)
-  const note = cluster.status?.warnings.join(' ') || 'Every node that is up answers on the cluster network.'
+  const note = 'The cluster network, the VM networks and the bridges of each node.'
   const actions = [[{ ...validate(session), label: 'Test the networks…' }]]
   return h(Page, { title: 'Networks', shell: 'apus validate --tests network', actions },
     h(Heading, { title: 'Networks', note }),

@@ -69,6 +69,8 @@ const ruler = [0, .25, .5, .75, 1]
 const VolumeSection = ({ volume: { label, disk, usedPart, largestFree }, nodes, fullAt }) => h('section.volume', { id: `volume-${label}` },
   h('header',
     h('h2', label),
+    disk.volumeState === 'draining' && h('p', 'Draining: accepts no new VMs'),
+    disk.volumeState === 'unused' && h('p', 'Not used by this cluster'),
     h('p', `${outOf(bytes(disk.byteCount * usedPart), bytes(disk.byteCount))} used, ${percent(usedPart)}`,
       fullAt && `. Full ${ahead(fullAt)} at this pace`),
     h('p', `Largest free piece: ${bytes(largestFree)}`)),
@@ -109,7 +111,7 @@ function gathered(all, whole) {
  * A disk of a machine, several small ones, or free room.
  * @param {{ piece: DrawnPiece }} props
  */
-function Piece({ piece: { name, byteCount, disks } }) {
+function Piece({ piece: { name, byteCount, disks, isDeleted } }) {
   const size = bytes(byteCount)
   const style = { '--part': byteCount / 2 ** 30 }
   if (disks > 1) {
@@ -119,6 +121,8 @@ function Piece({ piece: { name, byteCount, disks } }) {
   if (!name) return h('i', { style, title: `free, ${size}` }, h('span', `${size} free`))
   const image = imageOf(name)
   const [machine] = name.split('/')
+  // Another VM can have the name by now.
+  if (isDeleted) return h('i', { style, title: `${name} (deleted), ${size}` }, h('span', `${machine} (deleted)`))
   const title = image ? `image ${image}, ${size}` : `${name}, ${size}`
   return h('a', { href: image ? pageOf('storage') : pageOf('machines', machine), style, title, 'aria-label': title }, h('span', image ?? machine, h('small', size)))
 }

@@ -117,7 +117,9 @@ struct Apusd: AsyncParsableCommand {
         return ConsoleServer(
             node: settings.node, parts: node.parts, validation: validation, authority: authority,
             key: try SessionKey.loadOrCreate(in: settings.directories.state), endedSessions: settings.directories.state + "/ended-sessions",
-            listener: .init(address: console.address, port: console.port, files: console.files, identity: identity, own: own),
+            listener: .init(
+                address: console.address, port: console.port, files: console.files, identity: identity, own: own,
+                consoleURLs: console.urls?.values.sorted() ?? []),
             version: ApusVersion.current, logger: logger, orders: orders)
     }
 

@@ -13,7 +13,9 @@ extension LabNode {
     }
 
     /// nil when nothing leads there: the node is off, or the lab belongs to a test.
-    public var consoleURL: String? { member.processes(named: "socat").isEmpty ? nil : "https://127.0.0.1:\(consolePort)/" }
+    public var consoleURL: String? { member.processes(named: "socat").isEmpty ? nil : forwardedConsoleURL }
+    /// The URL of the forwarded console, whether or not the node is running.
+    var forwardedConsoleURL: String { "https://127.0.0.1:\(consolePort)/" }
 
     /// The node of a lab of this machine whose service has this socket; nil when it is none.
     public static func find(apiSocket: String) async -> LabNode? {

@@ -70,6 +70,10 @@ struct NodeFiles: Sendable {
                 migration: node.address(on: .migration) ?? ""),
             san: san(of: node))
         settings.console.files = lab.tools.pages
+        // A browser on this machine reaches the consoles only through loopback. The browser of a test runs inside the lab.
+        if lab.description.owner == nil {
+            settings.console.urls = Dictionary(uniqueKeysWithValues: lab.nodes.map { ($0.name.rawValue, $0.forwardedConsoleURL) })
+        }
         return settings
     }
 

@@ -57,6 +57,8 @@ public struct ClusterStatusReport: Hashable, Sendable, Codable {
     /// What would stay down if one node were lost, as of at most a minute ago: empty when the others can take everything. nil while it is not
     /// known, and where the cluster stops with any of them.
     public var shortages: [NodeShortage]?
+    /// The running VMs that would not restart elsewhere if their node failed; nil while that is not known.
+    public var failoverObstacles: [FailoverObstacle]?
     /// How much of its memory each host may promise to guests, in percent; nil from nodes of an older version.
     public var memoryPercent: Int?
     public var warnings: [String]

@@ -12,6 +12,8 @@ extension ClusterStatusReport.WitnessLine: Described {
     public static var notes: [String: Note] { ["holder": "as the asked node read last"] }
     public static var schemaName: String? { "ClusterWitnessLine" }
 }
+extension FailoverObstacle: Described {}
+extension FailoverObstacle.Cause: Described {}
 extension NodeShortage: Described {
     public static var notes: [String: Note] {
         [

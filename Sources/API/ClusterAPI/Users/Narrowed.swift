@@ -1,4 +1,5 @@
 import ClusterModel
+import Foundation
 
 /// An answer of which a part is for users who see some machines only. One that does not conform is closed to them.
 public protocol Narrowed {
@@ -32,7 +33,7 @@ extension MachineSight {
 
 extension VMStatus: Narrowed {
     public func narrowed(to sight: MachineSight) -> VMStatus? {
-        guard sight.sees(machine.name) else { return nil }
+        guard sight.machines[machine.name] == machine.definition.id else { return nil }
         // Whoever looks after some machines is told no secrets, whatever his role.
         var seen = visible(to: .reader)
         seen.note = sight.text(note)
@@ -58,7 +59,7 @@ extension ImageStatus: Narrowed {
 
 extension MigrationStatus: Narrowed {
     public func narrowed(to sight: MachineSight) -> MigrationStatus? {
-        guard sight.sees(order.vm) else { return nil }
+        guard sight.sees(order.vm, at: record?.startedAt ?? Date()) else { return nil }
         var seen = self
         seen.progress.note = sight.text(progress.note)
         seen.record?.message = sight.text(record?.message) ?? ""
@@ -84,7 +85,9 @@ extension DestinationPlan: Narrowed {
 
 extension ClusterTask: Narrowed {
     public func narrowed(to sight: MachineSight) -> ClusterTask? {
-        guard [.migration, .creation, .change].contains(kind), sight.sees(VMName(unchecked: subject)), sight.mayRead(title) else {
+        guard [.migration, .creation, .change].contains(kind), sight.sees(VMName(unchecked: subject), at: endedAt ?? Date()),
+            sight.mayRead(title)
+        else {
             return nil
         }
         var seen = self
@@ -96,7 +99,7 @@ extension ClusterTask: Narrowed {
 
 extension ClusterEvent: Narrowed {
     public func narrowed(to sight: MachineSight) -> ClusterEvent? {
-        guard let machine, sight.sees(machine), sight.mayRead(sentence) else { return nil }
+        guard sight.sees(event: self), sight.mayRead(sentence) else { return nil }
         var seen = self
         seen.cause = sight.text(cause)
         return seen
@@ -119,6 +122,7 @@ extension NodeStatus: Narrowed {
         seen.facts?.disks.removeAll { !sight.disks.contains($0) }
         seen.facts?.machinesRunning = sight.counts[name] ?? 0
         seen.facts?.memoryPromisedMiB = nil
+        seen.facts?.certificateWarning = nil
         return seen
     }
 }
@@ -137,9 +141,8 @@ extension SharedDiskStatus: Narrowed {
         guard sight.disks.contains(id) else { return nil }
         var seen = self
         seen.deletedByteCount = nil
-        seen.extents.removeAll { extent in
-            !extent.name.contains("/") || !sight.sees(VMName(unchecked: String(extent.name.prefix { $0 != "/" })))
-        }
+        seen.deletedExtents = nil
+        seen.extents.removeAll { !sight.extents.contains($0.extent) }
         return seen
     }
 }
@@ -151,6 +154,9 @@ extension ClusterStatusReport: Narrowed {
         seen.configuration = sight.text(configuration)
         seen.tolerance = sight.text(tolerance)
         seen.shortages = nil
+        seen.failoverObstacles = failoverObstacles?.filter { sight.sees($0.machine) }.map {
+            FailoverObstacle(machine: $0.machine, cause: $0.cause, reason: sight.text($0.reason))
+        }
         seen.warnings = []
         seen.witness = nil
         for (index, node) in nodes.enumerated() { seen.nodes[index].machines = sight.counts[node.name] ?? 0 }

@@ -25,7 +25,12 @@ public struct ConsoleServer: Service {
         public var identity: ListenerIdentity
         /// What ``identity`` shows, if it is that.
         public var own: OwnCertificate?
-        public init(address: String?, port: Int, files: String, identity: ListenerIdentity, own: OwnCertificate? = nil) {
+        /// The configured URLs of the nodes' consoles, which a page may probe.
+        public var consoleURLs: [String]
+        public init(
+            address: String?, port: Int, files: String, identity: ListenerIdentity, own: OwnCertificate? = nil, consoleURLs: [String] = []
+        ) {
+            self.consoleURLs = consoleURLs
             self.address = address
             self.port = port
             self.files = files
@@ -100,7 +105,7 @@ public struct ConsoleServer: Service {
     private func serve() async throws {
         // "::" takes IPv4 as well (ipv6(7)), where the host has IPv6 at all.
         let address = listener.address ?? (HostAddress.isPresent("::1") ? "::" : "0.0.0.0")
-        let router = routes.router(pages: WebPages(folder: listener.files, port: listener.port))
+        let router = routes.router(pages: WebPages(folder: listener.files, port: listener.port, consoleURLs: listener.consoleURLs))
         let (limits, identity, roster) = (limits, listener.identity, roster)
         let application = Application(
             router: router,

@@ -17,11 +17,12 @@ final class WebPages: RouterMiddleware {
     private let policy: String
 
     /// - Parameter port: Of the consoles of all nodes: a page asks the others whether they answer when its own node is silent.
-    init(folder: String, port: Int) {
+    init(folder: String, port: Int, consoleURLs: [String] = []) {
         self.folder = folder
         policy = [
             "default-src 'none'", "script-src 'self'", "style-src 'self'", "img-src 'self' data:", "font-src 'self'",
-            "connect-src 'self' https://*:\(port)", "form-action 'none'", "base-uri 'none'", "frame-ancestors 'none'",
+            (["connect-src 'self' https://*:\(port)"] + consoleURLs).joined(separator: " "), "form-action 'none'", "base-uri 'none'",
+            "frame-ancestors 'none'",
         ].joined(separator: "; ")
     }
 

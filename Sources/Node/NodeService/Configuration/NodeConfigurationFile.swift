@@ -85,6 +85,9 @@ public enum NodeConfigurationFile {
         if let address = console.address, !isIPAddress(address) {
             return "console: address: \"\(address)\" is no IP address; leave it out for every address of the host."
         }
+        if let url = console.urls?.values.sorted().first(where: { $0.wholeMatch(of: /https:\/\/[A-Za-z0-9.:\[\]-]+\/?/) == nil }) {
+            return "console: urls: \"\(url)\" is not a valid console URL. Use the form https://HOST:PORT/."
+        }
         if (console.certificate == nil) != (console.key == nil) { return "console: certificate: and key: go together; both are PEM files." }
         return nil
     }

@@ -19,6 +19,7 @@ struct MachineTools: Sendable {
     let logger: Logger
     let senderFilters = SenderFilters()
     let scopes = MachineScopes()
+    let certificateWarning = CertificateWarning()
     let heartbeat: HeartbeatProcess
 }
 

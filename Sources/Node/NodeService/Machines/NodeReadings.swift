@@ -5,6 +5,7 @@ import Foundation
 import MigrationRules
 import NodeClient
 import QEMU
+import Synchronization
 
 /// What this host's memory is promised to. A guest gets its memory from the kernel when it first touches it, hours after it was started, so what is free
 /// now says little about what will be.
@@ -65,6 +66,7 @@ extension MachinePart {
             facts.cpuAddressBits = host.cpu.addressBits
             facts.vhostNetProblem = hypervisor.isKVMWorking ? hypervisor.vhostNet.problem : nil
             facts.networks = await tools.networks.reach()
+            facts.certificateWarning = tools.certificateWarning.text.withLock { $0 }
             return facts
         } catch { throw translate(error, while: "Reading the facts of \(node)") }
     }
@@ -140,6 +142,7 @@ extension VMStatus {
     func with(_ inLog: ClusterMachine?) -> VMStatus {
         var status = self
         (status.policy, status.planned) = (inLog?.policy, inLog?.planned)
+        status.namedAt = inLog?.naming?.time.date
         status.backedUpAt = inLog?.backups?.values.compactMap(\.madeAt).max()?.date
         return status
     }

@@ -1,5 +1,6 @@
 import ClusterModel
 import Foundation
+import Synchronization
 
 /// Something that is good until a certain time, and that nobody but an administrator renews.
 struct Ending: Hashable, Sendable {
@@ -44,4 +45,9 @@ struct ToldEndings {
 
     /// It could not be told: it is due again.
     mutating func retract(_ notice: String) { told.remove(notice) }
+}
+
+/// The current warning about this node's console certificate, which the other nodes read in its facts.
+final class CertificateWarning: Sendable {
+    let text = Mutex<String?>(nil)
 }

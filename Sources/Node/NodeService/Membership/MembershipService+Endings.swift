@@ -4,6 +4,7 @@ import Foundation
 import Logging
 import Membership
 import NIOSSL
+import Synchronization
 
 /// Tells what ends by time before it does. Nodes renew the certificates of the cluster themselves.
 extension MembershipService {
@@ -11,6 +12,7 @@ extension MembershipService {
     func tellEndings(_ state: ClusterState) async {
         guard let member, ContinuousClock.now >= endings.nextLook else { return }
         endings.nextLook = .now + .seconds(60)
+        tools.certificateWarning.text.withLock { $0 = endingWarnings().first }
         // Tokens are the whole cluster's: one node tells of them.
         let all = consoleCertificate() + (state.coordinator == member.nodeID ? Self.tokens(of: state) : [])
         for notice in endings.due(all, at: WallTime(Date()), history: state.history) {
@@ -39,15 +41,22 @@ extension MembershipService {
         ]
     }
 
+    private static func signInDeadline(of user: ClusterUser) -> [Ending] {
+        guard case .provider = user.credential, !user.tokens.isEmpty, let confirmedAt = user.confirmedAt else { return [] }
+        let end = WallTime(confirmedAt.date + Double(ClusterUser.providerTokenDays) * 86_400)
+        return [Ending(what: "API token access for \(user.name)", at: end, cure: "To extend it, sign in to the console as \(user.name).")]
+    }
+
     private static func tokens(of state: ClusterState) -> [Ending] {
         (state.users ?? [:]).values.flatMap { user in
-            user.tokens.compactMap { token in
-                token.expiresAt.map {
-                    Ending(
-                        what: "The token \(token.label) of \(user.name)", at: $0,
-                        cure: "Make a new one for the program that uses it: apus user token \(user.name) \(token.label)")
+            signInDeadline(of: user)
+                + user.tokens.compactMap { token in
+                    token.expiresAt.map {
+                        Ending(
+                            what: "The token \(token.label) of \(user.name)", at: $0,
+                            cure: "Make a new one for the program that uses it: apus user token \(user.name) \(token.label)")
+                    }
                 }
-            }
         }.sorted { $0.what < $1.what }
     }
 }

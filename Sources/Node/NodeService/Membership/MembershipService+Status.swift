@@ -13,7 +13,8 @@ extension MembershipService: ClusterStatusOperations {
         // Without quorum there is more to worry about.
         guard report.isOpen else { return report }
         await outlook.renew(in: view.state, after: .seconds(10))
-        report.warnings += await outlook.cpuWarnings(in: view.state)
+        report.warnings += await outlook.warnings(in: view.state) + machines.volumeMonitor.warnings
+        report.failoverObstacles = await outlook.failoverObstacles(in: view.state)
         // Where no node can be spared, nobody is left to take its machines.
         if quorum.canSpareNode { report.shortages = await outlook.shortages(in: view.state) }
         return report

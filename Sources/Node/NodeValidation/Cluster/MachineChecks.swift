@@ -249,17 +249,19 @@ enum MachineTests: TestFamily {
         case .some(let content): return [(.failure, "the disk of volume \(volume.label) carries something else: \(content.sentence).")]
         }
         var complaints: [(Verdict, String)] = volume.problems.map { (.failure, $0) }
-        let extents = Dictionary(volume.extents.map { ($0.name, $0.extent) }, uniquingKeysWith: { first, _ in first })
+        // Names are not unique: a disk can have several extents, and a deleted VM keeps its name.
+        let found = Set(volume.extents.map(\.extent))
+        let expected = Set(member.machines.flatMap(\.machine.namedExtents).map(\.extent) + (member.kept ?? []))
+        var orphans = volume.extents.filter { !expected.contains($0.extent) }
         let records = Dictionary(volume.records.map { ($0.vmID, $0) }, uniquingKeysWith: { first, _ in first })
-        var expected: Set<String> = []
         for line in member.machines {
-            for (name, extent) in line.machine.extents.sorted(by: { $0.key < $1.key }) where extent.disk == volume.disk {
-                let full = "\(line.name)/\(name)"
-                expected.insert(full)
-                switch extents[full] {
-                case extent: break
-                case nil: complaints.append((.failure, "\(volume.label) has no extent \(full), which the configuration names."))
-                case .some: complaints.append((.failure, "extent \(full) lies elsewhere on \(volume.label) than the configuration says."))
+            for named in line.machine.namedExtents where named.extent.disk == volume.disk && !found.contains(named.extent) {
+                if let other = orphans.firstIndex(where: { $0.name == named.name }) {
+                    orphans.remove(at: other)
+                    complaints.append((.failure, "extent \(named.name) lies elsewhere on \(volume.label) than the configuration says."))
+                } else if line.machine.extents.values.contains(named.extent) {
+                    // The table can lag behind the log for a disk that is growing or moving, so only first extents must be there.
+                    complaints.append((.failure, "\(volume.label) has no extent \(named.name), which the configuration names."))
                 }
             }
             guard line.machine.ownershipSlot.disk == volume.disk, let record = records[line.machine.definition.id] else { continue }
@@ -273,13 +275,9 @@ enum MachineTests: TestFamily {
                     ))
             }
         }
-        let machines = Set(member.machines.map(\.name.rawValue))
-        let orphans = volume.extents.filter { line in
-            !expected.contains(line.name) && !machines.contains(String(line.name.prefix { $0 != "/" }))
-                && member.kept?.contains { $0.overlaps(line.extent) } != true
-        }.map(\.name)
         if !orphans.isEmpty {
-            complaints.append((.warning, "\(volume.label) has extents of no machine: \(orphans.prefix(5).joined(separator: ", "))."))
+            complaints.append(
+                (.warning, "\(volume.label) has extents of no machine: \(orphans.prefix(5).map(\.name).joined(separator: ", "))."))
         }
         return complaints
     }

@@ -135,6 +135,7 @@ enum MemberProbe {
             problem = "\(error)"
         }
         evidence.kept = (state.deletedMachines ?? []).flatMap(\.machine.allExtents) + (state.images ?? [:]).values.map(\.extent)
+        evidence.kept? += state.transferExtents.map(\.extent)
         for disk in state.disks.values.sorted(by: { $0.id < $1.id }) {
             guard case .clusterSharedVolume(let id, let label) = disk.use else { continue }
             var line = MemberEvidence.VolumeLine(disk: disk.id, id: id, label: label)
