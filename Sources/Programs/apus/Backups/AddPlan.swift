@@ -44,7 +44,7 @@ struct AddPlan: RemoteCommand {
     @Flag(help: "Remove the VM names and the tag from the plan, so that it backs up all VMs.") var all = false
     @Option(help: ArgumentHelp("The time zone of the schedule. (default: the node's)", valueName: "zone")) var timeZone: String?
     @OptionGroup var credentials: RepositoryCredentials
-    @Flag(inversion: .prefixedNo, help: "The server permits no deletions, so the plan does not prune.") var appendOnly: Bool?
+    @Flag(inversion: .prefixedNo, help: "Do not prune backups, because the server does not permit deletions.") var appendOnly: Bool?
     @Flag(inversion: .prefixedNo, help: "Boot the backup of each VM once a week to test it. (default: --verify)") var verify: Bool?
     @Flag(help: "Also prune the backups that other clusters made under this plan's name.") var adopt = false
     @Flag(help: "Accept a new or different repository at a location that the cluster already uses.") var newRepository = false
@@ -53,24 +53,24 @@ struct AddPlan: RemoteCommand {
 
     func validate() throws {
         if appendOnly == true, keep != nil {
-            throw ValidationError("With --append-only the server decides what is kept. Leave --keep out.")
+            throw ValidationError("--keep cannot be combined with --append-only, because the server controls the retention.")
         }
         if all, !machines.isEmpty || tag != nil { throw ValidationError("--all cannot be combined with VM names or --tag.") }
     }
 
     static func minute(_ text: String) throws -> Int {
-        guard let minute = Moment.minute(text) else { throw ValidationError("\"\(text)\" is no time of the day. Write it as 01:30.") }
+        guard let minute = Moment.minute(text) else { throw ValidationError("Invalid time of day \"\(text)\". Use the format 01:30.") }
         return minute
     }
     static func interval(_ text: String) throws -> Int {
         guard let match = text.lowercased().wholeMatch(of: /([0-9]{1,4}) ?(min|h|d)/), let count = Int(match.1) else {
-            throw ValidationError("\"\(text)\" is not an interval. Write 30min, 1h or 1d.")
+            throw ValidationError("Invalid interval \"\(text)\". Use a value such as 30min, 1h or 1d.")
         }
         return count * (match.2 == "d" ? BackupPlan.minutesOfDay : match.2 == "h" ? 60 : 1)
     }
     static func retention(_ text: String) throws -> BackupRetention {
         guard let keep = BackupRetention(text) else {
-            throw ValidationError("\"\(text)\" does not say what is kept. Write 7d,4w,12m for 7 days, 4 weeks and 12 months.")
+            throw ValidationError("Invalid retention \"\(text)\". For example, 7d,4w,12m keeps 7 daily, 4 weekly and 12 monthly backups.")
         }
         return keep
     }
@@ -93,11 +93,14 @@ struct AddPlan: RemoteCommand {
         try show(status) {
             let next = status.nextAt.map { " The next run starts \(Units.time($0)). To start one now: apus backup run \(name)" } ?? ""
             let foreign =
-                "\nThe plan does not prune the \(preview.foreignCount) backups that other clusters made. To change that, use --adopt."
+                """
+                \nThe plan does not prune \(BackupText.count(preview.foreignCount, "backup")) that other clusters made. To change that, \
+                use --adopt.
+                """
             return "\(name) backs up \(status.plan.scope) \(status.plan.schedule).\(next)" + (preview.foreignCount > 0 ? foreign : "")
                 + (key.map {
-                    "\n\nKey of the backups, without which nobody can read them:\n  \($0)\nWrite it down and keep it away from the nodes. "
-                        + "`apus backup key` shows it again, as long as there is the cluster."
+                    "\n\nEncryption key (you cannot restore backups without it):\n  \($0)\nStore the key outside the cluster. "
+                        + "`apus backup key` shows it again, but only while the cluster exists."
                 } ?? "")
         }
     }
@@ -105,7 +108,7 @@ struct AddPlan: RemoteCommand {
     /// The existing plan, or a default one, with the given options applied.
     private func plan(changing former: BackupPlan?) throws -> BackupPlan {
         guard let location = try to.map(connection.repositoryLocation) ?? former?.repository else {
-            throw ValidationError("There is no backup plan \(name) yet. Give its repository with --to.")
+            throw ValidationError("There is no backup plan \(name) yet. To create it, specify a repository with --to.")
         }
         var plan =
             former
@@ -118,7 +121,7 @@ struct AddPlan: RemoteCommand {
         if let appendOnly { plan.isAppendOnly = appendOnly ? true : nil }
         if let verify { plan.isVerified = verify ? nil : false }
         if keep != nil, plan.isAppendOnly == true {
-            throw ValidationError("\(name) is append-only and does not prune. Add --no-append-only, or leave --keep out.")
+            throw ValidationError("\(name) is append-only and does not prune. Add --no-append-only, or omit --keep.")
         }
         return plan
     }
@@ -129,7 +132,8 @@ struct AddPlan: RemoteCommand {
         Console.progress(list + "\n")
         guard !yes else { return }
         let question = Question(
-            text: "Change the plan and delete \(backups.count) backups?", refusal: "The plan was not changed.", warning: list)
+            text: "Change the plan and delete \(BackupText.count(backups.count, "backup"))?", refusal: "The plan was not changed.",
+            warning: list)
         // A script that states the retention has named what it deletes.
         try keep != nil && !adopt ? question.confirm() : question.confirmExplicitly()
     }

@@ -7,10 +7,10 @@ import NodeClient
 
 struct BackupCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "backup", abstract: "Machines that are backed up by themselves, and brought back.",
+        commandName: "backup", abstract: "Schedule backups of VMs and restore from them.",
         discussion: """
-            A plan says which machines are backed up and when, into a repository of restic: encrypted, and only what has changed. The cluster carries it \
-            out, whichever nodes are up.
+            A backup plan defines which VMs are backed up, when, and to which restic repository. Backups are encrypted, incremental and \
+            deduplicated. The cluster runs the plan on the nodes that are available.
 
             EXAMPLES
               apus backup add nightly --to /mnt/nas/apus --at 01:30 --keep 7d,4w,12m
@@ -27,15 +27,15 @@ struct BackupCommand: AsyncParsableCommand {
 
 struct ListPlans: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list", abstract: "The backup plans; or what there is of one machine.",
+        commandName: "list", abstract: "List the backup plans, or the backups of one VM.",
         discussion: """
-            A machine that was deleted is found by the name that it had.
+            To list the backups of a deleted VM, specify the name that it had.
 
             EXAMPLES
               apus backup list
               apus backup list web1
             """)
-    @Argument(help: "The machine whose backups are listed.", completion: Completions.machines, transform: VMName.parse) var machine: VMName?
+    @Argument(help: "List the backups of this VM.", completion: Completions.machines, transform: VMName.parse) var machine: VMName?
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
@@ -50,12 +50,12 @@ struct ListPlans: RemoteCommand {
 
 struct ShowPlan: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "show", abstract: "A backup plan, with its machines and what came of their last backups.",
+        commandName: "show", abstract: "Show a backup plan, its VMs and the results of their last backups.",
         discussion: """
             EXAMPLE
               apus backup show nightly
             """)
-    @Argument(help: "The plan.", completion: Completions.backupPlans, transform: BackupPlanName.parse) var name: BackupPlanName
+    @Argument(help: "The name of the plan.", completion: Completions.backupPlans, transform: BackupPlanName.parse) var name: BackupPlanName
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
@@ -66,30 +66,30 @@ struct ShowPlan: RemoteCommand {
 
 struct RunPlan: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "run", abstract: "Make the backups of a plan now.",
+        commandName: "run", abstract: "Run a backup plan now.",
         discussion: """
-            Waits until all machines had their turn, and fails when there is no backup of one. Ctrl-C ends the waiting and not the backups; `apus vm backup \
-            NAME --cancel` ends one.
+            Waits until the plan has processed all its VMs, and fails if any VM was not backed up. Ctrl-C stops waiting, but the backups \
+            continue. To cancel the backup of a VM, run `apus vm backup NAME --cancel`.
 
             EXAMPLE
               apus backup run nightly
             """)
-    @Argument(help: "The plan.", completion: Completions.backupPlans, transform: BackupPlanName.parse) var name: BackupPlanName
-    @Flag(help: "Do not wait.") var detach = false
+    @Argument(help: "The name of the plan.", completion: Completions.backupPlans, transform: BackupPlanName.parse) var name: BackupPlanName
+    @Flag(help: "Start the plan without waiting for it to complete.") var detach = false
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
         var plans = try await client.runBackupPlan(name)
         if detach {
             guard let status = plans.first(where: { $0.plan.name == name }) else { throw AddPlan.unknown(name) }
-            return try show(status) { "\(name) makes its backups. See how far it is with: apus backup show \(name)" }
+            return try show(status) { "The backup plan \(name) is running. To see its progress, run: apus backup show \(name)" }
         }
         var silentSince: ContinuousClock.Instant?
         while true {
             guard let status = plans.first(where: { $0.plan.name == name }) else { throw AddPlan.unknown(name) }
             if let run = status.run, run.endedAt != nil { return try end(status) }
             if Console.isWatched, let run = status.run {
-                Console.progress("\r\(run.doneCount) backups are made, \(run.leftCount) machines wait for theirs.\u{1B}[K")
+                Console.progress("\rBackups: \(run.doneCount) completed, \(run.leftCount) remaining.\u{1B}[K")
             }
             try await Task.sleep(for: .seconds(1))
             // The node that is asked may restart: the others go on.
@@ -123,26 +123,27 @@ struct RunPlan: RemoteCommand {
 
 struct RemovePlan: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "remove", abstract: "Back up nothing by a plan any more. Its backups stay.",
+        commandName: "remove", abstract: "Remove a backup plan. Existing backups are kept.",
         discussion: """
             EXAMPLE
               apus backup remove nightly
             """)
-    @Argument(help: "The plan.", completion: Completions.backupPlans, transform: BackupPlanName.parse) var name: BackupPlanName
+    @Argument(help: "The name of the plan.", completion: Completions.backupPlans, transform: BackupPlanName.parse) var name: BackupPlanName
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
         let folder = try await client.backupPlans().first { $0.plan.name == name }?.plan.repository
         let plans = try await client.removeBackupPlan(name)
-        try show(plans) { "\(name) backs up nothing any more." + (folder.map { " What it has made is still in \($0)." } ?? "") }
+        try show(plans) { "The backup plan \(name) was removed." + (folder.map { " Its backups are still in \($0)." } ?? "") }
     }
 }
 
 struct ShowBackupKey: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "key", abstract: "Show the key of the cluster's backups.",
+        commandName: "key", abstract: "Show the encryption key of the cluster's backups.",
         discussion: """
-            Whoever has it can read all backups, with restic alone; without it nobody can. The history says who was shown it.
+            Anyone who has the key can read all backups with restic, without Apus. Without the key, the backups cannot be read. The event \
+            log records each user who displays the key.
 
             EXAMPLES
               apus backup key
@@ -155,7 +156,7 @@ struct ShowBackupKey: RemoteCommand {
         let keys = try await client.backupKey()
         guard let location else {
             for other in (keys.repositories ?? [:]).keys.sorted() {
-                Console.progress("\(other) has another key. See: apus backup key \(other)\n")
+                Console.progress("\(other) has a different key. See: apus backup key \(other)\n")
             }
             return try show(keys) { keys.key.exposed }
         }

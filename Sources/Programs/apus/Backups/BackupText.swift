@@ -3,17 +3,20 @@ import ClusterModel
 import Foundation
 
 enum BackupText {
+    /// A number with a noun in the matching form: `1 backup`, `2 backups`.
+    static func count(_ number: Int, _ noun: String) -> String { "\(number) \(noun)\(number == 1 ? "" : "s")" }
+
     static func plans(_ plans: [BackupPlanStatus]) -> String {
-        var table = Table("PLAN", "MACHINES", "TO", "AT", "KEEPS", "LAST RUN", "NEXT RUN", "NOTE")
+        var table = Table("PLAN", "VMS", "REPOSITORY", "SCHEDULE", "RETENTION", "LAST RUN", "NEXT RUN", "NOTE")
         for status in plans {
             let late = status.machines.count(where: \.isLate)
             table.add(
                 status.plan.name.rawValue, "\(status.machines.count)", status.plan.repository,
                 status.plan.intervalMinutes == nil ? status.plan.time : status.plan.schedule, keeps(status.plan),
                 status.run.map { $0.endedAt == nil ? "now" : Units.time($0.beganAt) }, status.nextAt.map(Units.time),
-                status.repository?.findings != nil ? "the repository failed its check" : late == 0 ? nil : "\(late) without a new backup")
+                status.repository?.findings != nil ? "the repository failed its check" : late == 0 ? nil : "\(count(late, "VM")) overdue")
         }
-        return table.text(none: "Nothing is backed up by itself. Make a plan: apus backup add --help")
+        return table.text(none: "There are no backup plans. To create one, see: apus backup add --help")
     }
 
     private static func keeps(_ plan: BackupPlan) -> String { plan.isAppendOnly == true ? "all" : "\(plan.keep)" }
@@ -21,19 +24,19 @@ enum BackupText {
     static func plan(_ status: BackupPlanStatus) -> String {
         let (plan, run) = (status.plan, status.run)
         let last = run.map { run in
-            run.endedAt.map { "\(Units.time(run.beganAt)) to \(Units.time($0)), \(run.doneCount) backups" }
-                ?? "since \(Units.time(run.beganAt)), \(run.doneCount) backups, \(run.leftCount) to come"
+            run.endedAt.map { "\(Units.time(run.beganAt)) to \(Units.time($0)), \(count(run.doneCount, "backup"))" }
+                ?? "since \(Units.time(run.beganAt)), \(run.doneCount) completed, \(run.leftCount) remaining"
         }
         let facts = Table.list(
             [
-                ("Plan", plan.name.rawValue), ("Backs up", plan.scope), ("To", plan.repository),
+                ("Plan", plan.name.rawValue), ("Backs up", plan.scope), ("Repository", plan.repository),
                 plan.intervalMinutes == nil
                     ? ("Every day at", "\(plan.time) (\(plan.timeZone))") : ("Schedule", "\(plan.schedule) (\(plan.timeZone))"),
-                ("Keeps", keeps(plan)), ("Last run", last ?? "never"), ("Not removed", run?.problem),
+                ("Retention", keeps(plan)), ("Last run", last ?? "never"), ("Pruning error", run?.problem),
                 ("Configuration", status.configurationProblem ?? status.configurationBackedUpAt.map(Units.time)),
                 ("Next run", status.nextAt.map(Units.time)),
             ] + (status.repository.map(health) ?? []))
-        var table = Table("MACHINE", "LAST BACKUP", "VERIFIED", "NOTE")
+        var table = Table("VM", "LAST BACKUP", "VERIFIED", "NOTE")
         for machine in status.machines {
             table.add(
                 machine.name.rawValue, machine.backedUpAt.map(Units.time),
@@ -41,7 +44,7 @@ enum BackupText {
                 machine.problem ?? (machine.isLate ? "The next backup is overdue." : nil) ?? machine.verificationProblem
                     ?? machine.unfrozen.map { "Not frozen. \($0)" })
         }
-        return facts + "\n\n" + table.text(none: "It has no machines now.")
+        return facts + "\n\n" + table.text(none: "The plan currently includes no VMs.")
     }
 
     static func backups(_ backups: [KeptBackup], none: String) -> String {
@@ -55,7 +58,7 @@ enum BackupText {
             let more = optional(backup.machineID?.uuidString.lowercased(), backup.repository, backup.isDamaged == true ? "damaged" : nil)
             return [Units.time(backup.date), backup.machine.rawValue, backup.plan.rawValue] + more + [String(backup.id.prefix(8))]
         }
-        let headings = ["AS IT WAS AT", "MACHINE", "PLAN"] + optional("UUID", "REPOSITORY", "STATE").compactMap(\.self) + ["ID"]
+        let headings = ["TIME", "VM", "PLAN"] + optional("UUID", "REPOSITORY", "STATE").compactMap(\.self) + ["ID"]
         return rows.isEmpty ? none : Table.text(headings, rows)
     }
 
@@ -66,7 +69,7 @@ enum BackupText {
         let rows: [[String?]] = status.damaged.map {
             [Units.time($0.date), $0.machine?.rawValue ?? "(configuration)", String($0.id.prefix(8))]
         }
-        return rows.isEmpty ? facts : facts + "\n\n" + Table.text(["DAMAGED BACKUP", "MACHINE", "ID"], rows)
+        return rows.isEmpty ? facts : facts + "\n\n" + Table.text(["DAMAGED BACKUP", "VM", "ID"], rows)
     }
 
     private static func health(_ status: RepositoryStatus) -> [(String, String?)] {

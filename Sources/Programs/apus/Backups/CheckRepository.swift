@@ -6,7 +6,7 @@ struct CheckRepository: RemoteCommand {
     static let configuration = CommandConfiguration(
         commandName: "check", abstract: "Check repositories for missing and corrupt data.",
         discussion: """
-            Checks the structure and reads the next 28th of the data, or all data of a small repository. Plans do the same every day. Damaged \
+            Checks the structure and reads the next 1/28 of the data, or all data of a small repository. Plans do the same every day. Damaged \
             data is removed from the index, so that the next run stores it again. The exit code is 1 if a backup is damaged.
 
             EXAMPLES
@@ -33,7 +33,8 @@ struct CheckRepository: RemoteCommand {
                 let list = BackupText.repository(repository)
                 Console.progress(list + "\n")
                 let question = Question(
-                    text: "Delete these \(repository.damaged.count) backups?", refusal: "Nothing was deleted.", warning: list)
+                    text: "Delete \(BackupText.count(repository.damaged.count, "damaged backup"))?", refusal: "Nothing was deleted.",
+                    warning: list)
                 if !yes { try question.confirmExplicitly() }
                 request.forget = repository.damaged.map(\.id)
             }

@@ -20,14 +20,14 @@ struct RepositoryCredentials: ParsableArguments {
     @Option(
         help: ArgumentHelp("Read the key of the repository from this file; - for standard input.", valueName: "path"), completion: .file())
     var keyFile: String?
-    @Option(help: ArgumentHelp("The user at a REST server, or the S3 access key.", valueName: "name")) var user: String?
+    @Option(help: ArgumentHelp("The user name for a REST server, or the S3 access key.", valueName: "name")) var user: String?
     @Option(
         help: ArgumentHelp("Read the password or the S3 secret key from this file; - for standard input.", valueName: "path"),
         completion: .file())
     var passwordFile: String?
 
     func validate() throws {
-        guard (user == nil) == (passwordFile == nil) else { throw ValidationError("--user and --password-file go together.") }
+        guard (user == nil) == (passwordFile == nil) else { throw ValidationError("--user and --password-file must be used together.") }
     }
 
     func access(to location: String) throws -> RepositoryAccess {
@@ -71,7 +71,10 @@ struct AddRepository: RemoteCommand {
         let status = try await client.addRepository(credentials.access(to: connection.repositoryLocation(location)))
         for warning in status.warnings { Console.progress("Warning: \(warning)\n") }
         try show(status) {
-            "Added the repository \(status.location). Restore one VM with `apus backup restore`, or a lost cluster with `apus backup recover`."
+            """
+            Added the repository \(status.location). Restore one VM with `apus backup restore`, or a lost cluster with `apus backup \
+            recover`.
+            """
         }
     }
 }
@@ -93,20 +96,23 @@ struct ListRepositories: RemoteCommand {
 
 struct RemoveRepository: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "remove", abstract: "Remove a repository and its key from the cluster. Its data stays.",
+        commandName: "remove", abstract: "Remove a repository and its key from the cluster. The data in the repository is kept.",
         discussion: """
             EXAMPLE
               apus backup repository remove /mnt/old-nas/apus
             """)
     @Argument(help: "The location of the repository.", completion: .directory) var location: String
-    @Flag(help: "Do not ask.") var yes = false
+    @Flag(help: "Do not ask for confirmation.") var yes = false
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
         let location = try await client.repository(at: connection.repositoryLocation(location)).location
         if !yes, try await client.backupKey().repositories?[location] != nil {
-            try Question(text: "\(location) has its own key, which the cluster will forget. Remove it?", refusal: "Nothing was removed.")
-                .confirmExplicitly()
+            try Question(
+                text: "\(location) has its own key, which will be deleted from the cluster. Remove the repository?",
+                refusal: "Nothing was removed."
+            )
+            .confirmExplicitly()
         }
         let rest = try await client.removeRepository(RemoveRepositoryRequest(location: location))
         try show(rest) { "Removed the repository \(location) from the cluster. Its data was not deleted." }

@@ -6,8 +6,8 @@ import NodeClient
 
 /// Which backup is meant.
 struct BackupChoice: ParsableArguments {
-    @Argument(help: "The machine, as it is called or was.", completion: Completions.machines, transform: VMName.parse) var machine: VMName
-    @Option(help: "As it was then, or before that. (default: as in the newest backup)", transform: Self.moment) var at: Date?
+    @Argument(help: "The current or former name of the VM.", completion: Completions.machines, transform: VMName.parse) var machine: VMName
+    @Option(help: "Select the newest backup at or before this time. (default: the newest backup)", transform: Self.moment) var at: Date?
     @Option(help: "Select the backup with this ID, as `apus backup list` shows it.") var id: String?
     @Option(help: "Select the VM with this UUID, if several have had the name.", transform: Self.machineID) var uuid: UUID?
 
@@ -20,7 +20,10 @@ struct BackupChoice: ParsableArguments {
         let backup = try await client.selectBackup(BackupSelection(machine: machine, at: at, id: id, machineID: uuid))
         let damage = backup.isDamaged == true ? " The last check found it damaged." : ""
         Console.progress(
-            "Using backup \(backup.id.prefix(8)) of \(backup.machine) from \(Units.time(backup.date)) in \(backup.repository ?? "-").\(damage)\n"
+            """
+            Using backup \(backup.id.prefix(8)) of \(backup.machine) from \(Units.time(backup.date)) in \
+            \(backup.repository ?? "-").\(damage)\n
+            """
         )
         return backup
     }
@@ -32,7 +35,7 @@ struct BackupChoice: ParsableArguments {
 
     static func moment(_ text: String) throws -> Date {
         guard let date = Moment.date(text, now: Date(), .current) else {
-            throw ValidationError("\"\(text)\" is no moment. Write \"2026-12-24 18:00\", \"yesterday 18:00\" or 18:00.")
+            throw ValidationError("Invalid time \"\(text)\". Use a value such as \"2026-12-24 18:00\", \"yesterday 18:00\" or 18:00.")
         }
         return date
     }
@@ -40,15 +43,17 @@ struct BackupChoice: ParsableArguments {
 
 struct RestoreBackup: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "restore", abstract: "Start a machine from a backup, or get files out of one.",
+        commandName: "restore", abstract: "Restore a VM or individual files from a backup.",
         discussion: """
-            The machine runs at once, and its disks come over meanwhile; they are thin afterwards. With --stopped they are copied first and are as \
-            they were.
+            The VM starts immediately, and its disks are restored in the background as thin disks. With --stopped, the disks are restored \
+            first and keep their original type (thin or thick).
 
-            A machine that is still there stays as it is: give the other one a name of its own with --as, or delete the old one first. A machine beside \
-            its original gets other MAC addresses. If its guest has a fixed IP address, use --stopped and give it another bridge first.
+            An existing VM is never overwritten. Restore under a different name with --as, or delete the existing VM first. If the \
+            original VM still exists, the restored VM gets new MAC addresses. If its guest has a static IP address, use --stopped and \
+            connect the VM to another bridge before you start it.
 
-            --files makes no machine. It needs Debian's guestfish on the node, which reads the disks in a guest of its own.
+            --files restores files and creates no VM. It requires Debian's guestfish package on the node, which reads the disks in a \
+            temporary helper VM.
 
             EXAMPLES
               apus backup restore web1
@@ -58,21 +63,25 @@ struct RestoreBackup: RemoteCommand {
               apus backup restore dc1 --files 'C:\\Users\\anna' --to /root/anna
             """)
     @OptionGroup var backup: BackupChoice
-    @Option(name: .customLong("as"), help: "What it is to be called. (default: as before)", transform: VMName.parse) var new: VMName?
-    @Option(help: ArgumentHelp("The volume to put its disks on; without it the one with the most room.", valueName: "label"))
+    @Option(name: .customLong("as"), help: "Restore the VM under this name. (default: the original name)", transform: VMName.parse) var new:
+        VMName?
+    @Option(help: ArgumentHelp("The volume for the disks. (default: the volume with the most free space)", valueName: "label"))
     var volume: String?
-    @Flag(help: "Copy its disks first, and do not start it.") var stopped = false
-    @Option(help: ArgumentHelp("A file or folder in the guest to copy; once for each.", valueName: "path")) var files: [String] = []
-    @Option(help: ArgumentHelp("An empty folder on the node for these files.", valueName: "folder"), completion: .directory) var to: String?
-    @Option(help: ArgumentHelp("The one that has them, such as /dev/sdb1. (default: those of the guest's system)", valueName: "device"))
+    @Flag(help: "Restore the disks completely, and do not start the VM.") var stopped = false
+    @Option(help: ArgumentHelp("Restore this file or directory of the guest. Can be repeated.", valueName: "path")) var files: [String] = []
+    @Option(help: ArgumentHelp("An empty directory on the node for the restored files.", valueName: "directory"), completion: .directory)
+    var to: String?
+    @Option(
+        help: ArgumentHelp(
+            "The file system that contains the files, such as /dev/sdb1. (default: the file systems of the guest OS)", valueName: "device"))
     var fileSystem: String?
     @OptionGroup var connection: ConnectionOptions
 
     func validate() throws {
-        guard files.isEmpty == (to == nil) else { throw ValidationError("--files and --to go together.") }
-        if files.isEmpty, fileSystem != nil { throw ValidationError("--file-system goes with --files.") }
+        guard files.isEmpty == (to == nil) else { throw ValidationError("--files and --to must be used together.") }
+        if files.isEmpty, fileSystem != nil { throw ValidationError("--file-system requires --files.") }
         if !files.isEmpty, new != nil || volume != nil || stopped {
-            throw ValidationError("--files makes no machine: leave out --as, --volume and --stopped.")
+            throw ValidationError("--files creates no VM, so it cannot be combined with --as, --volume or --stopped.")
         }
     }
 
@@ -86,16 +95,17 @@ struct RestoreBackup: RemoteCommand {
         let status = try await CreateMachine.showingProgress(of: name, asking: client) { try await client.restoreBackup(request) }
         try show(status) {
             stopped
-                ? "\(name) is there. Start it with: apus vm start \(name)"
-                : "\(name) runs on \(status.owner?.rawValue ?? "-"), and its disks come over meanwhile. See how far that is with: apus vm show \(name)"
+                ? "\(name) was restored. Start it with: apus vm start \(name)"
+                : "\(name) is running on \(status.owner?.rawValue ?? "-"). Its disks are being restored in the background. "
+                    + "To see the progress, run: apus vm show \(name)"
         }
     }
 
     private func copyFiles(of selected: KeptBackup, to folder: String, _ client: NodeClient) async throws {
-        if Console.isWatched { Console.progress("A guest of its own reads the disks; it takes some seconds to start.\n") }
+        if Console.isWatched { Console.progress("Starting a helper VM to read the disks. This takes a few seconds.\n") }
         var request = RestoreFilesRequest(machine: selected.machine, paths: files, folder: folder, fileSystem: fileSystem)
         request.id = selected.id
         let done = try await client.restoreFiles(request)
-        try show(done) { "\(done.folder) on \(done.node) has the files as they were at \(Units.time(done.backup.date))." }
+        try show(done) { "Restored the files from the backup of \(Units.time(done.backup.date)) to \(done.folder) on \(done.node)." }
     }
 }

@@ -6,10 +6,10 @@ import NodeClient
 
 struct VerifyBackup: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "verify", abstract: "Start a backup in a network of its own, to see that it works.",
+        commandName: "verify", abstract: "Test a backup by booting it in an isolated network.",
         discussion: """
-            Its guest reaches nothing, and what it writes is thrown away. The backup is good when the guest's agent answers, or SSH, HTTP, HTTPS, SMB \
-            or Remote Desktop. Else the exit code is 1. Plans do this by themselves once a week.
+            The guest cannot reach any other system, and its disk writes are discarded. The test passes if the guest agent, SSH, HTTP, \
+            HTTPS, SMB or Remote Desktop responds. Otherwise, the exit code is 1. Backup plans run this test automatically once a week.
 
             EXAMPLES
               apus backup verify web1
@@ -17,18 +17,23 @@ struct VerifyBackup: RemoteCommand {
               apus backup verify web1 --last --screen web1.png
             """)
     @OptionGroup var backup: BackupChoice
-    @Option(help: "The TCP port that has to answer.") var port: Int?
-    @Option(help: "The IPv4 address of a guest that takes none by DHCP. (default: the one in its definition)", transform: Self.address)
+    @Option(help: "The TCP port that must respond.") var port: Int?
+    @Option(
+        help: "The IPv4 address of a guest that does not use DHCP. (default: the address in the VM definition)", transform: Self.address)
     var address: IPNetwork?
-    @Option(help: ArgumentHelp("How long its guest is waited for. (default: 5min)", valueName: "time"), transform: Units.parseMilliseconds)
+    @Option(
+        help: ArgumentHelp("How long to wait for the guest to respond. (default: 5min)", valueName: "time"),
+        transform: Units.parseMilliseconds)
     var wait: Int?
-    @Flag(help: "Start nothing: show what came of it the last time.") var last = false
-    @Option(help: ArgumentHelp("Write the picture of its screen there, as PNG.", valueName: "file"), completion: .file()) var screen:
+    @Flag(help: "Show the result of the last test without starting a new one.") var last = false
+    @Option(help: ArgumentHelp("Save a PNG screenshot of the guest to this file.", valueName: "file"), completion: .file()) var screen:
         String?
     @OptionGroup var connection: ConnectionOptions
 
     static func address(_ text: String) throws -> IPNetwork {
-        guard let address = IPNetwork(text) else { throw ValidationError("\"\(text)\" is no IP address; write it as 192.0.2.10.") }
+        guard let address = IPNetwork(text) else {
+            throw ValidationError("Invalid IP address \"\(text)\". Use an address such as 192.0.2.10.")
+        }
         return address
     }
 
@@ -39,7 +44,7 @@ struct VerifyBackup: RemoteCommand {
     func validate() throws {
         if let mistake = request.mistake { throw ValidationError(mistake) }
         if last, request != VerifyBackupRequest(machine: backup.machine) || backup.id != nil || backup.uuid != nil {
-            throw ValidationError("--last goes with no option but --screen.")
+            throw ValidationError("--last cannot be combined with options other than --screen.")
         }
     }
 
@@ -49,7 +54,7 @@ struct VerifyBackup: RemoteCommand {
             let selected = try await backup.select(asking: client)
             (request.machine, request.id) = (selected.machine, selected.id)
         }
-        if !last, Console.isWatched { Console.progress("The backup is started, and its guest is waited for.\n") }
+        if !last, Console.isWatched { Console.progress("Booting the backup and waiting for the guest to respond.\n") }
         let report = try await last ? client.lastVerification(of: backup.machine) : client.verifyBackup(request)
         if let screen {
             do { try report.screen?.write(to: URL(filePath: screen)) } catch {
@@ -58,10 +63,10 @@ struct VerifyBackup: RemoteCommand {
         }
         try show(report) {
             Table.list([
-                ("Backup", "\(report.backup.machine) as it was at \(Units.time(report.backup.date)), by \(report.backup.plan)"),
+                ("Backup", "\(report.backup.machine) from \(Units.time(report.backup.date)), plan \(report.backup.plan)"),
                 ("Started", "\(Units.time(report.verifiedAt)) on \(report.node)"),
-                ("Answered", report.answeredBy.map { "\($0), after \(report.seconds) s" } ?? "nothing"),
-                ("Screen", report.screen == nil ? nil : screen ?? "get it with --last --screen FILE.png"),
+                ("Response", report.answeredBy.map { "\($0), after \(report.seconds) s" } ?? "none"),
+                ("Screenshot", report.screen == nil ? nil : screen ?? "save it with --last --screen FILE.png"),
             ])
         }
         if let problem = report.problem { throw CommandFailure(message: connection.json ? nil : problem) }

@@ -6,7 +6,7 @@ import NodeClient
 
 struct ImageCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "image", abstract: "Disk images that the cluster keeps: installation media, and what new disks begin with.",
+        commandName: "image", abstract: "Manage the image library: installation media and source images for new disks.",
         discussion: """
             EXAMPLES
               apus image add debian-12.8.0-amd64-netinst.iso --name debian-12
@@ -17,7 +17,7 @@ struct ImageCommand: AsyncParsableCommand {
 
     struct List: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Every image of the cluster.",
+            abstract: "List the images in the library.",
             discussion: """
                 EXAMPLE
                   apus image list
@@ -30,7 +30,7 @@ struct ImageCommand: AsyncParsableCommand {
         }
 
         static func text(_ images: [ImageStatus]) -> String {
-            var table = Table("NAME", ">SIZE", "VOLUME", "ADDED", "IN DRIVES OF", "SHA-256", "NOTE")
+            var table = Table("NAME", ">SIZE", "VOLUME", "ADDED", "USED BY", "SHA-256", "NOTE")
             for image in images {
                 table.add(
                     image.name.rawValue, Units.bytes(image.byteCount), image.volume, Units.time(image.addedAt),
@@ -42,34 +42,35 @@ struct ImageCommand: AsyncParsableCommand {
 
     struct Add: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Put a disk image onto a volume.",
+            abstract: "Add a disk image to the library, which is stored on the volumes.",
             discussion: """
-                It may be raw (an ISO is), qcow2, VMDK, VHD, VHDX, VDI or QED, also compressed. The checksum that is printed is of the disk that \
-                it holds; of an ISO it is the one that its makers publish.
+                Supported formats are raw (including ISO), qcow2, VMDK, VHD, VHDX, VDI and QED. The file can be compressed. The command \
+                prints the checksum of the disk contents. For an ISO file, this is the checksum that its vendor publishes.
 
                 EXAMPLES
                   apus image add debian-12.8.0-amd64-netinst.iso --name debian-12
-                  apus image add https://example.org/debian-12.iso      the node loads it
+                  apus image add https://example.org/debian-12.iso      the node downloads it
                   apus --node n1 image add jammy-server-cloudimg-amd64.img --upload
                 """)
         @Argument(
             help: """
-                The image, a file on the node that is asked, or the address where a web server has it; - reads standard input, which lies in \
-                /var/tmp until it is added.
+                The image: a file on the node you are connected to, a URL, or - for standard input. Standard input is buffered in \
+                /var/tmp until the image is added.
                 """,
             completion: .file())
         var file: String
-        @Flag(help: "The file lies here: send it to the node. When that broke off, the same command goes on with it.") var upload = false
-        @Option(help: "What it will be called; without it as the file is.", transform: ImageName.parse) var name: ImageName?
-        @Option(help: ArgumentHelp("The volume to put it on; without it the one with the most room.", valueName: "label"))
+        @Flag(help: "Upload a local file to the node. To resume an interrupted upload, run the same command again.") var upload = false
+        @Option(help: "The name of the image. (default: derived from the file name)", transform: ImageName.parse) var name: ImageName?
+        @Option(help: ArgumentHelp("The volume for the image. (default: the volume with the most free space)", valueName: "label"))
         var volume: String?
         @OptionGroup var connection: ConnectionOptions
 
         func run(asking client: NodeClient) async throws {
             guard file != "-" else {
-                guard let name else { throw ValidationError("Standard input has no name; say one with --name.") }
+                guard let name else { throw ValidationError("An image from standard input needs a name. Specify one with --name.") }
                 guard connection.node == nil else {
-                    throw ValidationError("With --node the image must be a file there. Copy it, and name it by its full path.")
+                    throw ValidationError(
+                        "With --node, the image cannot come from standard input. Copy the file to that node and specify its full path.")
                 }
                 return try await StandardInputFile.use { path in try await add(path, named: name, asking: client) }
             }
@@ -96,10 +97,12 @@ struct ImageCommand: AsyncParsableCommand {
             while upload.receivedByteCount < upload.byteCount, let piece = try handle.read(upToCount: 4 << 20), !piece.isEmpty {
                 upload = try await client.addToUpload(upload.id, from: upload.receivedByteCount, BinaryContent(piece))
                 let percent = upload.receivedByteCount * 100 / upload.byteCount
-                Console.progress(Console.isWatched ? "\r\u{1b}[K\(percent) % of \(file) are on the node." : "")
+                Console.progress(Console.isWatched ? "\r\u{1b}[K\(percent) % of \(file) uploaded." : "")
             }
             Console.progress(Console.isWatched ? "\r\u{1b}[K" : "")
-            guard upload.receivedByteCount == upload.byteCount else { throw CommandFailure(message: "\(file) became shorter meanwhile.") }
+            guard upload.receivedByteCount == upload.byteCount else {
+                throw CommandFailure(message: "\(file) was truncated during the upload.")
+            }
             return upload.path
         }
 
@@ -108,7 +111,7 @@ struct ImageCommand: AsyncParsableCommand {
             @Sendable func note() async throws -> String? {
                 try await client.waiting(.seconds(5)).images().first { $0.name == name }?.note
             }
-            let farewell = "\(name) is added all the same. See how far it is with: apus image list"
+            let farewell = "The image \(name) is still being added in the background. To see the progress, run: apus image list"
             let image = try await OrderProgress.showing(note, farewell: farewell) { try await client.addImage(request) }
             try show(image) { "\(name) was added: \(Units.bytes(image.byteCount)), SHA-256 \(image.digest ?? "unknown")" }
         }
@@ -120,20 +123,22 @@ struct ImageCommand: AsyncParsableCommand {
             while let ending = endings.first(where: { name.hasSuffix($0) }) { name.removeLast(ending.count) }
             let words = name.split { !$0.isASCII || !($0.isLetter || $0.isNumber) }.joined(separator: "-")
             let short = words.prefix(LibraryImage.maximumNameLength).split(separator: "-").joined(separator: "-")
-            do { return try ImageName(short) } catch { throw ValidationError("\(file) gives no name for the image; say one with --name.") }
+            do { return try ImageName(short) } catch {
+                throw ValidationError("Cannot derive an image name from \(file). Specify one with --name.")
+            }
         }
     }
 
     struct Remove: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Remove an image that no machine has in a drive.",
+            abstract: "Remove an image that is not in the CD-ROM drive of any VM.",
             discussion: """
-                Machines whose disks began with it have disks of their own.
+                Disks that were created from the image are independent copies and are not affected.
 
                 EXAMPLE
                   apus image remove debian-12
                 """)
-        @Argument(help: "The image.", completion: Completions.images, transform: ImageName.parse) var name: ImageName
+        @Argument(help: "The name of the image.", completion: Completions.images, transform: ImageName.parse) var name: ImageName
         @OptionGroup var connection: ConnectionOptions
 
         func run(asking client: NodeClient) async throws {

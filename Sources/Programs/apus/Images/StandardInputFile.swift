@@ -7,13 +7,13 @@ enum StandardInputFile {
         let path = "/var/tmp/apus-input-\(UUID().uuidString)"
         // Nobody else may read what may hold a machine's secrets.
         let descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
-        guard descriptor >= 0 else { throw CommandFailure(message: "\(path) cannot be made: \(String(cString: strerror(errno)))") }
+        guard descriptor >= 0 else { throw CommandFailure(message: "\(path) cannot be created: \(String(cString: strerror(errno)))") }
         defer { unlink(path) }
         let file = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
         do {
             while let bytes = try FileHandle.standardInput.read(upToCount: 4 << 20), !bytes.isEmpty { try file.write(contentsOf: bytes) }
             try file.close()
-        } catch { throw CommandFailure(message: "Standard input cannot be kept in /var/tmp: \(CreateMachine.reason(error))") }
+        } catch { throw CommandFailure(message: "Standard input cannot be buffered in /var/tmp: \(CreateMachine.reason(error))") }
         return try await body(path)
     }
 }

@@ -6,37 +6,40 @@ import NodeClient
 
 struct BackUpMachine: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "backup", abstract: "Copy a machine into files. It may run meanwhile.",
+        commandName: "backup", abstract: "Back up a running or stopped VM to files.",
         discussion: """
-            Makes a definition and a raw image of each disk, in a folder of the node that owns the machine, which may be a share. The images are \
-            sparse: what was never used takes no room. Those of a machine that runs are as if its power had been cut when the command was given.
+            Writes the VM definition and a raw image of each disk to a directory on the node that owns the VM. The directory can be a \
+            network share. The images are sparse, so unused blocks take no space. The backup of a running VM is crash-consistent: it \
+            contains the disks as they were when you ran the command.
 
-            Until all of them are there their names end in .incomplete. The guest waits for a slow or broken folder once, for 4 seconds at most; then \
-            the backup fails.
+            The file names end in .incomplete until all files are written. A slow or failed directory stalls the guest once, for at most \
+            4 seconds, and then the backup fails.
 
-            `apus vm create` brings it back; the definition begins with the command for that.
+            To restore the VM, use `apus vm create`. The exact command is at the top of the definition file.
 
-            Ctrl-C ends the backup and removes what there is of it; a second Ctrl-C does not wait. When this command ends otherwise the backup \
-            goes on.
+            Ctrl-C cancels the backup and deletes its partial files. Press Ctrl-C again to exit without waiting. If this command exits \
+            for any other reason, the backup continues.
 
             EXAMPLES
               apus vm backup web /srv/backup/monday
               apus vm backup web --cancel
             """)
-    @Argument(help: "The machine.", completion: Completions.machines, transform: VMName.parse) var name: VMName
-    @Argument(help: "The folder. It must have no backup of this machine.", completion: .directory) var folder: String?
-    @Flag(help: "End the backup of this machine, whoever began it.") var cancel = false
+    @Argument(help: "The name of the VM.", completion: Completions.machines, transform: VMName.parse) var name: VMName
+    @Argument(
+        help: ArgumentHelp("The target directory. It must not already contain a backup of this VM.", valueName: "directory"),
+        completion: .directory) var folder: String?
+    @Flag(help: "Cancel the running backup of this VM, even if another user started it.") var cancel = false
     @OptionGroup var connection: ConnectionOptions
 
     func validate() throws {
-        if cancel, folder != nil { throw ValidationError("--cancel goes with no folder.") }
-        if !cancel, folder == nil { throw ValidationError("Say where to: apus vm backup \(name) FOLDER") }
+        if cancel, folder != nil { throw ValidationError("--cancel cannot be combined with a directory.") }
+        if !cancel, folder == nil { throw ValidationError("Specify the target directory: apus vm backup \(name) DIRECTORY") }
     }
 
     func run(asking client: NodeClient) async throws {
         guard !cancel, let folder else {
             try await client.cancelBackup(of: name)
-            return try show(["cancelled": name.rawValue]) { "The backup of \(name) was ended." }
+            return try show(["cancelled": name.rawValue]) { "The backup of \(name) was canceled." }
         }
         let request = BackupRequest(folder: try connection.pathOnNode(folder))
         let note = { @Sendable in try await client.waiting(.seconds(5)).machine(name).note }
@@ -45,8 +48,9 @@ struct BackUpMachine: RemoteCommand {
             try await client.backUpMachine(name, request)
         }
         try show(backup) {
-            (["\(name) was copied, on \(backup.node):", "  \(backup.definition)"] + backup.images.values.sorted().map { "  " + $0 }).joined(
-                separator: "\n")
+            (["\(name) was backed up to these files on \(backup.node):", "  \(backup.definition)"]
+                + backup.images.values.sorted().map { "  " + $0 }).joined(
+                    separator: "\n")
         }
     }
 }

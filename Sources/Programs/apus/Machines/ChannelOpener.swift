@@ -41,7 +41,7 @@ struct ChannelOpener: Sendable {
                 case .none: throw error
                 case .soon: if .now >= giveUp { throw error }
                 case .onceStarted:
-                    if !isWaiting { say("\(name) does not run. Waiting until somebody starts it; \(wayOut) leaves.") }
+                    if !isWaiting { say("\(name) is not running. Waiting for it to start. Press \(wayOut) to exit.") }
                     isWaiting = true
                     giveUp = .now + Self.patience
                 }

@@ -7,20 +7,20 @@ import VMDefinitions
 
 struct CloneMachine: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "clone", abstract: "Make a copy of a machine, with all that is on its disks.",
+        commandName: "clone", abstract: "Clone a VM, including the contents of its disks.",
         discussion: """
-            It may run meanwhile. Then the copy is as if its power had been cut when the command was given: the guest repairs its file systems at \
-            the first start, and what it had not written is missing.
+            You can clone a running VM. The clone is then crash-consistent, as if the VM had lost power when you ran the command: the \
+            guest repairs its file systems at the first start, and data that it had not yet written to disk is missing.
 
-            The copy has a UUID and MAC addresses of its own, and is left stopped. What the guest keeps by itself, such as its host name \
-            and SSH keys, is the same in both.
+            The clone gets a new UUID and new MAC addresses, and is not started. Settings inside the guest, such as its host name and SSH \
+            keys, are the same in both VMs.
 
             EXAMPLE
               apus vm clone web web-test
             """)
-    @Argument(help: "The machine.", completion: Completions.machines, transform: VMName.parse) var name: VMName
-    @Argument(help: "The copy's name.", transform: VMName.parse) var new: VMName
-    @Option(help: ArgumentHelp("The volume to put its disks on; without it the one with the most room.", valueName: "label"))
+    @Argument(help: "The name of the VM.", completion: Completions.machines, transform: VMName.parse) var name: VMName
+    @Argument(help: "The name of the clone.", transform: VMName.parse) var new: VMName
+    @Option(help: ArgumentHelp("The volume for the disks. (default: the volume with the most free space)", valueName: "label"))
     var volume: String?
     @OptionGroup var connection: ConnectionOptions
 
@@ -31,41 +31,43 @@ struct CloneMachine: RemoteCommand {
         let status = try await CreateMachine.showingProgress(of: new, asking: client) { try await client.createMachine(request) }
         let hasLostAddress = original.cloudInit?.network != nil && definition.cloudInit?.network == nil
         let note =
-            hasLostAddress ? " The fixed address in its cloudInit.network was left out; give it one of its own: apus vm edit \(new)." : ""
-        try show(status) { "\(new) is a copy of \(name).\(note) Start it with: apus vm start \(new)" }
+            hasLostAddress
+            ? " The static IP address in cloudInit.network was not copied. To assign a new one, run `apus vm edit \(new)`." : ""
+        try show(status) { "\(name) was cloned to \(new).\(note) Start it with: apus vm start \(new)" }
     }
 }
 
 struct RestoreMachine: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "restore", abstract: "Bring a deleted machine back, with all that was on its disks.",
+        commandName: "restore", abstract: "Undelete a VM, including the contents of its disks.",
         discussion: """
-            A deleted machine's disks are kept until somebody needs their room. When several had \
-            the same name, the one that was deleted last comes back; the UUID chooses another.
+            The disks of a deleted VM are kept until their space is needed. If several deleted VMs had the same name, the command \
+            restores the most recently deleted one. To select a different one, specify its UUID.
 
-            Use --as if another VM has its name or one of its MAC addresses, for example a copy \
-            restored from a backup. Network adapters whose MAC address is in use then get a new one.
+            Use --as if another VM has its name or one of its MAC addresses, for example a copy restored from a backup. Network adapters \
+            whose MAC address is in use then get a new one.
 
             EXAMPLES
               apus vm list --deleted
               apus vm restore web
               apus vm restore web --as web-old
             """)
-    @Argument(help: "The name that it had, or its UUID.") var machine: String
-    @Option(name: [.customLong("as"), .customLong("name")], help: "Another name for it.", transform: VMName.parse) var name: VMName?
+    @Argument(help: "The name or UUID of the deleted VM.") var machine: String
+    @Option(name: [.customLong("as"), .customLong("name")], help: "Restore the VM under this name.", transform: VMName.parse) var name:
+        VMName?
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
         let deleted = try await client.deletedMachines()
         guard let found = deleted.first(where: { $0.definition.name.rawValue == machine || $0.definition.id == UUID(uuidString: machine) })
         else {
-            throw CommandFailure(message: "There is no deleted machine \(machine) that can be had back. See: apus vm list --deleted")
+            throw CommandFailure(message: "There is no deleted VM \(machine) that can be restored. See: apus vm list --deleted")
         }
         let status = try await client.restoreMachine(found.definition.id, RestoreMachineRequest(name: name))
         let formerAddresses = found.definition.interfaces.map(\.mac)
         let changed = status.machine.definition.interfaces.filter { !formerAddresses.contains($0.mac) }
         let note = changed.map { " Network adapter \($0.name) has the new MAC address \($0.mac)." }.joined()
-        try show(status) { "\(status.machine.name) is there again.\(note) Start it with: apus vm start \(status.machine.name)" }
+        try show(status) { "\(status.machine.name) was restored.\(note) Start it with: apus vm start \(status.machine.name)" }
     }
 
     static func text(_ machines: [DeletedMachineStatus]) -> String {
@@ -75,6 +77,6 @@ struct RestoreMachine: RemoteCommand {
                 machine.definition.name.rawValue, Units.time(machine.deletedAt), machine.deletedBy, Units.bytes(machine.byteCount),
                 machine.definition.id.uuidString.lowercased())
         }
-        return table.text(none: "No deleted machine can be had back.")
+        return table.text(none: "There are no deleted VMs that can be restored.")
     }
 }

@@ -86,7 +86,7 @@ final class ConsoleSitting: Sendable {
             case .stopped: if !opener.waitsForStart { return .stopped }
             case .failed(let reason):
                 guard .now < giveUp else { throw CommandFailure(message: reason) }
-                if reason != lastReason { opener.say("\(reason) Connecting again.") }
+                if reason != lastReason { opener.say("\(reason) Reconnecting.") }
                 lastReason = reason
                 try await Task.sleep(for: .milliseconds(500))
             }

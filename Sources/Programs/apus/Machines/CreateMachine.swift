@@ -7,9 +7,9 @@ import VMDefinitions
 
 struct CreateMachine: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "create", abstract: "Create a machine from a definition file. It is left stopped.",
+        commandName: "create", abstract: "Create a VM from a definition file. The VM is not started.",
         discussion: """
-            The definition is YAML (or JSON). The least it needs:
+            The definition is a YAML or JSON file. This is a minimal definition:
 
               name: web
               memory: 2 GiB
@@ -23,16 +23,20 @@ struct CreateMachine: RemoteCommand {
               apus vm create web.yaml --image root=web.vmdk --image data=data.vhdx
               apus vm create - < web.yaml
             """)
-    @Argument(help: "The definition; - reads standard input.", completion: .file(extensions: ["yaml", "yml", "json"])) var file: String
+    @Argument(help: "The definition file, or - for standard input.", completion: .file(extensions: ["yaml", "yml", "json"])) var file:
+        String
     @Option(
         help: ArgumentHelp(
-            "What the first disk begins with, or the disk that is named: a disk image on the node that is asked, or one of the cluster's. May be given several times.",
+            """
+            The source image for the first disk, or for the named disk: a file on the node you are connected to, or an image from `apus \
+            image list`. Can be repeated.
+            """,
             discussion: """
-                Raw, qcow2, VMDK, VHD, VHDX, VDI or QED, also compressed with gzip, xz, zstd or bzip2, and in an archive: disks.ova/disk1.vmdk. A
-                disk without a size gets its image's.
+                Supported formats are raw, qcow2, VMDK, VHD, VHDX, VDI and QED. The image can be compressed with gzip, xz, zstd or bzip2, \
+                or be inside an archive (disks.ova/disk1.vmdk). A disk without a size gets the size of its image.
                 """, valueName: "[disk=]file"), completion: .file())
     var image: [String] = []
-    @Option(help: ArgumentHelp("The volume to put its disks on; without it the one with the most room.", valueName: "label"))
+    @Option(help: ArgumentHelp("The volume for the disks. (default: the volume with the most free space)", valueName: "label"))
     var volume: String?
     @OptionGroup var connection: ConnectionOptions
 
@@ -42,13 +46,14 @@ struct CreateMachine: RemoteCommand {
         for word in image {
             // A file's name may have an equals sign, too.
             if let disk = definition.disks.first(where: { word.hasPrefix($0.name + "=") })?.name {
-                guard request.images?[disk] == nil else { throw ValidationError("Disk \(disk) is given two images.") }
+                guard request.images?[disk] == nil else { throw ValidationError("More than one image is specified for disk \(disk).") }
                 request.images = (request.images ?? [:]).merging([disk: try connection.image(String(word.dropFirst(disk.count + 1)))]) {
                     $1
                 }
             } else {
                 guard request.image == nil else {
-                    throw ValidationError("Two images are for the first disk. Say which disk one is for: --image DISK=FILE")
+                    throw ValidationError(
+                        "More than one image is specified for the first disk. Name the disk for each image: --image DISK=FILE")
                 }
                 request.image = try connection.image(word)
             }
@@ -62,7 +67,11 @@ struct CreateMachine: RemoteCommand {
     ) async throws -> Result {
         try await OrderProgress.showing(
             { try await client.waiting(.seconds(5)).machine(name).note },
-            farewell: "\(name) is made all the same. See how far it is with: apus vm show \(name), or end it with: apus vm delete \(name)",
+            farewell:
+                """
+                The creation of \(name) continues in the background. To see its progress, run `apus vm show \(name)`. To cancel it, run \
+                `apus vm delete \(name)`.
+                """,
             order)
     }
 
@@ -71,7 +80,7 @@ struct CreateMachine: RemoteCommand {
         let data: Data
         var isFolder: ObjCBool = false
         if file != "-", FileManager.default.fileExists(atPath: file, isDirectory: &isFolder), isFolder.boolValue {
-            throw CommandFailure(message: "\(name) is a folder; name the definition file in it.")
+            throw CommandFailure(message: "\(name) is a directory. Specify the definition file in it.")
         }
         do {
             // One byte more than is allowed: a device or a huge file by mistake must not fill the memory.
@@ -82,7 +91,7 @@ struct CreateMachine: RemoteCommand {
             data = read
         } catch {
             throw CommandFailure(
-                message: "\(name) cannot be read: \(Self.reason(error)) `apus vm create --help` shows what a definition needs.")
+                message: "\(name) cannot be read: \(Self.reason(error)) `apus vm create --help` shows a minimal definition.")
         }
         do {
             return try VMDefinitionFile.parse(data, fileName: name, mayLackSizes: mayLackSizes)

@@ -25,12 +25,13 @@ final class DiskFetch: Sendable {
     /// For whoever watches.
     var note: String? {
         let (disk, done, all) = state.withLock { $0 }
-        return all == 0 ? nil : "Disk \(disk): \(Units.bytes(done)) of \(Units.bytes(all)) are here."
+        return all == 0 ? nil : "Disk \(disk): \(Units.bytes(done)) of \(Units.bytes(all)) copied."
     }
 
     /// What the same command does after an interruption.
     func next(_ source: OldHost.Files.Entry) -> String {
-        source.change.isEmpty ? "The same command copies this disk from its start" : "The same command goes on where it ended"
+        source.change.isEmpty
+            ? "Run the same command again to copy this disk from the beginning" : "Run the same command again to resume the copy"
     }
 
     /// - Returns: Where the copy of a disk lies.
@@ -51,7 +52,8 @@ final class DiskFetch: Sendable {
             do { try await patiently { () async throws in try await copyPiece(of: path, to: file, from: done) } } catch let problem
                 as OldHost.Problem
             {
-                throw CommandFailure(message: "Disk \(disk) is not whole yet: \(problem) \(next(source)); what is here lies in \(folder).")
+                throw CommandFailure(
+                    message: "The copy of disk \(disk) is incomplete: \(problem) \(next(source)). The partial copy is in \(folder).")
             }
             done = min(done + UInt64(Self.piece), source.byteCount)
             // The piece is durable by now.
@@ -69,13 +71,21 @@ final class DiskFetch: Sendable {
         let now = try await patiently { try await host.look() }
         guard now.state == .off else {
             throw CommandFailure(
-                message: "\(host.machine) was started there while its disks were copied. Shut it down, and repeat the command.")
+                message:
+                    """
+                    \(host.machine) was started on the source host while its disks were being copied. Shut it down and run the command \
+                    again.
+                    """
+            )
         }
         for path in paths where now.files.entries[path]?.stamp != found.files.entries[path]?.stamp {
             throw CommandFailure(
                 message:
-                    "\(path) was written there while it was copied: \(host.machine) ran in between, or something else uses that disk. Nothing was "
-                    + "created. See that it stays off, and repeat the command, which copies the disk anew.")
+                    """
+                    \(path) changed on the source host during the copy. Either \(host.machine) was started, or another program uses that \
+                    disk. No VM was created. Keep the VM off and run the command again to copy the disk from the beginning.
+                    """
+            )
         }
     }
 

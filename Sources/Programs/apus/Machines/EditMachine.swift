@@ -8,16 +8,16 @@ import VMDefinitions
 
 struct EditMachine: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "edit", abstract: "Change a machine's definition in an editor.",
+        commandName: "edit", abstract: "Edit the definition of a VM in a text editor.",
         discussion: """
-            Opens $VISUAL or $EDITOR. What cannot change while the machine runs waits until it is started the next time. A disk that is \
-            left out is kept, and comes back when it is named again.
+            Opens $VISUAL or $EDITOR. Changes that cannot be applied to a running VM take effect at its next start. If you remove a disk \
+            from the definition, the disk is detached and its data is kept. To attach it again, add it under the same name.
 
             EXAMPLES
               apus vm edit web
               EDITOR=nano apus vm edit web
             """)
-    @Argument(help: "The machine.", completion: Completions.machines, transform: VMName.parse) var name: VMName
+    @Argument(help: "The name of the VM.", completion: Completions.machines, transform: VMName.parse) var name: VMName
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
@@ -32,15 +32,15 @@ struct EditMachine: RemoteCommand {
         do {
             guard let edited = try await edit(file, from: text) else {
                 try FileManager.default.removeItem(at: file)
-                return try show(before) { "\(name) is as it was." }
+                return try show(before) { "\(name) was not changed." }
             }
             definition = edited
-        } catch { throw CommandFailure(message: "\(error)\nNothing was changed. What you wrote is in \(file.path).") }
+        } catch { throw CommandFailure(message: "\(error)\nNothing was changed. Your edits are saved in \(file.path).") }
         do {
             let after = try await client.changeMachine(name, ChangeMachineRequest(definition: definition, basis: basis))
             try FileManager.default.removeItem(at: file)
             try show(after) { ChangeText.text(before: before, after: after) }
-        } catch let error as APIError { throw CommandFailure(message: "\(error)\nWhat you wrote is in \(file.path).") }
+        } catch let error as APIError { throw CommandFailure(message: "\(error)\nYour edits are saved in \(file.path).") }
     }
 
     /// - Returns: nil when nothing was changed.
@@ -52,7 +52,7 @@ struct EditMachine: RemoteCommand {
             do { return try VMDefinitionFile.parse(edited, fileName: file.path) } catch {
                 guard isatty(STDIN_FILENO) == 1 else { throw error }
                 Console.progress("\(error)\n")
-                try Question(text: "Edit it again?", refusal: "The definition has mistakes.", option: nil).confirmExplicitly()
+                try Question(text: "Edit it again?", refusal: "The definition contains errors.", option: nil).confirmExplicitly()
             }
         }
     }
@@ -73,13 +73,13 @@ struct EditMachine: RemoteCommand {
 
 struct RenameMachine: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rename", abstract: "Give a stopped machine another name.",
+        commandName: "rename", abstract: "Rename a stopped VM.",
         discussion: """
             EXAMPLE
               apus vm rename web web-old
             """)
-    @Argument(help: "The machine.", completion: Completions.machines, transform: VMName.parse) var name: VMName
-    @Argument(help: "Its new name.", transform: VMName.parse) var new: VMName
+    @Argument(help: "The name of the VM.", completion: Completions.machines, transform: VMName.parse) var name: VMName
+    @Argument(help: "The new name.", transform: VMName.parse) var new: VMName
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
@@ -88,6 +88,6 @@ struct RenameMachine: RemoteCommand {
         let basis = definition
         definition.name = new
         let after = try await client.changeMachine(name, ChangeMachineRequest(definition: definition, basis: basis))
-        try show(after) { "\(name) is called \(new) now." }
+        try show(after) { "\(name) was renamed to \(new)." }
     }
 }

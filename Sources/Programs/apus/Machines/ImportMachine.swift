@@ -8,16 +8,17 @@ import VMImport
 
 struct ImportMachine: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "import", abstract: "Create a machine from one of libvirt, VMware, Hyper-V or Proxmox. It is left stopped.",
+        commandName: "import", abstract: "Import a VM from libvirt, VMware, Hyper-V or Proxmox. The VM is not started.",
         discussion: """
-            Shows what becomes of the machine and what is left out, asks, and copies its disks. Shut the machine down before its disks are copied.
+            Shows the resulting VM and the settings that cannot be imported, asks for confirmation, and copies the disks. Shut down the \
+            source VM before you import it.
 
-            FILE is what `virsh dumpxml` prints, an OVF or OVA, a .vmx file of VMware, a configuration of Proxmox \
-            (/etc/pve/qemu-server/100.conf), the folder of a Hyper-V export, what PowerShell prints of a machine there, or a VHDX. Its disks are \
-            found where it says, or beside it.
+            FILE can be the output of `virsh dumpxml`, an OVF or OVA file, a VMware .vmx file, a Proxmox configuration \
+            (/etc/pve/qemu-server/100.conf), a Hyper-V export directory, PowerShell output that describes a Hyper-V VM, or a VHDX file. \
+            Apus looks for the disks at the paths in that file, and then in the file's directory.
 
-            With ssh://USER@HOST/MACHINE it is read where it is, from libvirt or Proxmox, and its disks are copied by the same connection. The old host \
-            is only read. After an interruption the same command goes on where it ended.
+            With ssh://USER@HOST/VM, Apus reads the VM directly from a libvirt or Proxmox host and copies its disks over SSH. Apus \
+            changes nothing on the source host. To resume an interrupted import, run the same command again.
 
             EXAMPLES
               apus vm import web.xml --dry-run
@@ -28,26 +29,29 @@ struct ImportMachine: RemoteCommand {
             """)
     enum FirmwareChoice: String, ExpressibleByArgument, CaseIterable { case bios, uefi }
 
-    @Argument(help: "The description of the machine, its disk, the folder of its export, or ssh://USER@HOST/MACHINE.", completion: .file())
+    @Argument(help: "The VM's configuration file, disk image or export directory, or ssh://USER@HOST/VM.", completion: .file())
     var file: String
-    @Flag(help: "Only show what would be made: as a definition for `apus vm create`, or with --json.") var dryRun = false
-    @Flag(help: "Do not ask.") var yes = false
-    @Option(help: "What the machine is called here.", transform: VMName.parse) var name: VMName?
-    @Option(help: ArgumentHelp("Its memory, as 4GiB.", valueName: "size"), transform: parseMemory) var memory: Int?
-    @Option(help: ArgumentHelp("How many vCPUs it has.", valueName: "number")) var vcpus: Int?
-    @Option(help: "bios or uefi, as it was installed.") var firmware: FirmwareChoice?
+    @Flag(help: "Create nothing. Print the VM as a definition for `apus vm create`, or as JSON with --json.") var dryRun = false
+    @Flag(help: "Do not ask for confirmation.") var yes = false
+    @Option(help: "The name of the new VM.", transform: VMName.parse) var name: VMName?
+    @Option(help: ArgumentHelp("The memory size, such as 4GiB.", valueName: "size"), transform: parseMemory) var memory: Int?
+    @Option(help: ArgumentHelp("The number of vCPUs.", valueName: "number")) var vcpus: Int?
+    @Option(help: "The firmware that the guest was installed with.") var firmware: FirmwareChoice?
     @Option(
         help: ArgumentHelp(
-            "The nodes' bridge for a network of the source, or for all that are not named. May be given several times.",
+            "Map a source network to a bridge on the nodes. Without a network name, map all remaining networks. Can be repeated.",
             valueName: "[network=]bridge"))
     var bridge: [String] = []
     @Option(
-        help: ArgumentHelp("The image of a disk, a file on the node that is asked. May be given several times.", valueName: "disk=file"),
+        help: ArgumentHelp(
+            "Use this image for a disk. The file must be on the node you are connected to. Can be repeated.", valueName: "disk=file"),
         completion: .file())
     var disk: [String] = []
-    @Option(help: ArgumentHelp("With ssh://: where disks lie until the machine is made. Without it below /var/tmp.", valueName: "folder"))
+    @Option(
+        help: ArgumentHelp(
+            "With ssh://, store the disks here until the VM is created. (default: a directory in /var/tmp)", valueName: "directory"))
     var staging: String?
-    @Option(help: ArgumentHelp("The volume to put its disks on; without it the one with the most room.", valueName: "label"))
+    @Option(help: ArgumentHelp("The volume for the disks. (default: the volume with the most free space)", valueName: "label"))
     var volume: String?
     @OptionGroup var connection: ConnectionOptions
 
@@ -58,7 +62,7 @@ struct ImportMachine: RemoteCommand {
         if connection.node != nil {
             // Another node opens its own files, whatever lies here under the same path.
             forget(found(machine), of: &machine) {
-                "\($1) is a file of this host. Copy it to the node that is asked, and give its full path there: --disk \($0)=PATH"
+                "\($1) is a local file. Copy it to the node you are connected to, and specify its full path on that node: --disk \($0)=PATH"
             }
         }
         let plan = ImportPlan(machine: machine, path: path)
@@ -79,26 +83,33 @@ struct ImportMachine: RemoteCommand {
 
     private func confirm(_ plan: ImportPlan) throws {
         guard !yes else { return }
-        let question = "Create \(plan.machine.definition.name) from it?"
+        let question = "Import this VM as \(plan.machine.definition.name)?"
         try Question(text: question, refusal: "Nothing was created.", warning: plan.text(width: Console.width)).confirm()
     }
 
     private func run(from host: OldHost, asking client: NodeClient) async throws {
         guard connection.node == nil else {
             throw CommandFailure(
-                message: "The disks are copied to the host where this command runs, so run it on a node: ssh NODE apus vm import \(file)")
+                message:
+                    "An import over SSH copies the disks to the local host, so you must run it on a node: ssh NODE apus vm import \(file)")
         }
         let found = try await host.look()
         var machine = try Self.machine(at: found.path, in: found.files, try choices())
         let remote = self.found(machine)
         for (name, path) in remote.sorted(by: { $0.key < $1.key }) where found.files.entries[path]?.change.isEmpty == true {
             machine.leftOut.append(
-                "Nothing there tells whether disk \(name), \(path), is written while it is copied. Keep the machine off until it is created here."
+                """
+                Apus cannot detect whether disk \(name) (\(path)) changes on the source host during the copy. Keep the source VM off \
+                until the import is complete.
+                """
             )
         }
         if dryRun {
             forget(remote, of: &machine) { _, path in
-                "\(path) of the old host, \(Units.bytes(found.files.byteCount(of: path) ?? 0)). Without --dry-run it is copied from there."
+                """
+                \(path) on the source host, \(Units.bytes(found.files.byteCount(of: path) ?? 0)). Without --dry-run, the import copies \
+                this disk.
+                """
             }
         }
         let plan = ImportPlan(machine: machine, path: host.address)
@@ -109,12 +120,20 @@ struct ImportMachine: RemoteCommand {
         case .off: break
         case .running:
             throw CommandFailure(
-                message: "\(host.machine) runs there, and copies of its disks would be torn. Shut it down first. Nothing was created.")
+                message:
+                    """
+                    \(host.machine) is running on the source host, so copies of its disks would be inconsistent. Shut it down first. \
+                    Nothing was created.
+                    """
+            )
         case .asleep:
             throw CommandFailure(
                 message:
-                    "\(host.machine) sleeps there: its memory is saved, and its disks are as in the middle of its work. Start it, and shut it "
-                    + "down. Nothing was created.")
+                    """
+                    \(host.machine) is suspended on the source host: its memory is saved, and its disks are not in a consistent state. \
+                    Start it, and then shut it down. Nothing was created.
+                    """
+            )
         }
         try Self.requireNew(machine.definition, among: try await client.machines().map(\.machine.definition))
         try confirm(plan)
@@ -122,7 +141,7 @@ struct ImportMachine: RemoteCommand {
         for (name, path) in remote.sorted(by: { $0.key < $1.key }) {
             guard let source = found.files.entries[path] else { continue }
             machine.images[name] = try await OrderProgress.showing(
-                { fetch.note }, farewell: "What is here of its disks is kept in \(fetch.folder). \(fetch.next(source)).",
+                { fetch.note }, farewell: "The partial copy of the disks is kept in \(fetch.folder). \(fetch.next(source)).",
                 {
                     let file = try await fetch.fetch(path, of: name, source)
                     // Now, because the next disk may take hours.
@@ -138,13 +157,16 @@ struct ImportMachine: RemoteCommand {
     private static func requireNew(_ definition: VMDefinition, among others: [VMDefinition]) throws {
         for other in others {
             guard other.name != definition.name else {
-                throw CommandFailure(message: "There is a virtual machine \(other.name) already. Choose another name: --name NAME")
+                throw CommandFailure(message: "A VM named \(other.name) already exists. Choose another name: --name NAME")
             }
             let shared = definition.interfaces.first { mine in other.interfaces.contains { $0.mac == mine.mac } }
             guard let shared else { continue }
             throw CommandFailure(
                 message:
-                    "The virtual machine \(other.name) has the MAC address \(shared.mac) already. Was this one imported before? Nothing was created."
+                    """
+                    The VM \(other.name) already has the MAC address \(shared.mac). Check whether you have already imported this VM. \
+                    Nothing was created.
+                    """
             )
         }
     }
@@ -174,8 +196,8 @@ struct ImportMachine: RemoteCommand {
         }
         for word in disk {
             let parts = word.split(separator: "=", maxSplits: 1).map(String.init)
-            guard parts.count == 2 else { throw ValidationError("\"\(word)\" names no disk and its image; write --disk DISK=FILE.") }
-            guard choices.images[parts[0]] == nil else { throw ValidationError("Disk \(parts[0]) is given two images.") }
+            guard parts.count == 2 else { throw ValidationError("Invalid disk mapping \"\(word)\". Use --disk DISK=FILE.") }
+            guard choices.images[parts[0]] == nil else { throw ValidationError("More than one image is specified for disk \(parts[0]).") }
             choices.images[parts[0]] = try connection.pathOnNode(parts[1])
         }
         return choices
@@ -200,7 +222,7 @@ struct ImportMachine: RemoteCommand {
 
 private func parseMemory(_ text: String) throws -> Int {
     guard let mebibytes = BinarySize.mebibytes(text) else {
-        throw ValidationError("\"\(text)\" is no size; write a whole number and MiB, GiB or TiB, as in 4GiB.")
+        throw ValidationError("Invalid size \"\(text)\". Use a whole number with MiB, GiB or TiB, such as 4GiB.")
     }
     return Int(clamping: mebibytes)
 }

@@ -19,17 +19,17 @@ struct ImportPlan {
             case .kernel(let path, _, _): "kernel \(path)"
             }
         var pairs: [(String, String?)] = [
-            ("Machine", definition.name.rawValue), ("From", path), ("Memory", Units.mebibytes(definition.memoryMiB)),
-            ("VCPUs", "\(definition.vcpus), \(definition.cpuModel)"), ("Firmware", firmware),
+            ("VM", definition.name.rawValue), ("From", path), ("Memory", Units.mebibytes(definition.memoryMiB)),
+            ("vCPUs", "\(definition.vcpus), \(definition.cpuModel)"), ("Firmware", firmware),
         ]
         for disk in definition.disks {
             let size = disk.byteCount > 0 ? Units.bytes(disk.byteCount) + ", " : ""
-            let image = machine.images[disk.name] ?? (machine.missingImages[disk.name] == nil ? "empty" : "its image is missing")
+            let image = machine.images[disk.name] ?? (machine.missingImages[disk.name] == nil ? "empty" : "image missing")
             pairs.append(("Disk \(disk.name)", size + image))
         }
         for interface in definition.interfaces { pairs.append(("Interface \(interface.name)", "\(interface.mac) on \(interface.bridge)")) }
         let notes = machine.leftOut.map { "\n- " + Self.visible($0) }.joined()
-        return Table.list(pairs) + (notes.isEmpty ? "" : "\n\nLeft out or changed:" + Paragraphs.wrapped(notes, to: width))
+        return Table.list(pairs) + (notes.isEmpty ? "" : "\n\nNot imported or changed:" + Paragraphs.wrapped(notes, to: width))
     }
 
     /// The definition, with what else there is to know in comments: a file for `apus vm create`.
@@ -45,7 +45,7 @@ struct ImportPlan {
     /// Why nothing is created yet.
     var missing: String {
         let lines = machine.missingImages.sorted { $0.key < $1.key }.map { "\n  \($0): " + Self.visible($1) }
-        return "Nothing was created, because images of disks are missing." + lines.joined()
+        return "Nothing was created, because disk images are missing." + lines.joined()
     }
 
     /// One line, in which what comes from a file can neither move the cursor nor begin another line.

@@ -18,13 +18,16 @@ struct LoopbackAddress: Hashable, Sendable, CustomStringConvertible {
         host = name == "localhost" ? "127.0.0.1" : name
         var address = in_addr()
         guard parts.count <= 2, let port = parts.last.flatMap({ UInt16($0) }), port > 0, inet_pton(AF_INET, host, &address) == 1 else {
-            throw ValidationError("\"\(text)\" is no address with a port. Write 127.0.0.1:5901.")
+            throw ValidationError("Invalid address \"\(text)\". Specify an address and port, such as 127.0.0.1:5901.")
         }
         self.port = port
         guard UInt32(bigEndian: address.s_addr) >> 24 == 127 else {
             throw ValidationError(
-                "\(host) can be reached from elsewhere, and nobody would be asked for a password. Listen at 127.0.0.1:\(port), and reach that from "
-                    + "elsewhere with: ssh -L \(port):127.0.0.1:\(port) HOST")
+                """
+                \(host) is not a loopback address, so other hosts could connect without a password. Listen on 127.0.0.1:\(port), and \
+                connect from other hosts through an SSH tunnel: ssh -L \(port):127.0.0.1:\(port) HOST
+                """
+            )
         }
     }
 
@@ -55,7 +58,7 @@ final class LoopbackListener: Sendable {
         guard isBound, Glibc.listen(descriptor, 1) == 0 else {
             let reason = String(cString: strerror(errno))
             close(descriptor)
-            throw CommandFailure(message: "Nobody can connect to \(address): \(reason). Choose another port.")
+            throw CommandFailure(message: "Cannot listen on \(address): \(reason). Choose another port.")
         }
     }
 

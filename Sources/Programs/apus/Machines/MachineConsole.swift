@@ -6,37 +6,38 @@ import NodeClient
 
 struct MachineConsole: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "console", abstract: "Use a machine's serial console in this terminal.",
+        commandName: "console", abstract: "Connect this terminal to the serial console of a VM.",
         discussion: """
-            Begins with the last that the guest printed; press Enter if nothing is shown. Every key goes to the guest, Ctrl-C too, except \
-            for Ctrl-], which leaves. The console stays with a machine that moves to another node or boots anew, and ends when it is \
-            stopped. Several people can use it at a time.
+            The console first shows the guest's most recent output. If nothing appears, press Enter. Press Ctrl-] to disconnect. All \
+            other keys, including Ctrl-C, go to the guest. The console stays connected when the VM migrates or reboots, and disconnects \
+            when the VM stops. Several users can connect at the same time.
 
-            In a script, standard input goes to the guest and what the guest prints to standard output. At the end of the input the \
-            command ends once the guest has been silent for --timeout, at the latest after ten times as long.
+            In a script, standard input goes to the guest, and the guest's output goes to standard output. After the input ends, the \
+            command exits when the guest has printed nothing for --timeout, or at the latest after ten times that timeout.
 
             EXAMPLES
               apus vm console web
-              apus vm console web --escape ^a      where Ctrl-] is hard to type
-              apus vm console web --wait           from its next start on
+              apus vm console web --escape ^a      if Ctrl-] is hard to type
+              apus vm console web --wait           wait for the VM to start
               apus vm console web --read-only | tee web.log
               echo reboot | apus vm console web
             """)
-    @Argument(help: "The machine.", completion: Completions.machines, transform: VMName.parse) var name: VMName
+    @Argument(help: "The name of the VM.", completion: Completions.machines, transform: VMName.parse) var name: VMName
     @Option(
-        name: .shortAndLong, help: ArgumentHelp("The key that leaves. (default: ^])", valueName: "key"), transform: { try EscapeKey($0) })
+        name: .shortAndLong, help: ArgumentHelp("The key that disconnects. (default: ^])", valueName: "key"),
+        transform: { try EscapeKey($0) })
     var escape: EscapeKey?
-    @Flag(help: "Only look: nothing is sent to the guest, and Ctrl-C leaves, too.") var readOnly = false
-    @Flag(help: "Wait for a machine that does not run, also when it is stopped meanwhile.") var wait = false
+    @Flag(help: "Send nothing to the guest. Ctrl-C also disconnects.") var readOnly = false
+    @Flag(help: "Wait for a stopped VM to start, and keep waiting if it stops again.") var wait = false
     @Option(
-        help: ArgumentHelp("In a script: how long the guest may be silent after the end of the input. (default: 2s)", valueName: "time"),
+        help: ArgumentHelp("In a script, how long to wait for more output after the input ends. (default: 2s)", valueName: "time"),
         transform: Units.parseMilliseconds)
     var timeout: Int?
     @OptionGroup var connection: ConnectionOptions
 
     func validate() throws {
-        if connection.json { throw ValidationError("The console prints what the guest prints: --json does not go with it.") }
-        if readOnly, timeout != nil { throw ValidationError("--read-only reads no input: --timeout does not go with it.") }
+        if connection.json { throw ValidationError("--json cannot be used, because the console prints the guest's raw output.") }
+        if readOnly, timeout != nil { throw ValidationError("--timeout cannot be combined with --read-only, which reads no input.") }
     }
 
     func run(asking client: NodeClient) async throws {
@@ -52,8 +53,8 @@ struct MachineConsole: RemoteCommand {
             guard isAgain || isTerminal else { return }
             let node = try? await client.waiting(.seconds(3)).machine(name).owner
             let place = node.map { " on \($0)" } ?? ""
-            guard isAgain else { return output.say("\(name) runs\(place). \(key) leaves its console.") }
-            output.say(place.isEmpty ? "Connected again." : "\(name) runs\(place) now.")
+            guard isAgain else { return output.say("Connected to \(name)\(place). Press \(key) to disconnect.") }
+            output.say(place.isEmpty ? "Reconnected." : "Reconnected to \(name)\(place).")
         }
         let end: ConsoleSitting.End
         do {

@@ -6,11 +6,13 @@ import NodeClient
 
 struct MachineScreen: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "screen", abstract: "See a machine's display, in a browser or a VNC viewer.",
+        commandName: "screen", abstract: "Show the display of a VM in a browser or a VNC viewer.",
         discussion: """
-            Says where it is. With --open a VNC viewer shows it (remote-viewer, vncviewer or gvncviewer), or the browser where there is \
-            none. With --listen any viewer can connect to a port of this host, one at a time; for as long as the command runs, every user \
-            of this host can. When the machine moves to another node, the viewer of --open is started again, and any other has to connect again.
+            Without options, the command prints the ways to reach the display. --open starts a VNC viewer (remote-viewer, vncviewer or \
+            gvncviewer), or a browser if no viewer is installed. --listen opens a local port for any VNC viewer, one connection at a \
+            time. Every user of this host can connect to that port while the command runs.
+
+            When the VM migrates, --open restarts its viewer automatically. With --listen, you must reconnect the viewer.
 
             EXAMPLES
               apus vm screen web
@@ -18,28 +20,32 @@ struct MachineScreen: RemoteCommand {
               apus vm screen web --listen 5901     then: vncviewer 127.0.0.1::5901
               ssh -t -L 5901:127.0.0.1:5901 root@n1 apus vm screen web --listen 5901
             """)
-    @Argument(help: "The machine.", completion: Completions.machines, transform: VMName.parse) var name: VMName
-    @Flag(help: "Open it in a VNC viewer or browser, and wait until that is closed.") var open = false
+    @Argument(help: "The name of the VM.", completion: Completions.machines, transform: VMName.parse) var name: VMName
+    @Flag(help: "Open the display in a VNC viewer or browser, and wait until you close it.") var open = false
     @Option(
-        help: ArgumentHelp("Let VNC viewers connect here: an address of this host's loopback.", valueName: "address:port"),
+        help: ArgumentHelp("Accept VNC connections on this loopback address.", valueName: "address:port"),
         transform: { try LoopbackAddress($0) })
     var listen: LoopbackAddress?
     @OptionGroup var connection: ConnectionOptions
 
     func validate() throws {
-        if connection.json, open || listen != nil { throw ValidationError("--json goes neither with --open nor with --listen.") }
-        if open, listen != nil { throw ValidationError("Give --open or --listen, not both: --open chooses a port by itself.") }
+        if connection.json, open || listen != nil { throw ValidationError("--json cannot be combined with --open or --listen.") }
+        if open, listen != nil { throw ValidationError("Use --open or --listen, not both. --open selects a port automatically.") }
     }
 
     func run(asking client: NodeClient) async throws {
         let status = try await client.machine(name)
         guard status.machine.definition.vnc else {
             throw CommandFailure(
-                message: "\(name) has no display. It has one from its next start with: apus vm set \(name) vnc=yes. "
-                    + "Its serial console can be used: apus vm console \(name)")
+                message:
+                    """
+                    \(name) has no display. To add one at its next start, run `apus vm set \(name) vnc=yes`. You can use the serial \
+                    console now: apus vm console \(name)
+                    """
+            )
         }
         if open || listen != nil, [.stopped, .crashed, .lost].contains(status.state) {
-            throw CommandFailure(message: "\(name) does not run. Start it with: apus vm start \(name)")
+            throw CommandFailure(message: "\(name) is not running. Start it with: apus vm start \(name)")
         }
         let opener = ChannelOpener(client: client, kind: .screen, name: name) { Console.complain($0) }
         if let listen { return try await serve(at: listen, opener) }
@@ -61,10 +67,10 @@ struct MachineScreen: RemoteCommand {
     static func text(_ place: Place) -> String {
         let name = place.machine
         return Table.list([
-            ("Machine", "\(place.state.rawValue)\(place.node.map { " on \($0)" } ?? "")"),
+            ("VM", "\(place.state.rawValue)\(place.node.map { " on \($0)" } ?? "")"),
             ("In a browser", place.page),
             ("In a VNC viewer", "apus vm screen \(name) --open"),
-            ("From elsewhere", "apus vm screen \(name) --listen 127.0.0.1:5901"),
+            ("From another host", "apus vm screen \(name) --listen 127.0.0.1:5901"),
         ])
     }
 
@@ -72,15 +78,15 @@ struct MachineScreen: RemoteCommand {
 
     private func serve(at address: LoopbackAddress, _ opener: ChannelOpener) async throws {
         let listener = try LoopbackListener(at: address)
-        Console.complain("The screen of \(name) is at \(address) for VNC viewers, until Ctrl-C.")
+        Console.complain("VNC viewers can connect to the display of \(name) at \(address). Press Ctrl-C to stop.")
         while true {
             let viewer = try await listener.accept()
             let ending = try await ScreenRelay(opener: opener).run(for: viewer)
             switch ending {
             case nil: break
             case .stopped?: return Console.complain("\(name) was stopped.")
-            case .moved?: Console.complain("\(name) runs on another node now. Connect the viewer again.")
-            case .failed(let reason)?: Console.complain("\(reason) Connect the viewer again.")
+            case .moved?: Console.complain("\(name) now runs on another node. Reconnect the viewer.")
+            case .failed(let reason)?: Console.complain("\(reason) Reconnect the viewer.")
             }
         }
     }
@@ -89,8 +95,9 @@ struct MachineScreen: RemoteCommand {
         let environment = ProcessInfo.processInfo.environment
         guard Desktop.isThere(in: environment) else {
             throw CommandFailure(
-                message: "There is no desktop here to open it on. " + (page.map { "Its page in the console is \($0) " } ?? "")
-                    + "For a viewer elsewhere: apus vm screen \(name) --listen 127.0.0.1:5901")
+                message: "Cannot open the display, because this session has no graphical desktop. "
+                    + (page.map { "In the web console, open \($0) " } ?? "")
+                    + "To use a viewer on another host, run: apus vm screen \(name) --listen 127.0.0.1:5901")
         }
         if let viewer = ScreenViewer.find(in: environment) {
             // The viewer goes with the command.
@@ -99,8 +106,11 @@ struct MachineScreen: RemoteCommand {
         guard let page, try Desktop.open(page, in: environment) else {
             throw CommandFailure(
                 message:
-                    "There is no VNC viewer here. Install one, for instance with `apt install tigervnc-viewer`, or use one of your own: "
-                    + "apus vm screen \(name) --listen 127.0.0.1:5901")
+                    """
+                    No supported VNC viewer is installed. Install one, for example with `apt install tigervnc-viewer`, or connect your \
+                    own viewer after you run: apus vm screen \(name) --listen 127.0.0.1:5901
+                    """
+            )
         }
         Console.print("Opened \(page)")
     }

@@ -6,30 +6,31 @@ import NodeClient
 
 struct MoveDisks: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "move-disks", abstract: "Move a machine's disks to another volume. It may run meanwhile.",
+        commandName: "move-disks", abstract: "Move the disks of a running or stopped VM to another volume.",
         discussion: """
-            The guest goes on and notices nothing but a slower disk. If the node fails before the end, the disks are where they were. What the \
-            cluster itself keeps of the machine, a few KiB and its UEFI settings, stays on the volume that it was made on.
+            The guest keeps running, but its disks are slower during the move. If the node fails before the move completes, the disks \
+            stay on the original volume. The VM's metadata (a few KiB) and its UEFI variables stay on the volume on which the VM was \
+            created.
 
-            With --compact a thin disk gives back the room that its guest does not use any more (after `fstrim -a`, or by itself with the mount \
-            option discard). It may be the volume that the disk is on. The machine must be off for that.
+            With --compact, a thin disk releases the space that its guest has discarded (with `fstrim -a`, or automatically with the \
+            mount option discard). The target can be the disk's current volume. The VM must be stopped for --compact.
 
             EXAMPLES
               apus vm move-disks web fast
               apus vm move-disks web archive --disk data
             """)
-    @Argument(help: "The machine.", completion: Completions.machines, transform: VMName.parse) var name: VMName
-    @Argument(help: "The volume, as `apus disk list` calls it.") var volume: String
-    @Option(name: .customLong("disk"), help: ArgumentHelp("Only this disk; may be given again. Without it all of them.", valueName: "name"))
+    @Argument(help: "The name of the VM.", completion: Completions.machines, transform: VMName.parse) var name: VMName
+    @Argument(help: "The target volume, as `apus disk list` shows it.") var volume: String
+    @Option(name: .customLong("disk"), help: ArgumentHelp("Move only this disk. Can be repeated. (default: all disks)", valueName: "name"))
     var disks: [String] = []
-    @Flag(help: "Give thin disks only the room that they need now.") var compact = false
+    @Flag(help: "Release the unused space of thin disks.") var compact = false
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
         let request = MoveDisksRequest(volume: volume, disks: disks.isEmpty ? nil : disks, isCompacted: compact ? true : nil)
         let note = { @Sendable in try await client.waiting(.seconds(5)).machine(name).note }
-        let farewell = "They are moved all the same. See how far it is with: apus vm show \(name)"
+        let farewell = "The move continues in the background. To see its progress, run: apus vm show \(name)"
         let status = try await OrderProgress.showing(note, farewell: farewell) { try await client.moveDisks(of: name, request) }
-        try show(status) { "The disks of \(name) are on \(volume)." }
+        try show(status) { "The disks of \(name) are now on \(volume)." }
     }
 }

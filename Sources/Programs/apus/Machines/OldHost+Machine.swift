@@ -41,11 +41,14 @@ extension OldHost {
         func files(below folder: String) -> [String]? { nil }
         func identity(of path: String) -> String { entries[path]?.identity ?? path }
         func cure(for disk: String, at path: String?, beside description: String) -> String {
-            let copy = "Copy it to this node, and say where it is: --disk \(disk)=PATH"
+            let copy = "Copy the disk to this node and specify its path: --disk \(disk)=PATH"
             guard let path, path.hasPrefix("/dev/") else { return copy }
             // Proxmox does that to thick volumes when their machine stops.
             return
-                "If it is a logical volume, it is inactive: run `lvchange -ay \(shellWord(path))` there, and repeat the command. Or: \(copy)"
+                """
+                If the disk is a logical volume, it is inactive. Run `lvchange -ay \(shellWord(path))` on the source host, and run the \
+                import again. Otherwise: \(copy)
+                """
         }
     }
 
@@ -70,7 +73,7 @@ extension OldHost {
             }
         }
         guard !found.path.isEmpty else {
-            throw Problem("There is no machine \(machine) at \(address).\(errors.isEmpty ? "" : " " + errors)", nil)
+            throw Problem("There is no VM \(machine) at \(address).\(errors.isEmpty ? "" : " " + errors)", nil)
         }
         // Volumes of a storage are no paths; the host has said where they lie.
         description += "\n"
@@ -121,9 +124,9 @@ extension OldHost {
         elif [ -d /etc/pve/qemu-server ]; then
           file=/etc/pve/qemu-server/$name.conf
           [ -e "$file" ] || file=$(grep -slxF "name: $name" /etc/pve/qemu-server/*.conf)
-          [ -n "$file" ] || { echo Its machines: $(sed -n 's/^name: *//p' /etc/pve/qemu-server/*.conf | sort -u) >&2; exit 0; }
+          [ -n "$file" ] || { echo VMs on that host: $(sed -n 's/^name: *//p' /etc/pve/qemu-server/*.conf | sort -u) >&2; exit 0; }
           id=$(basename -a -s .conf $file)
-          case $id in *[!0-9]*) echo "Several machines are called $name there. Name one by its number:" $id >&2; exit 1 ;; esac
+          case $id in *[!0-9]*) echo "Several VMs on that host are named $name. Specify one of these VM IDs:" $id >&2; exit 1 ;; esac
           case $(qm status "$id") in *stopped) state=off ;; *) state=running ;; esac
           sed '/^\[/,$d' "$file" | grep -q '^lock: *suspended' && state=asleep
           say state "$state"
@@ -142,9 +145,9 @@ extension OldHost {
           done
           say description "$file" "$(cat "$file")"
         elif command -v virsh >/dev/null; then
-          echo Its machines: $(virsh list --all --name) >&2
+          echo VMs on that host: $(virsh list --all --name) >&2
         else
-          echo "It has neither libvirt (virsh) nor Proxmox." >&2
+          echo "That host has neither libvirt (virsh) nor Proxmox." >&2
         fi
         """#
 }

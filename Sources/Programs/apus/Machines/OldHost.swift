@@ -20,7 +20,7 @@ struct OldHost: Sendable {
         let parts = address.dropFirst(6).split(separator: "/", maxSplits: 1).map(String.init)
         guard parts.count == 2, !parts[1].isEmpty,
             let match = parts[0].wholeMatch(of: /((?:[^@]+@)?(?:\[[0-9A-Fa-f:.%]+\]|[^:@\[\]]+))(?::([0-9]{1,5}))?/)
-        else { throw CommandFailure(message: "\(address) names no machine of a host; write it as ssh://root@oldhost/web1.") }
+        else { throw CommandFailure(message: "Invalid address \(address). Specify a host and a VM, such as ssh://root@oldhost/web1.") }
         self.address = address
         machine = parts[1].removingPercentEncoding ?? parts[1]
         destination = (match.2.map { ["-p", String($0)] } ?? []) + ["--", match.1.filter { $0 != "[" && $0 != "]" }]

@@ -37,10 +37,10 @@ struct ScreenViewer: Sendable {
             switch ending {
             case nil: return
             case .stopped?: return Console.complain("\(opener.name) was stopped.")
-            case .moved?: Console.complain("\(opener.name) runs on another node now. Opening its screen again.")
+            case .moved?: Console.complain("\(opener.name) now runs on another node. Reopening the display.")
             // Whatever ends it at once would go on doing so.
             case .failed(let reason)? where .now - start < .seconds(10): throw CommandFailure(message: reason)
-            case .failed(let reason)?: Console.complain("\(reason) Opening the screen again.")
+            case .failed(let reason)?: Console.complain("\(reason) Reopening the display.")
             }
         }
     }
@@ -68,7 +68,11 @@ struct ScreenViewer: Sendable {
         }
         guard hasConnected else {
             throw CommandFailure(
-                message: "\(path) ended without a look at the screen. Try it by hand: apus vm screen \(opener.name) --listen 127.0.0.1:5901"
+                message:
+                    """
+                    \(path) exited without connecting to the display. To connect manually, run: apus vm screen \(opener.name) --listen \
+                    127.0.0.1:5901
+                    """
             )
         }
         return nil

@@ -6,45 +6,65 @@ import VMDefinitions
 
 struct SetMachine: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "set", abstract: "Change a machine, and where and when the cluster runs it by itself.",
+        commandName: "set", abstract: "Change the settings and the high availability policy of a VM.",
         discussion: """
-            It may run meanwhile. What is not named stays as it is. What cannot change while it runs waits until it is started the next time.
+            You can change a running VM. Settings that you omit keep their value. Changes that cannot be applied to a running VM take \
+            effect at its next start.
 
-              memory=4GiB  vcpus=2  cpu=MODEL  machine=TYPE  firmware=bios|uefi  vnc=yes|no  onCrash=restart|stop  clock=utc|local
-              secureBootKeys=2023   its firmware starts what Microsoft signs today; have BitLocker's recovery key at hand
-              backupFreeze=yes|no   whether the guest agent freezes the guest's file systems for a backup
-              description=TEXT      what it is there for; none for nothing
-              tags=shop,web         by which `apus vm list --tag` finds it; none for none
-              disk.NAME=40GiB       a disk grows, or is added; with none it is taken out, and what is on it is kept
-              network.NAME=BRIDGE   a network adapter goes to another bridge, or is added; none takes it out
-              network.NAME=network:office   the same with a network of the cluster
-              vlans.NAME=20,30-39   what a guest that is a router gets there with tags; or none
-              macFilter.NAME=yes|no whether its guest sends from the machine's own MAC addresses alone
-              addresses.NAME=IP,IP  the only IP addresses that its guest sends from; any for all
-              queues.NAME=4         number of queue pairs of a network adapter (multiqueue), 1 to 16
-              cdrom=IMAGE|empty     what is in the CD-ROM drives, separated by commas; none for no drive
-              boot=cdrom,root       where it looks for a system first
+            VM SETTINGS
+              memory=4GiB  vcpus=2  cpu=MODEL  machine=TYPE  firmware=bios|uefi
+              vnc=yes|no  onCrash=restart|stop  clock=utc|local
+              secureBootKeys=2023    also trust Microsoft's 2023 Secure Boot keys;
+                                     have the BitLocker recovery key ready
+              backupFreeze=yes|no    have the guest agent freeze file systems for backups
+              description=TEXT|none  a description of the VM
+              tags=shop,web|none     tags for `apus vm list --tag`
+              disk.NAME=40GiB|none   add or grow a disk; none detaches it and keeps
+                                     its data
+              network.NAME=BRIDGE|none
+                                     add a network adapter or change its bridge; none
+                                     removes the adapter
+              network.NAME=network:office
+                                     connect the adapter to a cluster network instead
+              vlans.NAME=20,30-39|none
+                                     tagged VLANs (trunk), for example for a router
+              macFilter.NAME=yes|no  let the guest send only from the VM's MAC addresses
+              addresses.NAME=IP,IP|any
+                                     let the guest send only from these IP addresses
+              queues.NAME=4          queue pairs of the adapter (multiqueue), 1 to 16
+              cdrom=IMAGE|empty      the media in the CD-ROM drives, separated by
+                                     commas; none removes all drives
+              boot=cdrom,root        the boot order
 
-              start=auto|manual     started elsewhere when its node is lost, or left off
-              priority=high|normal|low      start order after a failover, and share of CPU time on a busy host
-              owners=n1,n2|any      the only nodes it may be placed on
-              prefer=n1,n2|none     the best first
-              apart=WORD|none       machines with the same word run on different nodes, as far as there are enough
-              together=WORD|none    machines with the same word run on one node, as far as it has room
-              failures=3/6h|any     after so many failovers within so many hours it is left off
+            HIGH AVAILABILITY POLICY
+              start=auto|manual      if its node fails, restart the VM on another node
+                                     (auto) or leave it stopped (manual)
+              priority=high|normal|low
+                                     start order after a failover, and share of CPU time
+                                     on a busy host
+              owners=n1,n2|any       possible owners: the only nodes that can run the VM
+              prefer=n1,n2|none      preferred owners, in order of preference
+              apart=GROUP|none       anti-affinity: run the VMs of a group on different
+                                     nodes, if there are enough nodes
+              together=GROUP|none    affinity: run the VMs of a group on the same node,
+                                     if it has the capacity
+              failures=3/6h|any      leave the VM stopped after this many failovers
+                                     within this many hours
               failback=never|always|22-6
-                                    whether, or at which hours of the day, it goes back to the node it prefers
-              drain=live|quick|stop how it leaves a node that is drained; with stop its guest shuts down, and is started when the node \
-            takes machines again
+                                     whether, or during which hours of the day, the VM
+                                     returns to its preferred owner
+              drain=live|quick|stop  when its node is drained, use live migration, use
+                                     quick migration, or shut down the VM and start it
+                                     again when the node is resumed
 
             EXAMPLES
               apus vm set web memory=4GiB vcpus=2
               apus vm set web cdrom=debian-12
               apus vm set db priority=high prefer=n1 failback=22-6
-              apus vm set dc1 apart=domain-controllers tags=directory description="Signs everybody in."
+              apus vm set dc1 apart=domain-controllers tags=directory description="Domain controller"
             """)
-    @Argument(help: "The machine.", completion: Completions.machines, transform: VMName.parse) var name: VMName
-    @Argument(help: ArgumentHelp("What to change.", valueName: "key=value")) var settings: [String]
+    @Argument(help: "The name of the VM.", completion: Completions.machines, transform: VMName.parse) var name: VMName
+    @Argument(help: ArgumentHelp("The settings to change.", valueName: "key=value")) var settings: [String]
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
@@ -54,7 +74,7 @@ struct SetMachine: RemoteCommand {
         var definition = basis
         for setting in settings {
             let parts = setting.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
-            guard parts.count == 2 else { throw ValidationError("\"\(setting)\" is no setting; write KEY=VALUE.") }
+            guard parts.count == 2 else { throw ValidationError("Invalid setting \"\(setting)\". Use KEY=VALUE.") }
             do {
                 if let changed = try VMDefinitionFile.change(definition, parts[0], to: parts[1]) {
                     definition = changed
@@ -79,9 +99,9 @@ enum ChangeText {
     static func text(before: VMStatus, after: VMStatus) -> String {
         let name = after.machine.name
         var lines = after.machine.definition.differences(from: before.machine.definition)
-        if lines.isEmpty, after.planned == before.planned { return "\(name) is as it was." }
+        if lines.isEmpty, after.planned == before.planned { return "\(name) was not changed." }
         if let planned = after.planned {
-            lines += planned.differences(from: after.machine.definition).map { "\($0), when it is started the next time" }
+            lines += planned.differences(from: after.machine.definition).map { "\($0), at the next start" }
         }
         return (["\(name) was changed."] + lines.map { "  " + $0 }).joined(separator: "\n")
     }
@@ -90,7 +110,7 @@ enum ChangeText {
 /// A machine's policy as `apus vm set` takes it and `apus vm show` prints it.
 enum PolicyText {
     static func change(_ policy: inout MachinePolicy, _ key: String, _ value: String) throws {
-        func wrong(_ allowed: String) -> ValidationError { ValidationError("\(key) cannot be \"\(value)\"; write \(allowed).") }
+        func wrong(_ allowed: String) -> ValidationError { ValidationError("\(key) cannot be \"\(value)\". Use \(allowed).") }
         func nodes(_ none: String) throws -> [NodeName] {
             try value.lowercased() == none ? [] : value.split(separator: ",").map { try NodeName.parse(String($0)) }
         }
@@ -113,7 +133,7 @@ enum PolicyText {
             } else if numbers.count == 2, numbers[1].hasSuffix("h"), let count = Int(numbers[0]), let hours = Int(numbers[1].dropLast()) {
                 policy.failureLimit = .init(count: count, hours: hours)
             } else {
-                throw wrong("a number and hours, as 3/6h, or any")
+                throw wrong("a count and a number of hours, such as 3/6h, or any")
             }
         case "failback":
             let hours = value.split(separator: "-").map { Int($0) }
@@ -122,7 +142,7 @@ enum PolicyText {
             case "always": policy.failback = .always
             default:
                 guard hours.count == 2, let from = hours[0], let to = hours[1] else {
-                    throw wrong("never, always, or two hours of the day, as 22-6")
+                    throw wrong("never, always, or a range of hours, such as 22-6")
                 }
                 policy.failback = .init(from: from, to: to)
             }
@@ -131,7 +151,7 @@ enum PolicyText {
             policy.departure = departure == .live ? nil : departure
         default:
             throw ValidationError(
-                "There is no setting \"\(key)\"; there are start, priority, owners, prefer, apart, together, failures, failback and drain, and "
+                "Unknown setting \"\(key)\". Valid settings: start, priority, owners, prefer, apart, together, failures, failback, drain, "
                     + VMDefinitionFile.settings.map(\.key).joined(separator: ", ") + ".")
         }
         if let mistake = policy.mistake { throw ValidationError(mistake) }

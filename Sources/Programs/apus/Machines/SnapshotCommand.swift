@@ -6,11 +6,11 @@ import NodeClient
 
 struct SnapshotCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "snapshot", abstract: "Snapshots: what a machine's disks held at earlier times.",
+        commandName: "snapshot", abstract: "Manage the disk snapshots of a VM.",
         discussion: """
-            All disks of the machine must be thin. A snapshot has what was on them at one moment, not the memory: a machine that is reverted \
-            starts as if its power had been cut then. It takes as much room as is written after it, and lies on the same volume, so it is no \
-            backup.
+            All disks of the VM must be thin-provisioned. A snapshot contains the disks at one point in time, but not the memory, so a \
+            reverted VM starts as if it had lost power at that time. A snapshot uses as much space as the guest writes after it. It is \
+            stored on the same volume as the disks, so it is not a backup.
 
             EXAMPLES
               apus vm snapshot create web before-upgrade
@@ -21,12 +21,12 @@ struct SnapshotCommand: AsyncParsableCommand {
 
     struct List: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "A machine's snapshots, the oldest first.",
+            abstract: "List the snapshots of a VM, oldest first.",
             discussion: """
                 EXAMPLE
                   apus vm snapshot list web
                 """)
-        @Argument(help: "The machine.", completion: Completions.machines, transform: VMName.parse) var name: VMName
+        @Argument(help: "The name of the VM.", completion: Completions.machines, transform: VMName.parse) var name: VMName
         @OptionGroup var connection: ConnectionOptions
 
         func run(asking client: NodeClient) async throws {
@@ -43,34 +43,34 @@ struct SnapshotCommand: AsyncParsableCommand {
 
     struct Create: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Take a snapshot of a machine's disks. It may run meanwhile.",
+            abstract: "Take a snapshot of the disks of a running or stopped VM.",
             discussion: """
                 EXAMPLE
                   apus vm snapshot create web before-upgrade
                 """)
-        @Argument(help: "The machine.", completion: Completions.machines, transform: VMName.parse) var name: VMName
-        @Argument(help: "What the snapshot will be called.", transform: SnapshotName.parse) var snapshot: SnapshotName
+        @Argument(help: "The name of the VM.", completion: Completions.machines, transform: VMName.parse) var name: VMName
+        @Argument(help: "The name of the new snapshot.", transform: SnapshotName.parse) var snapshot: SnapshotName
         @OptionGroup var connection: ConnectionOptions
 
         func run(asking client: NodeClient) async throws {
             let taken = try await client.takeSnapshot(of: name, SnapshotRequest(name: snapshot))
-            try show(taken) { "\(name) can be reverted to \(taken.name)." }
+            try show(taken) { "The snapshot \(taken.name) of \(name) was created." }
         }
     }
 
     struct Revert: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Put a stopped machine's disks back to what a snapshot has.",
+            abstract: "Revert the disks of a stopped VM to a snapshot.",
             discussion: """
-                What was written since is lost, unless another snapshot has it. Disks that the machine got later, or that were taken out of it, \
-                stay as they are. Asks first, as `apus vm delete` does.
+                Data written after the snapshot is lost, unless another snapshot contains it. Disks that were added later, and detached \
+                disks, are not changed. The command asks for confirmation in the same way as `apus vm delete`.
 
                 EXAMPLE
                   apus vm snapshot revert web before-upgrade
                 """)
-        @Argument(help: "The machine.", completion: Completions.machines, transform: VMName.parse) var name: VMName
-        @Argument(help: "The snapshot.", transform: SnapshotName.parse) var snapshot: SnapshotName
-        @Flag(help: "Do not ask.") var yes = false
+        @Argument(help: "The name of the VM.", completion: Completions.machines, transform: VMName.parse) var name: VMName
+        @Argument(help: "The name of the snapshot.", transform: SnapshotName.parse) var snapshot: SnapshotName
+        @Flag(help: "Do not ask for confirmation.") var yes = false
         @OptionGroup var connection: ConnectionOptions
 
         func run(asking client: NodeClient) async throws {
@@ -78,8 +78,8 @@ struct SnapshotCommand: AsyncParsableCommand {
             if !yes {
                 let remark = kept?.remark(for: try await client.machine(name).machine) ?? ""
                 if !remark.isEmpty { Console.progress(remark + "\n") }
-                let question = "Lose all that \(name) wrote after \(snapshot)?"
-                try Question(text: question, refusal: "\(name) was left as it is.", warning: remark).confirm()
+                let question = "Discard all data that \(name) wrote after the snapshot \(snapshot)?"
+                try Question(text: question, refusal: "\(name) was not changed.", warning: remark).confirm()
             }
             let status = try await client.revertMachine(name, to: snapshot)
             try show(status) {
@@ -91,13 +91,13 @@ struct SnapshotCommand: AsyncParsableCommand {
 
     struct Delete: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Delete a snapshot. The machine's disks stay as they are.",
+            abstract: "Delete a snapshot. The current contents of the VM's disks do not change.",
             discussion: """
                 EXAMPLE
                   apus vm snapshot delete web before-upgrade
                 """)
-        @Argument(help: "The machine.", completion: Completions.machines, transform: VMName.parse) var name: VMName
-        @Argument(help: "The snapshot.", transform: SnapshotName.parse) var snapshot: SnapshotName
+        @Argument(help: "The name of the VM.", completion: Completions.machines, transform: VMName.parse) var name: VMName
+        @Argument(help: "The name of the snapshot.", transform: SnapshotName.parse) var snapshot: SnapshotName
         @OptionGroup var connection: ConnectionOptions
 
         func run(asking client: NodeClient) async throws {

@@ -7,7 +7,7 @@ import VMDefinitions
 
 struct VMCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "vm", abstract: "Virtual machines: create, run and move them.",
+        commandName: "vm", abstract: "Create, run, migrate and manage virtual machines (VMs).",
         discussion: """
             EXAMPLES
               apus vm create web.yaml --image debian-12.raw
@@ -26,27 +26,27 @@ struct VMCommand: AsyncParsableCommand {
 
     struct List: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Every machine of the cluster.",
+            abstract: "List the VMs of the cluster.",
             discussion: """
                 EXAMPLES
                   apus vm list
                   apus vm list --tag shop
                   apus vm list --secure-boot-keys old
-                  apus vm list --deleted       machines that can be had back with `apus vm restore`
+                  apus vm list --deleted       VMs that `apus vm restore` can undelete
                   apus vm list --json | jq -r '.[] | select(.owner == "n1") | .machine.definition.name'
                 """)
-        @Flag(help: "Show deleted machines whose disks are still there.") var deleted = false
-        @Option(help: "Only machines with this tag; given several times, with each of them.", transform: MachineTag.parse)
+        @Flag(help: "List the deleted VMs that can still be restored.") var deleted = false
+        @Option(help: "List only VMs with this tag. If repeated, a VM must have all the tags.", transform: MachineTag.parse)
         var tag: [MachineTag] = []
         /// What the firmware of a machine with Secure Boot trusts.
         enum KeyAge: String, ExpressibleByArgument, CaseIterable { case old, new }
-        @Option(help: "Only machines with Secure Boot whose firmware refuses (old) or starts (new) what Microsoft signs since 2026.")
+        @Option(help: "List only Secure Boot VMs that reject (old) or accept (new) boot loaders that Microsoft has signed since 2026.")
         var secureBootKeys: KeyAge?
         @OptionGroup var connection: ConnectionOptions
 
         func validate() throws {
             if deleted, !tag.isEmpty || secureBootKeys != nil {
-                throw ValidationError("--deleted shows all deleted machines; leave --tag and --secure-boot-keys out.")
+                throw ValidationError("--deleted cannot be combined with --tag or --secure-boot-keys.")
             }
         }
 
@@ -61,7 +61,7 @@ struct VMCommand: AsyncParsableCommand {
                     && (secureBootKeys.map { definition.isTrusted && definition.hasOldKeys == ($0 == .old) } ?? true)
             }
             try show(machines) {
-                machines.isEmpty && (!tag.isEmpty || secureBootKeys != nil) ? "No machine has this." : Self.text(machines)
+                machines.isEmpty && (!tag.isEmpty || secureBootKeys != nil) ? "No VM matches the filter." : Self.text(machines)
             }
         }
 
@@ -75,7 +75,7 @@ struct VMCommand: AsyncParsableCommand {
                     Units.bytes(definition.disks.reduce(0) { $0.addingReportingOverflow($1.byteCount).partialValue }), tags(of: definition),
                     status.note)
             }
-            return table.text(none: "There are no machines. Make one with: apus vm create FILE")
+            return table.text(none: "There are no VMs. Create one with: apus vm create FILE")
         }
 
         static func tags(of definition: VMDefinition) -> String? { definition.tags?.map(\.rawValue).joined(separator: ",") }
@@ -83,12 +83,12 @@ struct VMCommand: AsyncParsableCommand {
 
     struct Show: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "All about one machine.",
+            abstract: "Show the status and settings of a VM.",
             discussion: """
                 EXAMPLE
                   apus vm show web
                 """)
-        @Argument(help: "The machine.", completion: Completions.machines, transform: VMName.parse) var name: VMName
+        @Argument(help: "The name of the VM.", completion: Completions.machines, transform: VMName.parse) var name: VMName
         @OptionGroup var connection: ConnectionOptions
 
         func run(asking client: NodeClient) async throws {
@@ -110,20 +110,20 @@ struct VMCommand: AsyncParsableCommand {
                 ("UUID", definition.id.uuidString.lowercased()),
                 ("Memory", Units.mebibytes(definition.memoryMiB)),
                 (
-                    "VCPUs",
+                    "vCPUs",
                     "\(definition.vcpus), \(definition.cpuModel)" + (definition.cpuFeatures.map { " with " + abbreviatedList($0) } ?? "")
                 ),
                 ("Machine type", definition.machineType),
                 (
                     "Firmware",
                     firmware(definition.firmware) + (definition.isTrusted ? ", with Secure Boot and a TPM" : "")
-                        + (definition.hasOldKeys ? "; trusts Microsoft's keys of 2011 alone" : "")
+                        + (definition.hasOldKeys ? " (trusts only Microsoft's 2011 keys)" : "")
                 ),
-                ("Made for", definition.guest.map { _ in "Windows" }),
+                ("Guest OS", definition.guest.map { _ in "Windows" }),
                 ("Clock", definition.clock.map { $0 == .local ? "the node's local time" : "UTC" }),
-                ("First start", definition.cloudInit.map(firstStart)),
+                ("Cloud-init", definition.cloudInit.map(firstStart)),
                 ("Display", definition.vnc ? "VNC" : "none"),
-                ("After a crash", definition.onCrash == .restart ? "started again" : "left stopped"),
+                ("After a crash", definition.onCrash == .restart ? "restart" : "stay stopped"),
                 ("Backup freeze", definition.freezesForBackup == false ? "off" : nil),
                 ("Policy", status.policy.map { PolicyText.settings(of: $0).joined(separator: " ") }),
             ]
@@ -133,10 +133,10 @@ struct VMCommand: AsyncParsableCommand {
                 pairs.append(
                     (
                         "Disk \(disk.name)",
-                        Units.bytes(disk.byteCount) + (disk.isThin == true ? ", thin, has \(Units.bytes(room))" : "") + place
+                        Units.bytes(disk.byteCount) + (disk.isThin == true ? ", thin, \(Units.bytes(room)) allocated" : "") + place
                     ))
             }
-            for disk in status.machine.detached ?? [] { pairs.append(("Disk \(disk.name)", Units.bytes(disk.byteCount) + ", taken out")) }
+            for disk in status.machine.detached ?? [] { pairs.append(("Disk \(disk.name)", Units.bytes(disk.byteCount) + ", detached")) }
             for drive in definition.cdroms ?? [] { pairs.append(("CD-ROM", drive.image?.rawValue ?? "empty")) }
             for interface in definition.interfaces {
                 pairs.append(
@@ -154,9 +154,9 @@ struct VMCommand: AsyncParsableCommand {
             let parts = [
                 seed.user.map { "user \($0)" }, seed.passwordHash.map { _ in "a password" },
                 seed.sshKeys.isEmpty ? nil : seed.sshKeys.count == 1 ? "1 SSH key" : "\(seed.sshKeys.count) SSH keys",
-                seed.userData.map { _ in "userData" }, seed.network.map { _ in "its network" },
+                seed.userData.map { _ in "userData" }, seed.network.map { _ in "the network configuration" },
             ].compactMap(\.self)
-            return "cloud-init is told " + (parts.isEmpty ? "the host name" : parts.joined(separator: ", "))
+            return "sets " + (parts.isEmpty ? "the host name" : parts.joined(separator: ", "))
         }
 
         private static func firmware(_ firmware: Firmware) -> String {
@@ -170,12 +170,12 @@ struct VMCommand: AsyncParsableCommand {
 
     struct Start: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Start a machine on the node that owns it.",
+            abstract: "Start a VM on the node that owns it.",
             discussion: """
                 EXAMPLE
                   apus vm start web
                 """)
-        @Argument(help: "The machine.", completion: Completions.machines, transform: VMName.parse) var name: VMName
+        @Argument(help: "The name of the VM.", completion: Completions.machines, transform: VMName.parse) var name: VMName
         @OptionGroup var connection: ConnectionOptions
 
         func run(asking client: NodeClient) async throws {
@@ -186,17 +186,17 @@ struct VMCommand: AsyncParsableCommand {
 
     struct Stop: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Shut a machine down.",
+            abstract: "Shut down or power off a VM.",
             discussion: """
-                Asks the guest to shut down and waits until it has. A guest that does not listen can be ended with --force, as if \
-                its power cord were pulled.
+                Asks the guest to shut down and waits until the VM has stopped. If the guest does not respond, use --force to power off \
+                the VM.
 
                 EXAMPLES
                   apus vm stop web
                   apus vm stop web --force
                 """)
-        @Argument(help: "The machine.", completion: Completions.machines, transform: VMName.parse) var name: VMName
-        @Flag(help: "End it at once; what the guest has not written is lost.") var force = false
+        @Argument(help: "The name of the VM.", completion: Completions.machines, transform: VMName.parse) var name: VMName
+        @Flag(help: "Power off the VM immediately. Data that the guest has not written to disk is lost.") var force = false
         @OptionGroup var connection: ConnectionOptions
 
         func run(asking client: NodeClient) async throws {
@@ -207,25 +207,27 @@ struct VMCommand: AsyncParsableCommand {
 
     struct Delete: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Delete a stopped machine.",
+            abstract: "Delete a stopped VM.",
             discussion: """
-                Its disks are kept until somebody needs their room, and until then `apus vm restore` brings it back. With --purge they go at once.
+                The disks are kept until their space is needed. Until then, you can undelete the VM with `apus vm restore`. With --purge, \
+                the disks are deleted immediately.
 
-                Asks first. Where standard input is no terminal, its first line is the answer; a script that gives no input (closed, \
-                /dev/null, or an empty pipe) is not asked. An answer that does not come within 30 s is a no.
+                The command asks for confirmation. If standard input is not a terminal, its first line is the answer. A script that \
+                provides no input (closed, /dev/null or an empty pipe) is not asked. If no answer arrives within 30 seconds, the VM is \
+                not deleted.
 
                 EXAMPLES
                   apus vm delete web
                   apus vm delete web --yes
                   apus vm delete web --purge
                 """)
-        @Argument(help: "The machine.", completion: Completions.machines, transform: VMName.parse) var name: VMName
-        @Flag(help: "Do not ask.") var yes = false
-        @Flag(help: "Give the room of its disks back at once: it cannot be restored.") var purge = false
+        @Argument(help: "The name of the VM.", completion: Completions.machines, transform: VMName.parse) var name: VMName
+        @Flag(help: "Do not ask for confirmation.") var yes = false
+        @Flag(help: "Free the space of the disks immediately. The VM cannot be restored.") var purge = false
         @OptionGroup var connection: ConnectionOptions
 
         func run(asking client: NodeClient) async throws {
-            if !yes { try Question(text: "Delete \(name) with everything on its disks?", refusal: "\(name) was kept.").confirm() }
+            if !yes { try Question(text: "Delete \(name) and all data on its disks?", refusal: "\(name) was not deleted.").confirm() }
             let id = purge ? try await client.machine(name).machine.definition.id : nil
             try await client.deleteMachine(name)
             // Older nodes, and those with a fixed list, have given it back already.

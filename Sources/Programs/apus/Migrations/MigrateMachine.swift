@@ -5,74 +5,87 @@ import NodeClient
 
 struct MigrateMachine: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "migrate", abstract: "Move a machine to another node.",
+        commandName: "migrate", abstract: "Migrate a VM to another node.",
         discussion: """
-            A live migration copies the memory while the machine runs and pauses it only for the rest; a quick migration pauses it \
-            first and copies once. No network packet is lost either way. Whatever goes wrong before the last step, the machine goes \
-            on running where it was.
+            A live migration copies the memory while the VM runs, and pauses the VM only to copy the last changes. A quick migration \
+            pauses the VM first and copies the memory once. Neither loses network packets. If a migration fails before its last step, the \
+            VM keeps running on the source node.
 
-            While the command waits, Ctrl-C cancels the migration and waits for its end; a second Ctrl-C does not wait. With --plan the exit \
-            code is 1 when the migration would be refused or would not converge.
+            Ctrl-C cancels the migration and waits until it has stopped. Press Ctrl-C again to exit without waiting. With --plan, the \
+            exit code is 1 if the migration would be rejected or would not converge.
 
             EXAMPLES
               apus vm migrate web --to n2
               apus vm migrate web --to n2 --plan
-              apus vm migrate web --to n2 --max-blackout 100ms --bandwidth 1Gbit
+              apus vm migrate web --to n2 --max-downtime 100ms --bandwidth 1Gbit
               apus vm migrate web --to n2 --quick
               apus vm migrate web --to n2 --detach     do not wait; see apus migration list
               apus vm migrate web --cancel
             """)
-    @Argument(help: "The machine.", completion: Completions.machines, transform: VMName.parse) var name: VMName
+    @Argument(help: "The name of the VM.", completion: Completions.machines, transform: VMName.parse) var name: VMName
     @Option(
-        name: .customLong("to"), help: ArgumentHelp("The node to move it to.", valueName: "node"), completion: Completions.nodes,
+        name: .customLong("to"), help: ArgumentHelp("The destination node.", valueName: "node"), completion: Completions.nodes,
         transform: NodeName.parse)
     var destination: NodeName?
-    @Flag(help: "Quick migration: pause, copy once, resume.") var quick = false
-    @Flag(help: "Only predict time and blackout; move nothing.") var plan = false
+    @Flag(help: "Use quick migration: pause the VM, copy its memory once, and resume it.") var quick = false
+    @Flag(help: "Estimate the duration and downtime without migrating the VM.") var plan = false
     @Option(
-        help: ArgumentHelp("The longest pause of the guest to accept. (default: 300ms)", valueName: "time"),
+        help: ArgumentHelp("The maximum downtime (blackout): how long the guest can be paused. (default: 300ms)", valueName: "time"),
         transform: Units.parseMilliseconds)
-    var maxBlackout: Int?
+    var maxDowntime: Int?
+    /// The previous name of `--max-downtime`, which existing scripts use.
+    @Option(help: .hidden, transform: Units.parseMilliseconds) var maxBlackout: Int?
     @Option(
-        help: ArgumentHelp("Use at most this much of the link, for instance 1Gbit.", valueName: "rate"), transform: Units.parseBitsPerSecond
+        help: ArgumentHelp("Limit the bandwidth of the migration, for example to 1Gbit.", valueName: "rate"),
+        transform: Units.parseBitsPerSecond
     )
     var bandwidth: UInt64?
-    @Flag(help: "If copying cannot catch up, run on the destination before all memory is there. Losing a node then loses the memory.")
+    @Flag(
+        help:
+            """
+            If the migration does not converge, run the VM on the destination before all memory is copied. If either node then fails, the \
+            VM's memory is lost.
+            """
+    )
     var postCopy = false
-    @Flag(help: "Do not slow the guest down when copying cannot catch up.") var noAutoConverge = false
-    @Flag(inversion: .prefixedNo, help: "Send only what has changed in a page. (default: for a large guest that changes much)")
+    @Flag(help: "Do not throttle the guest if the migration does not converge.") var noAutoConverge = false
+    @Flag(
+        inversion: .prefixedNo,
+        help: "Send only the changed parts of memory pages. (default: on for large guests that change memory quickly)")
     var compression: Bool?
-    @Flag(help: "Cancel the migration of this machine.") var cancel = false
-    @Flag(help: "Do not wait for the end.") var detach = false
+    @Flag(help: "Cancel the migration of this VM.") var cancel = false
+    @Flag(help: "Start the migration without waiting for it to complete.") var detach = false
     @OptionGroup var connection: ConnectionOptions
 
     func validate() throws {
         if cancel {
-            guard destination == nil, !quick, !plan, !detach else { throw ValidationError("--cancel goes with no other option.") }
+            guard destination == nil, !quick, !plan, !detach else {
+                throw ValidationError("--cancel cannot be combined with other options.")
+            }
             return
         }
-        if destination == nil { throw ValidationError("Say where to: apus vm migrate \(name) --to NODE") }
-        if plan, detach { throw ValidationError("--plan moves nothing that could be detached from.") }
-        if quick, postCopy || noAutoConverge || compression != nil || maxBlackout != nil {
+        if destination == nil { throw ValidationError("Specify the destination: apus vm migrate \(name) --to NODE") }
+        if plan, detach { throw ValidationError("--plan cannot be combined with --detach, because it starts no migration.") }
+        if quick, postCopy || noAutoConverge || compression != nil || maxDowntime != nil || maxBlackout != nil {
             throw ValidationError(
-                "A quick migration pauses the machine for the whole copy: the options of live migration do not go with --quick.")
+                "--quick cannot be combined with live migration options, because it pauses the VM for the entire copy.")
         }
     }
 
     func run(asking client: NodeClient) async throws {
         guard !cancel, let destination else {
             let status = try await client.cancelMigration(of: name)
-            return try show(status) { status.record?.message ?? "The migration of \(name) is being cancelled." }
+            return try show(status) { status.record?.message ?? "The migration of \(name) is being canceled." }
         }
         var order = MigrationOrder(
             vm: name, destination: destination, kind: quick ? .quick : .live, bandwidthBitsPerSecond: bandwidth,
             autoConverge: !noAutoConverge, postCopy: postCopy)
-        if let maxBlackout { order.maxBlackoutMilliseconds = maxBlackout }
+        if let limit = maxDowntime ?? maxBlackout { order.maxBlackoutMilliseconds = limit }
         order.compression = compression
         if plan { return try await showPlan(for: order, from: client) }
         if detach {
             let status = try await client.startMigration(order)
-            return try show(status) { "\(name) is being moved to \(destination). See: apus migration list" }
+            return try show(status) { "\(name) is being migrated to \(destination). See: apus migration list" }
         }
         try await carryOut(order, with: client)
     }

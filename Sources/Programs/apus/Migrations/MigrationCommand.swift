@@ -5,7 +5,7 @@ import NodeClient
 
 struct MigrationCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "migration", abstract: "Migrations under way and those that ended.",
+        commandName: "migration", abstract: "Show running and finished migrations.",
         discussion: """
             EXAMPLES
               apus migration list
@@ -15,9 +15,9 @@ struct MigrationCommand: AsyncParsableCommand {
 
     struct List: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Migrations under way and the last hundred that ended, newest first.",
+            abstract: "List the running migrations and the last 100 finished ones, newest first.",
             discussion: """
-                BLACKOUT is how long the guest was paused, GAP the longest silence its network peers saw.
+                DOWNTIME (blackout) is how long the guest was paused. GAP is the longest interruption that its network peers saw.
 
                 EXAMPLES
                   apus migration list
@@ -31,7 +31,7 @@ struct MigrationCommand: AsyncParsableCommand {
         }
 
         static func text(_ migrations: [MigrationStatus], now: Date) -> String {
-            var table = Table("MACHINE", "KIND", "FROM", "TO", "STATE", "STARTED", ">TOTAL", ">BLACKOUT", ">GAP", ">SENT")
+            var table = Table("VM", "KIND", "FROM", "TO", "STATE", "STARTED", ">TOTAL", ">DOWNTIME", ">GAP", ">SENT")
             for migration in migrations {
                 let record = migration.record
                 table.add(
@@ -42,7 +42,7 @@ struct MigrationCommand: AsyncParsableCommand {
                     record?.blackoutMilliseconds.map(Units.milliseconds), record?.visibleGapMilliseconds.map(Units.milliseconds),
                     Units.bytes(record?.transferredBytes ?? migration.progress.transferredBytes))
             }
-            return table.text(none: "Nothing was migrated yet.")
+            return table.text(none: "No VM has been migrated yet.")
         }
     }
 }

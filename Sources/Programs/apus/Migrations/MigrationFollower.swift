@@ -65,21 +65,21 @@ struct MigrationFollower {
                     if let farewell { throw farewell }
                     // Whoever presses twice at once means the migration to end: leaving now would take the order to cancel back.
                     guard interruptions == 1 else { continue }
-                    display.say("Cancelling the migration; the machine stays where it runs. Ctrl-C again does not wait for its end.")
+                    display.say("Canceling the migration. The VM stays on its current node. Press Ctrl-C again to exit without waiting.")
                     if isStarted { group.addTask { await cancel(into: continuation) } }
                 case .cancelAnswered(let error):
-                    if let error { display.say("It was not cancelled: \(error.message)") }
-                    let fate = error == nil ? "which is being cancelled" : "which may go on"
-                    let left = CommandFailure(message: "Left the migration of \(order.vm), \(fate). See: apus migration list")
+                    if let error { display.say("The migration was not canceled: \(error.message)") }
+                    let fate = error == nil ? "which is being canceled" : "which might still be running"
+                    let left = CommandFailure(message: "Stopped following the migration of \(order.vm), \(fate). See: apus migration list")
                     if interruptions > 1 { throw left }
                     farewell = left
                 case .ended(let error):
                     throw CommandFailure(
-                        message: (error?.message ?? "The node service stopped telling about the migration.")
-                            + " The migration may go on. See: apus migration list")
+                        message: (error?.message ?? "The node service stopped reporting the progress of the migration.")
+                            + " The migration might still be running. See: apus migration list")
                 }
             }
-            throw CommandFailure(message: "The migration of \(order.vm) could not be followed. See: apus migration list")
+            throw CommandFailure(message: "Cannot follow the progress of the migration of \(order.vm). See: apus migration list")
         }
     }
 

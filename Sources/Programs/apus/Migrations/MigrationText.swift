@@ -7,19 +7,19 @@ enum MigrationText {
         let refusals = plan.refusals.map { "  - \($0)" }
         // Refused before anything was measured: a table of zeros would only look like an answer.
         if plan.memoryBytes == 0, !refusals.isEmpty {
-            return ([Table.list([("Move", move)]), "It would be refused:"] + refusals).joined(separator: "\n")
+            return ([Table.list([("Migration", move)]), "The migration would be rejected:"] + refusals).joined(separator: "\n")
         }
         let head = Table.list([
-            ("Move", move),
+            ("Migration", move),
             ("Memory to send", Units.bytes(plan.memoryBytes)),
-            ("Guest changes", Units.rate(plan.dirtyBytesPerSecond)),
-            ("Link carries", Units.rate(plan.linkBytesPerSecond)),
+            ("Dirty rate", Units.rate(plan.dirtyBytesPerSecond)),
+            ("Link speed", Units.rate(plan.linkBytesPerSecond)),
             ("Total", plan.predictedTotalMilliseconds.map { "about \(Units.milliseconds($0))" }),
-            ("Blackout", plan.predictedBlackoutMilliseconds.map { "about \(Units.milliseconds($0))" }),
+            ("Downtime", plan.predictedBlackoutMilliseconds.map { "about \(Units.milliseconds($0))" }),
             ("Passes", plan.predictedPasses.map(String.init)),
             ("Converges", plan.willConverge ? "yes" : "no"),
         ])
-        let refused = refusals.isEmpty ? [] : ["It would be refused:"] + refusals
+        let refused = refusals.isEmpty ? [] : ["The migration would be rejected:"] + refusals
         return ([head, plan.summary] + refused).filter { !$0.isEmpty }.joined(separator: "\n")
     }
 
@@ -30,15 +30,15 @@ enum MigrationText {
             switch record.outcome {
             case .completed: "completed"
             case .failed: "failed"
-            case .cancelled: "was cancelled"
-            case .lost: "lost the machine's memory"
+            case .cancelled: "was canceled"
+            case .lost: "failed, and the VM's memory was lost"
             }
         // QEMU counts its looks at the dirty bits. In a quick migration the guest is paused, so whatever it counts, memory is sent once.
         let passes = record.passes == 1 || record.order.kind == .quick ? "1 pass" : "\(record.passes) passes"
         return "\(kind) of \(record.order.vm) from \(record.source) to \(record.order.destination) \(outcome).\n"
             + Table.list([
                 ("  Total", Units.milliseconds(record.totalMilliseconds)),
-                ("  Blackout", record.blackoutMilliseconds.map(Units.milliseconds)),
+                ("  Downtime", record.blackoutMilliseconds.map(Units.milliseconds)),
                 ("  Visible gap", record.visibleGapMilliseconds.map(Units.milliseconds)),
                 ("  Sent", record.transferredBytes > 0 ? "\(Units.bytes(record.transferredBytes)) in \(passes)" : nil),
                 ("  Frames forwarded", record.outcome == .completed ? String(record.forwardedFrames) : nil),
@@ -52,23 +52,23 @@ enum MigrationText {
         return 1 - min(1, Double(progress.remainingBytes) / Double(progress.totalBytes))
     }
 
-    /// `pass 2, 318 MiB left at 112 MiB/s, guest changes 20 MiB/s, blackout about 120 ms`.
+    /// `pass 2, 318 MiB left at 112 MiB/s, dirty rate 20 MiB/s, downtime about 120 ms`.
     static func line(_ progress: MigrationProgress) -> String {
         switch progress.phase {
         case .queued: return "waiting for other migrations"
         case .preparing: return "preparing the destination"
         case .transferring, .postCopy:
-            var parts = [progress.phase == .postCopy ? "runs on the destination" : "pass \(max(1, progress.pass))"]
+            var parts = [progress.phase == .postCopy ? "running on the destination" : "pass \(max(1, progress.pass))"]
             parts.append("\(Units.bytes(progress.remainingBytes)) left at \(Units.rate(progress.bytesPerSecond))")
-            if progress.dirtyBytesPerSecond > 0 { parts.append("guest changes \(Units.rate(progress.dirtyBytesPerSecond))") }
+            if progress.dirtyBytesPerSecond > 0 { parts.append("dirty rate \(Units.rate(progress.dirtyBytesPerSecond))") }
             if let blackout = progress.predictedBlackoutMilliseconds {
-                parts.append("blackout about \(Units.milliseconds(blackout))")
+                parts.append("downtime about \(Units.milliseconds(blackout))")
             }
-            if progress.throttlePercent > 0 { parts.append("guest slowed by \(progress.throttlePercent) %") }
+            if progress.throttlePercent > 0 { parts.append("guest throttled by \(progress.throttlePercent) %") }
             return parts.joined(separator: ", ")
         case .preSwitchover: return "guest paused, switching over"
-        case .deviceState: return "sending the state of the devices"
-        case .committing: return "handing over ownership"
+        case .deviceState: return "sending the device state"
+        case .committing: return "transferring ownership"
         case .resuming: return "resuming on the destination"
         case .completed, .failed, .cancelled: return progress.phase.rawValue
         }
