@@ -9,21 +9,21 @@ import ISCSI
 struct DataPathCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "apus-diskd",
-        abstract: "The data path of an Apus node: carries what its machines read and write to the SAN.",
+        abstract: "Run the data path of an Apus node, which transfers the disk I/O of its VMs to and from the SAN.",
         discussion: """
-            apusd starts it and tells it whom to serve. It goes on when apusd ends, and the machines wait when it ends itself: apusd starts \
-            it again.
+            apusd starts this program and configures its exports. The program keeps running when apusd exits. If the program itself \
+            exits, the disk I/O of the VMs waits until apusd restarts it.
             """, version: ApusVersion.current)
 
-    @Option(help: "Where its sockets and its list of exports are.") var folder: String
+    @Option(help: "The directory for the sockets and the list of exports.") var folder: String
     @Option(help: "ADDRESS:PORT of the target.") var portal: String
     @Option(help: "The target's iSCSI qualified name.") var target: String
     @Option(help: "This node's iSCSI qualified name.") var initiator: String
-    @Option(help: "What makes the session's identity; the same after each start.") var identity: String
-    @Option(help: "CHAP user.") var user: String?
+    @Option(help: "The seed for the iSCSI session ID. It must be the same at each start.") var identity: String
+    @Option(help: "The CHAP user name.") var user: String?
     @Option(help: "A file with the CHAP secret.") var secretFile: String?
-    @Option(help: "The number of the user that all machines of earlier versions run as.") var machineUser: UInt32
-    @Option(name: .customLong("machine-ids"), help: "The numbers of the users that machines run as, each as one of its own.")
+    @Option(help: "The user ID that all VMs started by earlier versions run as.") var machineUser: UInt32
+    @Option(name: .customLong("machine-ids"), help: "The range of user IDs for VMs. Each VM runs under its own ID.")
     var machineIDs: UserIDRange
 
     func run() throws {

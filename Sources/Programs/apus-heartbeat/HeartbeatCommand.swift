@@ -7,7 +7,7 @@ import Heartbeat
 struct HeartbeatCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "apus-heartbeat",
-        abstract: "Writes the storage heartbeat of an Apus node.",
+        abstract: "Write the storage heartbeat of an Apus node.",
         discussion: """
             apusd starts it, and it keeps running when apusd exits. While the heartbeat advances, the other nodes do not fence this node, \
             and its VMs keep running without quorum. If the heartbeat fails while apusd does not respond, it suspends the VMs.

@@ -7,29 +7,29 @@ import MemoryRelay
 struct RelayCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "apus-relay",
-        abstract: "Carries the memory of a machine that moves between two Apus nodes, encrypted.",
+        abstract: "Transfer the memory of a migrating VM between two Apus nodes over an encrypted connection.",
         discussion: """
-            apusd starts one at each end of a migration, with the socket to listen at as its standard input. It ends with the migration, and goes \
-            on when apusd ends.
+            apusd starts one relay on each node of a migration and passes the listening socket as standard input. The relay exits when \
+            the migration ends. It keeps running when apusd exits.
             """, version: ApusVersion.current)
 
-    @Option(help: "The node at the other end.") var peer: String
-    @Option(help: "The migration, by its number. Both ends must name the same.") var migration: String
-    @Option(help: "The folder with the node's certificate for memory streams.") var identity: String
-    @Option(help: "The number of the user that machines run as.") var user: UInt32
-    @Option(help: "The number of that user's group.") var group: UInt32
-    @Option(help: "The address at which the other node's relay listens, to send there.") var sendTo: String?
-    @Option(help: "The port there.") var port: UInt16?
-    @Option(help: "The socket of the machine that gets what comes.") var deliverTo: String?
+    @Option(help: "The name of the peer node.") var peer: String
+    @Option(help: "The migration ID. Both relays must use the same ID.") var migration: String
+    @Option(help: "The directory with the node's certificate for memory streams.") var identity: String
+    @Option(help: "The user ID that VMs run as.") var user: UInt32
+    @Option(help: "The group ID of that user.") var group: UInt32
+    @Option(help: "Send to the peer's relay at this address.") var sendTo: String?
+    @Option(help: "The port of the peer's relay.") var port: UInt16?
+    @Option(help: "Deliver the received memory to this socket of the destination VM.") var deliverTo: String?
 
-    @Option(help: "How many connections carry the memory side by side.") var connections = 1
+    @Option(help: "The number of parallel connections.") var connections = 1
 
     func validate() throws {
         guard (sendTo != nil) == (port != nil), (sendTo != nil) != (deliverTo != nil) else {
-            throw ValidationError("Give either --send-to with --port, or --deliver-to.")
+            throw ValidationError("Specify either --send-to with --port, or --deliver-to.")
         }
         guard 1...MemoryRelay.connectionLimit ~= connections else {
-            throw ValidationError("--connections is 1 to \(MemoryRelay.connectionLimit).")
+            throw ValidationError("--connections must be 1 to \(MemoryRelay.connectionLimit).")
         }
     }
 

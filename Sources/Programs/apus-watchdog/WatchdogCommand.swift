@@ -7,16 +7,17 @@ import Watchdog
 struct WatchdogCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "apus-watchdog",
-        abstract: "Feeds the watchdog of an Apus node while the node has quorum or is isolated.",
+        abstract: "Feed the watchdog of an Apus node while the node has quorum or is isolated.",
         discussion: """
             apusd starts it if node.yaml names a watchdog, and it keeps running when apusd exits. Without quorum it feeds the watchdog \
             only while apus-heartbeat reaches the volumes and finds no reset request there. The other nodes rely on the reset.
             """, version: ApusVersion.current)
 
-    @Option(help: "Where it tells that the watchdog counts, and is told to stop that.") var folder: String
-    @Option(help: "The watchdog.") var device: String
-    @Option(help: "How long the watchdog waits for food.") var seconds: Int
-    @Option(help: "This node's number in Corosync.") var node: UInt16
+    @Option(help: "The directory in which this program reports that the watchdog is armed and receives the request to disarm it.")
+    var folder: String
+    @Option(help: "The watchdog device.") var device: String
+    @Option(help: "The watchdog timeout in seconds.") var seconds: Int
+    @Option(help: "The Corosync node ID of this node.") var node: UInt16
     @Option(help: "The file in which apus-heartbeat permits feeding without quorum.") var lease: String?
 
     func run() async throws {
@@ -25,7 +26,7 @@ struct WatchdogCommand: AsyncParsableCommand {
         let folder = WatchdogFolder(path: folder)
         let device = try WatchdogDevice(device, seconds: seconds)
         try folder.noteArmed(seconds: device.seconds)
-        print("the watchdog \(self.device) counts \(device.seconds) s")
+        print("armed the watchdog \(self.device) with a timeout of \(device.seconds) s")
         let quorum = QuorumWatch(node: node)
         let lease = lease.map(LeaseFile.init)
         var wasFed: Bool?

@@ -15,22 +15,22 @@ import UnixSignals
 struct Apusd: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "apusd",
-        abstract: "The node service of Apus: keeps this node's virtual machines, moves them, and answers the API.",
+        abstract: "Run the Apus node service, which manages and migrates this node's VMs and serves the API.",
         discussion: """
-            Runs in the foreground until SIGTERM or SIGINT. Virtual machines go on running when it ends, and are taken over again when it
-            starts. Log lines go to standard error.
+            Runs in the foreground until it receives SIGTERM or SIGINT. VMs keep running when apusd exits, and apusd reconnects to them \
+            when it starts again. The log goes to standard error.
 
             Example: apusd --config /etc/apus/node.yaml
             """,
         version: ApusVersion.current)
 
-    @Option(help: "The node's configuration.")
+    @Option(help: "The configuration file of the node.")
     var config = "/etc/apus/node.yaml"
 
-    @Option(help: "The least severe log lines to show: trace, debug, info, notice, warning, error.")
+    @Option(help: "The lowest severity to log.")
     var logLevel = LogLevel.info
 
-    @Flag(help: "Read the configuration, say what is wrong with it, and end.")
+    @Flag(help: "Check the configuration file, report any errors, and exit.")
     var check = false
 
     func run() async throws {
@@ -42,7 +42,7 @@ struct Apusd: AsyncParsableCommand {
             let mistake: NodeConfigurationError?
             (content, mistake) = try check ? (NodeConfigurationFile.load(config), nil) : NodeConfigurationFile.loadForService(config)
             if let mistake {
-                logger.error("the console goes without what is wrong in its settings", metadata: ["reason": "\(mistake)"])
+                logger.error("ignoring invalid web console settings", metadata: ["reason": "\(mistake)"])
             }
             // Before anything is started anew that serves machines.
             if content.san != nil { try ISCSILibrary.check() }
@@ -52,7 +52,7 @@ struct Apusd: AsyncParsableCommand {
         }
         if check { return }
         do { try await serve(content, logger) } catch {
-            logger.critical("apusd ends", metadata: ["reason": "\(error)"])
+            logger.critical("apusd is exiting because of an error", metadata: ["reason": "\(error)"])
             throw ExitCode(1)
         }
     }
@@ -112,7 +112,10 @@ struct Apusd: AsyncParsableCommand {
             do {
                 try files.show(on: ours)
                 (identity, own) = (ours, files)
-            } catch { logger.error("the console shows the node's own certificate instead", metadata: ["reason": "\(error)"]) }
+            } catch {
+                logger.error(
+                    "cannot load the custom web console certificate, using the node certificate instead", metadata: ["reason": "\(error)"])
+            }
         }
         return ConsoleServer(
             node: settings.node, parts: node.parts, validation: validation, authority: authority,
@@ -128,21 +131,21 @@ struct Apusd: AsyncParsableCommand {
         _ settings: NodeSettings, showing identity: ListenerIdentity, _ logger: Logger
     ) throws -> (NodeConfiguration, ClusterContext) {
         let folder = ClusterFolder(state: settings.directories.state)
-        if try folder.tidy() { logger.notice("what was delivered by a join that was not gone on with is dropped") }
+        if try folder.tidy() { logger.notice("discarded the data of an incomplete cluster join") }
         let member = try folder.member()
         if let member, member.node != settings.node {
             throw NodeConfigurationError(
                 file: "node.yaml",
-                problem: "node: says \(settings.node), but this node is the member \(member.node) of cluster \(member.cluster). "
-                    + "Correct the name; a member is not renamed.")
+                problem: "the node setting is \(settings.node), but this node is the member \(member.node) of cluster \(member.cluster). "
+                    + "Correct the name. A cluster member cannot be renamed.")
         }
         let own = NodeAddress(
             name: settings.node, cluster: settings.addresses.cluster, migration: settings.addresses.migration)
         if let known = member?.nodes.first(where: { $0.name == own.name }), known != own {
             logger.warning(
                 """
-                the addresses in node.yaml are not those that the cluster knows, which are used; correct node.yaml, or evict the node and add it \
-                again to give it others
+                the addresses in node.yaml differ from those in the cluster configuration, which take precedence; correct node.yaml, or \
+                evict the node and add it again to change its addresses
                 """,
                 metadata: [
                     "node.yaml": "\(own.cluster) \(own.migration)", "cluster": "\(known.cluster) \(known.migration)",
