@@ -12,19 +12,19 @@ BUILD = $(or $(SWIFTPM_BUILD_DIR),.build)
 .PHONY: help setup build build-tests check format lint test test-all test-hosts storm simulate demo lab lab-down bench package
 
 help:
-	@echo "make setup    install Debian packages and the system user that are missing (root)"
-	@echo "make build    debug build of everything"
+	@echo "make setup    install missing Debian packages and create the system user (root)"
+	@echo "make build    build all programs in debug mode"
 	@echo "make lint     check Swift formatting, the types of the web console and the shell scripts"
-	@echo "make format   bring all sources into shape"
+	@echo "make format   format the Swift sources"
 	@echo "make test     lint, build and run the standard tests, as CI does (root); ONLY=Migration selects tests, SLOWEST=30 lists the slowest"
-	@echo "make test-all the same, plus the tests in Tests/extended.txt and every case of the fault matrices"
+	@echo "make test-all run make test, plus the tests in Tests/extended.txt and every case of the fault matrices"
 	@echo "make test-hosts test the packages of make package on emulated Debian hosts"
-	@echo "make storm    guests that journal while nodes, links and the array fail: MINUTES=20 of the plan of SEED=1"
-	@echo "make simulate replay the rules against faults: SEED=42 for one seed, SEEDS=1000 for a batch from SEED, STEPS=5000, STORM=log, cluster or failover"
-	@echo "make demo     a machine boots from the SAN and moves twice; KEEP=1 leaves the lab up"
-	@echo "make lab      start a lab of NODES=$(NODES) nodes, PREFIX=$(PREFIX); \`apus lab down\` ends it"
-	@echo "make bench    compare with virsh and etcd; ONLY=name for one of them, RUNS=5"
-	@echo "make package  Debian packages for this release in build-packages/; DEBIAN=trixie for another one; BIN=folder takes built programs"
+	@echo "make storm    inject node, link and array faults while guests write to disk; MINUTES=20 sets the duration, SEED=1 the fault sequence"
+	@echo "make simulate simulate the cluster rules under faults: SEED=42 for one seed, SEEDS=1000 for a batch from SEED, STEPS=5000, STORM=log, cluster or failover"
+	@echo "make demo     boot a VM from the SAN, migrate it and fail it over; KEEP=1 keeps the lab running"
+	@echo "make lab      start a lab of NODES=$(NODES) nodes, PREFIX=$(PREFIX); \`apus lab down\` removes it"
+	@echo "make bench    benchmark against virsh and etcd; ONLY=name selects one benchmark, RUNS=5 sets the number of runs"
+	@echo "make package  build packages for this Debian release in build-packages/; DEBIAN=trixie selects another release, BIN=directory uses prebuilt programs"
 
 setup:
 	@Lab/setup.sh
@@ -70,7 +70,7 @@ simulate:
 	$(BUILD)/release/apus-simulate --storm $(or $(STORM),all) --seed $(or $(SEED),0) --seeds $(or $(SEEDS),$(if $(SEED),1,200)) --steps $(or $(STEPS),5000)
 
 demo: setup
-	@[ -x $(BUILD)/debug/apusd ] || echo "The first build takes about half an hour on two slow cores, and minutes on a fast machine; later ones take seconds."
+	@[ -x $(BUILD)/debug/apusd ] || echo "The first build takes about half an hour on two slow cores, or a few minutes on a fast host. Later builds take seconds."
 	@for product in apus apusd apus-diskd apus-heartbeat apus-relay apus-lab-client; do $(SWIFT) build --product $$product || exit 1; done
 	KEEP=$(KEEP) BIN=$(or $(BIN),$(BUILD)/debug) Lab/demo.sh
 

@@ -21,18 +21,18 @@ finish() {
   if [ "${KEEP:-}" = 1 ] && [ $status = 0 ]; then
     cat <<TEXT
 
-The lab stays up. Try, for instance:
+The lab is still running. For example, try:
   export APUS_SOCKET=$APUS_SOCKET
   $apus vm list
   $apus vm migrate $vm --to n2 --plan
   $apus lab exec --prefix $prefix client -- ping -c 3 $address
-In a browser on this machine:
+Open the web console in a browser on this host:
   $("$apus" lab status --prefix $prefix | grep '^Console')
-End it with:
+Remove the lab with:
   $apus lab down --prefix $prefix
 TEXT
   else
-    timeout 60 "$apus" lab down --prefix $prefix >/dev/null || echo "The lab could not be ended: $apus lab down --prefix $prefix" >&2
+    timeout 60 "$apus" lab down --prefix $prefix >/dev/null || echo "Failed to remove the lab. Run: $apus lab down --prefix $prefix" >&2
   fi
   exit $status
 }
@@ -55,13 +55,13 @@ await_answer() {
   done
 }
 
-say "1. A data centre: a SAN with three disks, four networks, a client, and two nodes that form a cluster"
+say "1. Create a lab: a two-node cluster, a SAN with three LUNs, four networks and a client"
 timeout 400 "$apus" lab up --prefix $prefix --nodes 2
 APUS_SOCKET=$("$apus" lab path --prefix $prefix n1); export APUS_SOCKET
 "$apus" cluster status
 "$apus" node list
 
-say "2. A machine on the Cluster Shared Volume"
+say "2. Create a VM on the shared volume"
 "$lab/guest/image.sh" "$work/guest.img" apus.journal=$((5 * interval))
 cat >"$work/$vm.yaml" <<YAML
 name: $vm
@@ -76,9 +76,9 @@ networks: [{ name: lan, mac: "52:54:00:00:00:0a", bridge: br0 }]
 YAML
 "$apus" vm create "$work/$vm.yaml" --image "$work/guest.img"
 "$apus" vm start $vm
-printf 'It boots from the SAN '
-await_answer || { echo; echo "The machine does not answer." >&2; exit 1; }
-echo " and answers the client at $address."
+printf 'Waiting for the VM to boot from the SAN '
+await_answer || { echo; echo "The VM does not respond." >&2; exit 1; }
+echo " the VM responds at $address."
 
 # move NAME ARGUMENTS...: one migration, with a TCP and a UDP conversation from before to after.
 move() {
@@ -94,31 +94,31 @@ move() {
   "$apus" migration list --json >"$work/$name.json"
 }
 
-say "3. Quick migration to n2: paused, its active memory sent once, resumed"
+say "3. Quick migration to n2: pause the VM, copy its active memory once, and resume it"
 move quick --to n2 --quick
 
-say "4. What would a live migration cost?"
+say "4. Estimate the duration and downtime of a live migration"
 timeout 60 "$apus" vm migrate $vm --to n1 --plan
 
-say "5. Live migration back to n1, while the client talks to it"
-move live --to n1 --max-blackout "${MAX_BLACKOUT:-300ms}"
+say "5. Live migration back to n1, with client traffic"
+move live --to n1 --max-downtime "${MAX_BLACKOUT:-300ms}"
 
-say "6. Work on n1: its machines leave it first"
+say "6. Drain n1 for maintenance"
 timeout 600 "$apus" node pause n1 --drain
 "$apus" node resume n1
 
-say "7. n2 loses power, with the machine on it"
+say "7. Failover: n2 loses power while it runs the VM"
 "$apus" lab kill --prefix $prefix n2
 cut=$(date +%s%N)
-printf 'The client asks for the machine '
-await_answer || { echo; echo "The machine does not come back." >&2; "$apus" events >&2; exit 1; }
+printf 'Waiting for the VM to fail over '
+await_answer || { echo; echo "The VM did not fail over." >&2; "$apus" events >&2; exit 1; }
 # The last second was spent talking.
 away=$((($(date +%s%N) - cut) / 1000000 - 1000))
-echo " and has it back after $away ms, on n1. What happened:"
+echo " the VM responds on n1 after $away ms. Event log:"
 "$apus" events | tail -5
 "$apus" vm list
 
-say "8. Is its disk whole? Every record that the guest wrote is read back from the SAN"
+say "8. Verify the disk: read every record that the guest wrote from the SAN"
 "$apus" vm stop $vm
 "$apus" vm show $vm --json >"$work/vm.json"
 # The machine's disk begins at byteOffset of the LUN; the guest's journal 1 MiB into it, 16 MiB long (Lab/guest/image.sh).
@@ -128,16 +128,16 @@ start=$(value "$work/vm.json" byteOffset)
 cat "$work/journal.json"
 
 row() { printf '%-34s %12s %12s\n' "$@"; }
-say "What it cost"
+say "Results"
 row "" quick live
-row "total" "$(round "$(value "$work/quick.json" totalMilliseconds)") ms" "$(round "$(value "$work/live.json" totalMilliseconds)") ms"
-row "blackout: the guest was paused" "$(round "$(value "$work/quick.json" blackoutMilliseconds)") ms" "$(round "$(value "$work/live.json" blackoutMilliseconds)") ms"
-row "longest silence, TCP client" "$(round "$(value "$work/quick-tcp.json" gapMaxMs)") ms" "$(round "$(value "$work/live-tcp.json" gapMaxMs)") ms"
-row "longest silence, UDP client" "$(round "$(value "$work/quick-udp.json" gapMaxMs)") ms" "$(round "$(value "$work/live-udp.json" gapMaxMs)") ms"
+row "total time" "$(round "$(value "$work/quick.json" totalMilliseconds)") ms" "$(round "$(value "$work/live.json" totalMilliseconds)") ms"
+row "downtime (guest paused)" "$(round "$(value "$work/quick.json" blackoutMilliseconds)") ms" "$(round "$(value "$work/live.json" blackoutMilliseconds)") ms"
+row "longest interruption, TCP client" "$(round "$(value "$work/quick-tcp.json" gapMaxMs)") ms" "$(round "$(value "$work/live-tcp.json" gapMaxMs)") ms"
+row "longest interruption, UDP client" "$(round "$(value "$work/quick-udp.json" gapMaxMs)") ms" "$(round "$(value "$work/live-udp.json" gapMaxMs)") ms"
 row "datagrams sent" "$(value "$work/quick-udp.json" sent)" "$(value "$work/live-udp.json" sent)"
 row "datagrams lost" "$(value "$work/quick-udp.json" lost)" "$(value "$work/live-udp.json" lost)"
-row "frames handed over" "$(value "$work/quick.json" forwardedFrames)" "$(value "$work/live.json" forwardedFrames)"
+row "frames forwarded" "$(value "$work/quick.json" forwardedFrames)" "$(value "$work/live.json" forwardedFrames)"
 row "memory sent" "$(($(value "$work/quick.json" transferredBytes) >> 20)) MiB" "$(($(value "$work/live.json" transferredBytes) >> 20)) MiB"
-[ "$broken" = no ] || { echo "The disk journal is broken." >&2; exit 1; }
-row "away after the power cut" "" "$away ms"
-echo "disk journal: whole, one writer at a time"
+[ "$broken" = no ] || { echo "The disk journal is corrupt." >&2; exit 1; }
+row "downtime after the power failure" "" "$away ms"
+echo "disk journal: intact, one writer at a time"

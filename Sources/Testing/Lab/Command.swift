@@ -40,7 +40,7 @@ public final class RunningCommand: Sendable {
         } catch let error as LabError {
             throw error
         } catch {
-            throw .refused("A program of the lab was cancelled.")
+            throw .refused("A program of the lab was canceled.")
         }
     }
 
@@ -89,7 +89,7 @@ enum Command {
                 }
             return CommandResult(code: code, output: ended.standardOutput, errors: ended.standardError)
         } catch {
-            throw .command(words: words, output: "it could not be run: \(error)")
+            throw .command(words: words, output: "cannot run the program: \(error)")
         }
     }
 
@@ -100,10 +100,10 @@ enum Command {
     static func check(_ words: [String], shown: [String]? = nil, seconds: Int = 30) async throws(LabError) -> String {
         let result = try await run(words, seconds: seconds)
         // Cancelled: then the program was ended by us, and says nothing of use.
-        guard !Task.isCancelled else { throw .refused("Cancelled.") }
+        guard !Task.isCancelled else { throw .refused("Canceled.") }
         guard result.isSuccess else {
             let said = (result.errors + result.output).trimmingCharacters(in: .whitespacesAndNewlines)
-            let why = result.code == 124 ? "no end after \(seconds) s. " : ""
+            let why = result.code == 124 ? "timed out after \(seconds) s. " : ""
             throw .command(words: shown ?? words, output: why + String(said.suffix(2_000)))
         }
         return result.output

@@ -41,7 +41,7 @@ struct ControlGroups: Sendable {
         try Files.makeFolder(path(member) + "/keeper")
         try Files.makeFolder(path(member) + "/system")
         guard Files.exists(path(member) + "/cgroup.kill") else {
-            throw .refused("This kernel has no cgroup.kill, by which the lab ends its processes. Use Linux 5.14 or newer.")
+            throw .refused("This kernel does not support cgroup.kill, which the lab needs to stop its processes. Use Linux 5.14 or newer.")
         }
     }
 
@@ -76,9 +76,9 @@ struct ControlGroups: Sendable {
             // Again each time: a process that was just about to join when we looked must not get away.
             try Self.writeKill(group)
             if Self.removeTree(group) { return }
-            do { try await Task.sleep(for: .milliseconds(10)) } catch { throw .refused("Ending \(group) was cancelled.") }
+            do { try await Task.sleep(for: .milliseconds(10)) } catch { throw .refused("Stopping the processes in \(group) was canceled.") }
         }
-        throw .timeout("Processes in \(group) are still there 10 s after they were killed: \(processes(group)).")
+        throw .timeout("Processes in \(group) are still running 10 s after they were killed: \(processes(group)).")
     }
 
     private static func writeKill(_ group: String) throws(LabError) {

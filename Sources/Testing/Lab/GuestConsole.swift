@@ -14,9 +14,9 @@ public struct GuestConsole: Hashable, Sendable {
         let end = ContinuousClock.now + .seconds(seconds)
         while !text.contains(word) {
             guard ContinuousClock.now < end else {
-                throw .timeout("The guest did not say \(word) within \(seconds) s. Its console, \(path), ends: \(text.suffix(600))")
+                throw .timeout("The guest did not print \(word) within \(seconds) s. Last output in \(path): \(text.suffix(600))")
             }
-            do { try await Task.sleep(for: .milliseconds(100)) } catch { throw .refused("Waiting for the guest was cancelled.") }
+            do { try await Task.sleep(for: .milliseconds(100)) } catch { throw .refused("Waiting for the guest was canceled.") }
         }
     }
 }

@@ -28,7 +28,7 @@ public struct JournalReport: Hashable, Sendable, Codable {
         let result = try await Command.run(words, seconds: 60)
         // Exit code 1 says that the journal is broken; the report says how.
         do { return try JSONDecoder().decode(JournalReport.self, from: Data(result.output.utf8)) } catch {
-            throw .command(words: words, output: result.errors.isEmpty ? "its report is not understood: \(error)" : result.errors)
+            throw .command(words: words, output: result.errors.isEmpty ? "cannot parse the report: \(error)" : result.errors)
         }
     }
 }

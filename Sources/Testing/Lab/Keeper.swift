@@ -26,9 +26,10 @@ struct Keeper: Sendable {
             if let process = groups.keeper(of: member), Files.text("/proc/\(process)/comm") == "sleep\n" {
                 return try await named(process)
             }
-            do { try await Task.sleep(for: .milliseconds(5)) } catch { throw .refused("Starting \(member.name) was cancelled.") }
+            do { try await Task.sleep(for: .milliseconds(5)) } catch { throw .refused("Starting \(member.name) was canceled.") }
         }
-        throw .timeout("The namespaces of \(member.name) did not come up in 5 s. Does this kernel allow network and mount namespaces?")
+        throw .timeout(
+            "The namespaces of \(member.name) were not created within 5 s. Check that the kernel allows network and mount namespaces.")
     }
 
     /// Gives the network namespace the name that `ip netns` shows. Only for people: the lab finds it by the keeper.

@@ -14,7 +14,7 @@ public struct Lab: Sendable {
         let folder = LabFolder(prefix: try LabDescription(prefix: prefix).prefix)
         let record = try LabRecord.read(folder)
         guard record.isComplete else {
-            throw .refused("Lab \(prefix) is half built. End it with `apus lab down --prefix \(prefix)` and start again.")
+            throw .refused("Lab \(prefix) is incomplete. Remove it with `apus lab down --prefix \(prefix)` and start again.")
         }
         return Lab(folder: folder, groups: try await ControlGroups.open(folder: folder), record: record)
     }
@@ -33,7 +33,7 @@ public struct Lab: Sendable {
     public func node(_ name: String) throws(LabError) -> LabNode {
         guard let node = nodes.first(where: { $0.name.rawValue == name }) else {
             let names = description.nodes.map(\.rawValue).joined(separator: ", ")
-            throw .refused("Lab \(folder.prefix) has no node \"\(name)\"; it has \(names).")
+            throw .refused("Lab \(folder.prefix) has no node \"\(name)\". Its nodes are \(names).")
         }
         return node
     }
@@ -59,7 +59,7 @@ public struct Lab: Sendable {
     /// The file behind a disk of the SAN.
     public func backingFile(lun: Int) throws(LabError) -> String {
         guard (1...description.disks.count).contains(lun) else {
-            throw .refused("Lab \(folder.prefix) has no LUN \(lun); it has 1 to \(description.disks.count).")
+            throw .refused("Lab \(folder.prefix) has no LUN \(lun). Its LUNs are 1 to \(description.disks.count).")
         }
         return folder.disk(lun: lun)
     }

@@ -22,19 +22,21 @@ public struct LabBuilder: Sendable {
     ///
     /// - Parameter progress: Told in a few words what has been reached.
     public func up(progress: @Sendable (String) -> Void = { _ in }) async throws(LabError) -> Lab {
-        guard geteuid() == 0 else { throw .refused("A lab needs root: network namespaces, mounts and control groups. Use sudo.") }
+        guard geteuid() == 0 else {
+            throw .refused("A lab requires root to create network namespaces, mounts and control groups. Use sudo.")
+        }
         for program in ["ip", "bridge", "tc", "nsenter", "unshare", "setsid", "socat", "tgtd", "tgtadm"] where !Self.isInstalled(program) {
             throw .refused(
-                "The program \(program) is missing. The package apus-lab brings what the lab needs; with the sources, `make setup` does.")
+                "The program \(program) is missing. Install the package apus-lab, or run `make setup` in a source checkout.")
         }
         guard !nodes.startsService || access(tools.apusd, X_OK) == 0 else {
-            throw .file(path: tools.apusd, reason: "is no program; build apusd, or name it with --apusd")
+            throw .file(path: tools.apusd, reason: "not an executable file. Build apusd, or specify its path with --apusd")
         }
         let lab = try await lockedBuild(progress)
         if nodes.startsService {
             for node in lab.nodes {
                 try await node.waitForService(seconds: serviceSeconds)
-                progress("\(node.name): apusd answers")
+                progress("\(node.name): apusd is ready")
             }
         }
         return lab
@@ -45,9 +47,9 @@ public struct LabBuilder: Sendable {
         let lock = try await LabLock.hold(prefix: prefix)
         let folder = LabFolder(prefix: prefix)
         guard !Files.exists(folder.path), !Files.exists(folder.disks) else {
-            let state = (try? LabRecord.read(folder).isComplete) == true ? "up already" : "half built"
+            let state = (try? LabRecord.read(folder).isComplete) == true ? "already up" : "incomplete"
             throw .refused(
-                "Lab \(prefix) is \(state). End it with `apus lab down --prefix \(prefix)`, or use another --prefix.")
+                "Lab \(prefix) is \(state). Remove it with `apus lab down --prefix \(prefix)`, or use another --prefix.")
         }
         do throws(LabError) {
             let lab = try await build(in: folder, progress)
@@ -60,7 +62,7 @@ public struct LabBuilder: Sendable {
                 return nil
             }
             if let second = await cleaning.value {
-                throw .refused("\(error) Cleaning up failed too, so use `apus lab down --prefix \(prefix)`: \(second)")
+                throw .refused("\(error) Run `apus lab down --prefix \(prefix)`, because the cleanup also failed: \(second)")
             }
             throw error
         }
@@ -105,7 +107,7 @@ public struct LabBuilder: Sendable {
     @discardableResult
     public static func down(prefix: String) async throws(LabError) -> Bool {
         let folder = LabFolder(prefix: try LabDescription(prefix: prefix).prefix)
-        guard geteuid() == 0 else { throw .refused("Taking down a lab needs root. Use sudo.") }
+        guard geteuid() == 0 else { throw .refused("Removing a lab requires root. Use sudo.") }
         let lock = try await LabLock.hold(prefix: prefix)
         let wasThere = try await takeDown(folder)
         _ = consume lock

@@ -32,13 +32,13 @@ extension Lab {
                 for step in change.steps.dropFirst(shown) { progress("cluster: \(step.text)") }
                 shown = change.steps.count
                 guard let outcome = change.outcome else { continue }
-                guard outcome == .done else { throw LabError.refused(change.message ?? "The cluster was not formed.") }
+                guard outcome == .done else { throw LabError.refused(change.message ?? "The cluster was not created.") }
                 progress(change.message ?? "")
                 return
             }
-            throw LabError.refused("The node service of \(first.name) stopped telling about the cluster.")
+            throw LabError.refused("The node service of \(first.name) stopped reporting the progress of the cluster creation.")
         } catch let error as LabError { throw error } catch {
-            throw .refused("The nodes of lab \(folder.prefix) do not form a cluster: \(error)")
+            throw .refused("Cannot create the cluster of lab \(folder.prefix): \(error)")
         }
     }
 
@@ -49,13 +49,13 @@ extension Lab {
             let request = InitializeDiskRequest(disk: try await diskID(lun: lun), label: label)
             _ = try await NodeClient(socketPath: first.apiSocket).initializeDisk(request)
         } catch let error as LabError { throw error } catch {
-            throw .refused("LUN \(lun) of lab \(folder.prefix) becomes no volume: \(error)")
+            throw .refused("Cannot create a volume on LUN \(lun) of lab \(folder.prefix): \(error)")
         }
     }
 
     /// The identity of a disk of the SAN, as its nodes name it.
     public func diskID(lun: Int) async throws(LabError) -> DiskID {
-        guard let first = nodes.first else { throw .refused("Lab \(folder.prefix) has no node.") }
+        guard let first = nodes.first else { throw .refused("Lab \(folder.prefix) has no nodes.") }
         do {
             let disks = try await NodeClient(socketPath: first.apiSocket).disks()
             guard let disk = disks.first(where: { $0.serial == LabDisk.serial(lun: lun) }) else {

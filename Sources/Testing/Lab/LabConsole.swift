@@ -46,6 +46,6 @@ extension Lab {
         do throws(APIError) {
             _ = try await NodeClient(socketPath: first.apiSocket).setUser(
                 Self.consoleUser, UserRequest(role: .administrator, password: consolePassword))
-        } catch { throw .refused("\(first.name) makes no user for its console: \(error.message)") }
+        } catch { throw .refused("Cannot create the web console user on \(first.name): \(error.message)") }
     }
 }

@@ -25,17 +25,17 @@ public struct LabDescription: Hashable, Sendable, Codable {
         clusterLinks: Int = 1, owner: Int32? = nil
     ) throws(LabError) {
         guard (1...6).contains(prefix.utf8.count), prefix.utf8.allSatisfy({ (UInt8(ascii: "a")...UInt8(ascii: "z")).contains($0) }) else {
-            throw .invalid("\"\(prefix)\" is no prefix for a lab: use 1 to 6 lower-case letters.")
+            throw .invalid("Invalid lab prefix \"\(prefix)\". Use 1 to 6 lowercase letters.")
         }
-        guard (1...16).contains(nodeCount) else { throw .invalid("A lab has 1 to 16 nodes, not \(nodeCount).") }
-        guard (1...16).contains(disks.count) else { throw .invalid("A lab's SAN has 1 to 16 disks, not \(disks.count).") }
+        guard (1...16).contains(nodeCount) else { throw .invalid("A lab must have 1 to 16 nodes, not \(nodeCount).") }
+        guard (1...16).contains(disks.count) else { throw .invalid("A lab's SAN must have 1 to 16 disks, not \(disks.count).") }
         for disk in disks where disk.byteCount < 1 << 20 || disk.byteCount > 1 << 44 || disk.byteCount % (1 << 20) != 0 {
-            throw .invalid("A disk of the lab's SAN has a multiple of 1 MiB, at most 16 TiB, not \(disk.byteCount) bytes.")
+            throw .invalid("The size of a lab disk must be a multiple of 1 MiB and at most 16 TiB, not \(disk.byteCount) bytes.")
         }
         for disk in disks where disk.product.wholeMatch(of: /[A-Z0-9_-]{1,16}/) == nil {
-            throw .invalid("\"\(disk.product)\" is no product name for a disk: use 1 to 16 upper-case letters, digits, - and _.")
+            throw .invalid("Invalid disk product name \"\(disk.product)\". Use 1 to 16 uppercase letters, digits, - and _.")
         }
-        guard (1...2).contains(clusterLinks) else { throw .invalid("A lab has 1 or 2 links between its nodes, not \(clusterLinks).") }
+        guard (1...2).contains(clusterLinks) else { throw .invalid("A lab must have 1 or 2 links between its nodes, not \(clusterLinks).") }
         self.clusterLinks = clusterLinks
         self.owner = owner
         self.prefix = prefix

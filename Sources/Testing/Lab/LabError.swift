@@ -16,7 +16,7 @@ public enum LabError: Error, Hashable, Sendable, CustomStringConvertible {
         case .invalid(let sentence), .refused(let sentence), .timeout(let sentence): sentence
         case .command(let words, let output):
             // Whole scripts would hide what went wrong.
-            "`\(words.map { $0.contains("\n") ? "..." : $0 }.joined(separator: " "))` failed: \(output.isEmpty ? "it said nothing" : output)"
+            "`\(words.map { $0.contains("\n") ? "..." : $0 }.joined(separator: " "))` failed: \(output.isEmpty ? "no output" : output)"
         case .file(let path, let reason): "\(path): \(reason)"
         }
     }

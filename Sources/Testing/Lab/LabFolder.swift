@@ -57,7 +57,7 @@ enum Files {
         do {
             try FileManager.default.createDirectory(
                 atPath: path, withIntermediateDirectories: true, attributes: [.posixPermissions: mode])
-        } catch { throw .file(path: path, reason: "cannot make this folder: \(error.localizedDescription)") }
+        } catch { throw .file(path: path, reason: "cannot create this directory: \(error.localizedDescription)") }
     }
 
     /// Replaces the file in one step, so that a reader finds the old or the new text.
@@ -83,7 +83,7 @@ enum Files {
         guard file >= 0 else { throw .file(path: path, reason: "cannot create: \(String(cString: strerror(errno)))") }
         defer { close(file) }
         guard ftruncate(file, off_t(byteCount)) == 0 else {
-            throw .file(path: path, reason: "cannot have \(byteCount) bytes: \(String(cString: strerror(errno)))")
+            throw .file(path: path, reason: "cannot resize to \(byteCount) bytes: \(String(cString: strerror(errno)))")
         }
     }
 

@@ -13,9 +13,9 @@ struct LabLock: ~Copyable {
     static func hold(prefix: String) async throws(LabError) -> LabLock {
         for _ in 0..<600 {
             if let socket = try bind(name: "apus-lab/" + prefix) { return LabLock(socket: socket) }
-            do { try await Task.sleep(for: .milliseconds(100)) } catch { throw .refused("Waiting for lab \(prefix) was cancelled.") }
+            do { try await Task.sleep(for: .milliseconds(100)) } catch { throw .refused("Waiting for lab \(prefix) was canceled.") }
         }
-        throw .timeout("Another process has worked on lab \(prefix) for a minute. Look for it with `ps -C apus`.")
+        throw .timeout("Another process has held the lock of lab \(prefix) for a minute. Find it with `ps -C apus`.")
     }
 
     /// - Returns: nil when another process has the name.
@@ -33,7 +33,7 @@ struct LabLock: ~Copyable {
         if result == 0 { return descriptor }
         let code = errno
         close(descriptor)
-        guard code == EADDRINUSE else { throw .refused("Cannot lock lab: \(String(cString: strerror(code))).") }
+        guard code == EADDRINUSE else { throw .refused("Cannot lock the lab: \(String(cString: strerror(code))).") }
         return nil
     }
 }

@@ -108,11 +108,11 @@ public struct LabNode: Sendable {
                 if try system() == nil { KnownFacts.take(from: stateFolder) }
                 return
             }
-            do { try await Task.sleep(for: .milliseconds(100)) } catch { throw .refused("Waiting for apusd was cancelled.") }
+            do { try await Task.sleep(for: .milliseconds(100)) } catch { throw .refused("Waiting for apusd was canceled.") }
         }
         let last = (Files.text(serviceLog) ?? "").split(separator: "\n").suffix(3).map { "\n  " + $0 }.joined()
-        let lines = last.isEmpty ? "It is empty." : "Last lines:\(last)"
-        throw .timeout("apusd on \(name) does not answer after \(seconds) s. Its log is \(serviceLog). \(lines)")
+        let lines = last.isEmpty ? "The log is empty." : "Last lines:\(last)"
+        throw .timeout("apusd on \(name) did not respond within \(seconds) s. Its log is \(serviceLog). \(lines)")
     }
 
     /// Pulls the node's plug in one network.

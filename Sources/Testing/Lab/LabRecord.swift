@@ -15,13 +15,13 @@ struct LabRecord: Hashable, Sendable, Codable {
     static func read(_ folder: LabFolder) throws(LabError) -> LabRecord {
         guard let data = FileManager.default.contents(atPath: folder.description) else {
             if Files.exists(folder.description) {
-                throw .refused("Only root may use lab \(folder.prefix). Use sudo.")
+                throw .refused("Only root can use lab \(folder.prefix). Use sudo.")
             }
             throw .refused("Lab \(folder.prefix) is not up. Start it with `apus lab up --prefix \(folder.prefix)`.")
         }
         do { return try JSONDecoder().decode(LabRecord.self, from: data) } catch {
-            let cure = "end the lab with `apus lab down --prefix \(folder.prefix)`"
-            throw .file(path: folder.description, reason: "is damaged; \(cure): \(error)")
+            let cure = "Remove the lab with `apus lab down --prefix \(folder.prefix)`"
+            throw .file(path: folder.description, reason: "the file is corrupt (\(error)). \(cure).")
         }
     }
 

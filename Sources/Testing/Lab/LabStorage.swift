@@ -20,14 +20,16 @@ extension Lab {
             let processes = san.processes(named: "tgtd")
             if processes.isEmpty { return }
             for process in processes { kill(process, SIGKILL) }
-            guard ContinuousClock.now < end else { throw .timeout("tgtd of lab \(folder.prefix) is still there 10 s after it was killed.") }
-            do { try await Task.sleep(for: .milliseconds(10)) } catch { throw .refused("Stopping the SAN was cancelled.") }
+            guard ContinuousClock.now < end else {
+                throw .timeout("tgtd of lab \(folder.prefix) is still running 10 s after it was killed.")
+            }
+            do { try await Task.sleep(for: .milliseconds(10)) } catch { throw .refused("Stopping the SAN was canceled.") }
         }
     }
 
     /// Starts the service again with the same disks; returns when it can be logged in to.
     public func startSAN() async throws(LabError) {
-        guard san.processes(named: "tgtd").isEmpty else { throw .refused("The SAN of lab \(folder.prefix) is running.") }
+        guard san.processes(named: "tgtd").isEmpty else { throw .refused("The SAN of lab \(folder.prefix) is already running.") }
         try await storage.start()
     }
 
@@ -51,7 +53,7 @@ extension Lab {
         guard Set(named).count == named.count, named.allSatisfy(description.nodes.contains), parts.count > 1,
             parts.allSatisfy({ !$0.isEmpty })
         else {
-            throw .invalid("To split a network, give two or more groups of nodes of the lab, each node once.")
+            throw .invalid("To split a network, specify two or more groups of lab nodes. Each node can appear only once.")
         }
         var parts = parts
         parts[0] += description.nodes.filter { !named.contains($0) }

@@ -37,7 +37,9 @@ public struct LabTools: Hashable, Sendable, Codable {
     private static func scripts(named: String?, near program: String) throws(LabError) -> String {
         func isThere(_ folder: String) -> Bool { Files.exists(folder + "/guest/build.sh") }
         if let named {
-            guard isThere(named) else { throw .file(path: named, reason: "$APUS_LAB names this folder, but it holds no guest/build.sh") }
+            guard isThere(named) else {
+                throw .file(path: named, reason: "$APUS_LAB points to this directory, but it does not contain guest/build.sh")
+            }
             return named
         }
         for start in [program, FileManager.default.currentDirectoryPath] where start.hasPrefix("/") {
@@ -49,7 +51,7 @@ public struct LabTools: Hashable, Sendable, Codable {
         }
         guard isThere(installed) else {
             throw .refused(
-                "The lab is not installed. `apt install ./apus-lab_*.deb` does it; with the sources, set APUS_LAB to their folder Lab.")
+                "The lab is not installed. Run `apt install ./apus-lab_*.deb`, or set APUS_LAB to the Lab directory of a source checkout.")
         }
         return installed
     }
@@ -59,7 +61,7 @@ public struct LabTools: Hashable, Sendable, Codable {
         let whole = URL(fileURLWithPath: folder).standardizedFileURL.path
         for program in ["apusd", "apus-diskd", "apus-relay", "apus", "apus-lab-client"]
         where !FileManager.default.isExecutableFile(atPath: "\(whole)/\(program)") {
-            throw .file(path: folder, reason: "$APUS_PROGRAMS names this folder, but it holds no program \(program)")
+            throw .file(path: folder, reason: "$APUS_PROGRAMS points to this directory, but it does not contain the program \(program)")
         }
         return whole
     }

@@ -117,7 +117,7 @@ struct Networks: Sendable {
 
     private func check(_ network: LabNetwork) throws(LabError) {
         guard all.contains(network) else {
-            throw .refused("This lab has no network \(network.rawValue); a lab with it is built with `apus lab up --links 2`.")
+            throw .refused("This lab has no network \(network.rawValue). To get this network, create the lab with `apus lab up --links 2`.")
         }
     }
 
@@ -157,9 +157,10 @@ struct Networks: Sendable {
             if missing.isEmpty { return }
             guard ContinuousClock.now < end else {
                 let names = missing.map(\.rawValue).joined(separator: ", ")
-                throw .timeout("\(keeper.member.name) has no link after 10 s in: \(names). Is the interface at its other end up?")
+                throw .timeout(
+                    "\(keeper.member.name) has no link after 10 s on these networks: \(names). Check that the peer interface is up.")
             }
-            do { try await Task.sleep(for: .milliseconds(20)) } catch { throw .refused("Waiting for a link was cancelled.") }
+            do { try await Task.sleep(for: .milliseconds(20)) } catch { throw .refused("Waiting for a link was canceled.") }
         }
     }
 
@@ -173,7 +174,7 @@ struct Networks: Sendable {
     private func links(of keeper: Keeper) async throws(LabError) -> [Link] {
         let output = try await keeper.check(["ip", "-json", "-details", "link", "show", "type", "veth"])
         do { return try JSONDecoder().decode([Link].self, from: Data(output.utf8)) } catch {
-            throw .command(words: ["ip", "-json", "link"], output: "its answer is not understood: \(error)")
+            throw .command(words: ["ip", "-json", "link"], output: "cannot parse the output: \(error)")
         }
     }
 

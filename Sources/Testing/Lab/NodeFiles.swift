@@ -35,7 +35,10 @@ struct NodeFiles: Sendable {
     private func writeIdentities(now: Date) throws(LabError) {
         guard let user = getpwnam(Self.machineUser) else {
             throw .refused(
-                "There is no user \(Self.machineUser), as which QEMU runs. The package apus-node makes it; with the sources, `make setup` does."
+                """
+                The user \(Self.machineUser), which QEMU runs as, does not exist. Install the package apus-node, or run `make setup` in a \
+                source checkout.
+                """
             )
         }
         let group = user.pointee.pw_gid
@@ -46,7 +49,7 @@ struct NodeFiles: Sendable {
                 try authority.issueNodeCertificate(node: node.name.rawValue, addresses: addresses, now: now)
                     .write(to: lab.folder.etc(node.name) + "/identity", machineGroup: group)
             }
-        } catch { throw .refused("The certificates of the nodes cannot be made: \(error)") }
+        } catch { throw .refused("Cannot create the node certificates: \(error)") }
     }
 
     private var isFixed: Bool { lab.record.nodes != .unjoined }

@@ -50,7 +50,7 @@ enum NodeMounts {
           mknod -m 666 "$root/dev/$2" c 10 "$3"
           mount --bind "$root/dev/$2" "$1"
         }
-        if [ ! -e /dev/net/tun ]; then echo "there is no /dev/net/tun; load the module tun" >&2; exit 1; fi
+        if [ ! -e /dev/net/tun ]; then echo "/dev/net/tun does not exist. Load the kernel module tun." >&2; exit 1; fi
         device /dev/net/tun tun 200
         if [ -e /dev/kvm ]; then device /dev/kvm kvm 232; fi
         if [ -e /dev/vhost-net ]; then device /dev/vhost-net vhost-net 238; fi

@@ -72,9 +72,9 @@ struct SAN: Sendable {
         for _ in 0..<250 {
             let result = try await Command.run(try keeper.entering(["tgtadm", "--lld", "iscsi", "--mode", "sys", "--op", "show"]))
             if result.isSuccess { return }
-            do { try await Task.sleep(for: .milliseconds(20)) } catch { throw .refused("Starting the SAN was cancelled.") }
+            do { try await Task.sleep(for: .milliseconds(20)) } catch { throw .refused("Starting the SAN was canceled.") }
         }
-        throw .timeout("tgtd did not answer in 5 s; it says: \(String((Files.text(folder.tgtdLog) ?? "").suffix(500)))")
+        throw .timeout("tgtd did not respond within 5 s. Its log ends with: \(String((Files.text(folder.tgtdLog) ?? "").suffix(500)))")
     }
 }
 

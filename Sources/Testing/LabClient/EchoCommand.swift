@@ -4,20 +4,20 @@ import Glibc
 struct EchoCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "echo",
-        abstract: "Asks a machine's TCP echo service again and again over one connection.",
+        abstract: "Send repeated requests to the TCP echo service of a VM over one connection.",
         discussion: """
             Prints {"answers", "errors", "gapMaxMs", "gap2Ms", "gapMedianMs", "lastError"}. The gaps are the times between two
-            answers, the interval included. A broken connection counts as an error and is opened again.
+            responses, including the interval. A broken connection counts as an error and is reopened.
             """)
 
     @Argument(help: "IPv4 or IPv6 address.") var address: String
-    @Option(help: "How long; without it until SIGTERM.") var seconds: Double?
-    @Option(help: "Pause between an answer and the next question.") var intervalMs: Double = 2
+    @Option(help: "The duration in seconds. (default: until SIGTERM)") var seconds: Double?
+    @Option(help: "The pause between a response and the next request.") var intervalMs: Double = 2
     @Option(help: "TCP port.") var port: UInt16 = 7
-    @Option(help: "File for a line per answer: monotonic ns, wall-clock ns, round trip ns.") var trace: String?
+    @Option(help: "Write one line per response to this file: monotonic ns, wall-clock ns, round-trip ns.") var trace: String?
 
     func validate() throws {
-        if let seconds, !(seconds > 0 && seconds <= 86_400) { throw ValidationError("--seconds must be above 0 and at most 86400") }
+        if let seconds, !(seconds > 0 && seconds <= 86_400) { throw ValidationError("--seconds must be greater than 0 and at most 86400") }
         guard intervalMs >= 0, intervalMs <= 60_000 else { throw ValidationError("--interval-ms must be 0 to 60000") }
     }
 
@@ -95,7 +95,7 @@ private struct EchoProbe {
         Probe.write(number, time, to: &question, at: 0)
         number += 1
         guard send(socket.descriptor, question, question.count, Int32(MSG_NOSIGNAL)) == question.count else {
-            throw SystemError("send a question")
+            throw SystemError("send a request")
         }
         var answer: [UInt8] = []
         var buffer = [UInt8](repeating: 0, count: Probe.byteCount)
@@ -104,14 +104,14 @@ private struct EchoProbe {
             if count > 0 {
                 answer += buffer[..<count]
             } else if count == 0 {
-                throw SystemError("go on: the machine closed the connection", code: ECONNRESET)
+                throw SystemError("continue: the VM closed the connection", code: ECONNRESET)
             } else if errno != EAGAIN && errno != EINTR {
-                throw SystemError("read an answer")
+                throw SystemError("read a response")
             } else if deadline.isReached {
                 return false
             }
         }
-        guard answer == question else { throw SystemError("trust the answer: it is not what was sent", code: EBADMSG) }
+        guard answer == question else { throw SystemError("use the response: it differs from the request", code: EBADMSG) }
         return true
     }
 }

@@ -5,9 +5,9 @@ import ArgumentParser
 struct Entry: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "apus-lab-client",
-        abstract: "Measures from outside what happens to a machine of the lab.",
+        abstract: "Measure the availability and performance of a lab VM from outside.",
         discussion: """
-            Every command prints one JSON object when it ends: after --seconds, or when it gets SIGTERM or SIGINT.
+            Every command prints one JSON object when it exits: after --seconds, or when it receives SIGTERM or SIGINT.
             Example: apus lab exec client -- apus-lab-client echo 10.77.1.10 --seconds 20
             """,
         subcommands: [

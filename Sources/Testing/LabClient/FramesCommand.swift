@@ -4,26 +4,26 @@ import Glibc
 struct FramesCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "frames",
-        abstract: "Sends numbered Ethernet frames to a machine: to its address, to all, and VLAN-tagged.",
+        abstract: "Send numbered unicast, broadcast and VLAN-tagged Ethernet frames to a VM.",
         discussion: """
-            Type 0x88B5 (IEEE 802 local experimental); the guest answers each. Prints {"unicast", "broadcast", "tagged",
+            The guest responds to each frame (EtherType 0x88B5, IEEE 802 local experimental). Prints {"unicast", "broadcast", "tagged",
             "taggedBroadcast"}, each with the numbers that `udp` prints. Example:
             apus lab exec client -- apus-lab-client frames --interface machine0 --mac 52:54:00:77:01:0a --seconds 10
             """)
 
     @Option(help: "The interface to send from.") var interface: String
-    @Option(help: "The machine's MAC address.") var mac: String
+    @Option(help: "The VM's MAC address.") var mac: String
     @Option(help: "VLAN of the tagged frames.") var vlan: UInt16 = 5
-    @Option(help: "How long; without it until SIGTERM.") var seconds: Double?
-    @Option(help: "Time from one frame to the next; the kinds take turns.") var intervalMs: Double = 2
-    @Option(help: "How long to wait at most for the last answers.") var lingerMs: Double = 8_000
+    @Option(help: "The duration in seconds. (default: until SIGTERM)") var seconds: Double?
+    @Option(help: "The time between two frames. The frame types alternate.") var intervalMs: Double = 2
+    @Option(help: "The maximum time to wait for the last responses.") var lingerMs: Double = 8_000
 
     func validate() throws {
-        if let seconds, !(seconds > 0 && seconds <= 86_400) { throw ValidationError("--seconds must be above 0 and at most 86400") }
+        if let seconds, !(seconds > 0 && seconds <= 86_400) { throw ValidationError("--seconds must be greater than 0 and at most 86400") }
         guard intervalMs >= 0.01, intervalMs <= 60_000 else { throw ValidationError("--interval-ms must be 0.01 to 60000") }
         guard lingerMs >= 0, lingerMs <= 60_000 else { throw ValidationError("--linger-ms must be 0 to 60000") }
         guard (1...4_094).contains(vlan) else { throw ValidationError("--vlan must be 1 to 4094") }
-        guard machineAddress != nil else { throw ValidationError("--mac must be like 52:54:00:77:01:0a") }
+        guard machineAddress != nil else { throw ValidationError("--mac must be a MAC address such as 52:54:00:77:01:0a") }
     }
 
     private var machineAddress: [UInt8]? {

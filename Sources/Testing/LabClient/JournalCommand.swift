@@ -5,15 +5,15 @@ import Glibc
 struct JournalCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "journal",
-        abstract: "Reads what a guest's disk writer left on its disk and says whether it proves one writer at a time.",
+        abstract: "Read the disk journal of a guest and verify that the disk had only one writer at a time.",
         discussion: """
             Prints {"good", "records", "first", "last", "boots", "missing", "duplicates", "badChecksums", "misplaced",
-            "longestPauseMs", "problems"}. Exit code 1 when the journal is broken or empty.
+            "longestPauseMs", "problems"}. The exit code is 1 if the journal is corrupt or empty.
             """)
 
     @Argument(help: "Disk image or device.") var file: String
-    @Option(help: "Where the journal begins, in bytes.") var offset: UInt64 = 1 << 20
-    @Option(help: "How long it is, in bytes.") var bytes: UInt64 = 16 << 20
+    @Option(help: "The offset of the journal, in bytes.") var offset: UInt64 = 1 << 20
+    @Option(help: "The length of the journal, in bytes.") var bytes: UInt64 = 16 << 20
 
     func validate() throws {
         guard bytes >= 1_024, bytes <= 1 << 30, bytes % 512 == 0 else {

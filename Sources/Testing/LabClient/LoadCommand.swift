@@ -4,7 +4,7 @@ import Glibc
 struct LoadCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "load",
-        abstract: "Measures the network and disk speed of a guest that was booted with apus.load=DEVICE.",
+        abstract: "Measure the network and disk speed of a guest that was booted with apus.load=DEVICE.",
         discussion: """
             Prints {"receiveMbit", "sendMbit", "requests", "read1", "read32", "write1", "write32"}: the Mbit/s that the guest receives
             and sends on one TCP connection, echo requests per second on 16 connections, and random 4 KiB disk requests per second at

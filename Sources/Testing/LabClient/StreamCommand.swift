@@ -3,14 +3,14 @@ import Glibc
 
 struct StreamCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "stream", abstract: "Sends bytes over one TCP connection as fast as they go, to `sink` on the other side.")
+        commandName: "stream", abstract: "Send data to `sink` over one TCP connection as fast as possible.")
 
     @Argument(help: "IPv4 or IPv6 address.") var address: String
-    @Option(help: "How long.") var seconds: Double = 3
+    @Option(help: "The duration in seconds.") var seconds: Double = 3
     @Option(help: "TCP port.") var port: UInt16 = 5001
 
     func validate() throws {
-        guard seconds > 0, seconds <= 3_600 else { throw ValidationError("--seconds must be above 0 and at most 3600") }
+        guard seconds > 0, seconds <= 3_600 else { throw ValidationError("--seconds must be greater than 0 and at most 3600") }
     }
 
     func run() throws {
@@ -31,17 +31,17 @@ struct StreamCommand: ParsableCommand {
 struct SinkCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "sink",
-        abstract: "Takes one TCP connection from `stream` and says how fast bytes came.",
+        abstract: "Accept one TCP connection from `stream` and report the throughput.",
         discussion: """
             Prints "ready" when it listens, then {"bytes", "seconds", "bitsPerSecond"}, measured from the end of the first half
-            second: before that, buffers fill at any speed.
+            second, because the buffers are still filling before that.
             """)
 
     @Option(help: "TCP port.") var port: UInt16 = 5001
-    @Option(help: "Give up when nobody comes for so long.") var waitSeconds: Double = 30
+    @Option(help: "Fail if no client connects within this many seconds.") var waitSeconds: Double = 30
 
     func validate() throws {
-        guard waitSeconds > 0, waitSeconds <= 3_600 else { throw ValidationError("--wait-seconds must be above 0 and at most 3600") }
+        guard waitSeconds > 0, waitSeconds <= 3_600 else { throw ValidationError("--wait-seconds must be greater than 0 and at most 3600") }
     }
 
     func run() throws {
@@ -51,7 +51,7 @@ struct SinkCommand: ParsableCommand {
         fflush(nil)
         let wait = Deadline(seconds: waitSeconds)
         while !listener.isReadable(withinNanoseconds: 100_000_000) {
-            guard !wait.isReached else { throw SystemError("measure: nobody connected", code: ETIMEDOUT) }
+            guard !wait.isReached else { throw SystemError("measure: no client connected", code: ETIMEDOUT) }
         }
         let peer = Socket(descriptor: accept(listener.descriptor, nil, nil))
         guard peer.descriptor >= 0 else { throw SystemError("accept a connection") }
@@ -64,7 +64,7 @@ struct SinkCommand: ParsableCommand {
         var bytes = 0
         while !Stop.isRequested {
             let count = recv(peer.descriptor, &buffer, buffer.count, 0)
-            guard count >= 0 else { throw SystemError("read from the other side") }
+            guard count >= 0 else { throw SystemError("read from the peer") }
             guard count > 0 else { break }
             last = Clock.monotonic()
             if start != nil { bytes += count } else if last - opened > 500_000_000 { start = last }

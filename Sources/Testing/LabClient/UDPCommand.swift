@@ -4,21 +4,21 @@ import Glibc
 struct UDPCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "udp",
-        abstract: "Sends numbered datagrams to a machine's UDP echo service at a steady pace.",
+        abstract: "Send numbered datagrams to the UDP echo service of a VM at a constant rate.",
         discussion: """
             Prints {"sent", "answered", "lost", "duplicated", "reordered", "roundTripMaxMs", "gapMaxMs", "gap2Ms", "gapMedianMs",
-            "sendErrors"}. Nothing is sent twice, so a datagram lost anywhere on the way counts.
+            "sendErrors"}. Datagrams are not retransmitted, so a loss in either direction counts.
             """)
 
     @Argument(help: "IPv4 or IPv6 address.") var address: String
-    @Option(help: "How long; without it until SIGTERM.") var seconds: Double?
+    @Option(help: "The duration in seconds. (default: until SIGTERM)") var seconds: Double?
     @Option(help: "Time from one datagram to the next.") var intervalMs: Double = 2
     @Option(help: "UDP port.") var port: UInt16 = 7
     // Less than the 10 s after which the lab ends a program that was told to stop.
-    @Option(help: "How long to wait at most for the last answers.") var lingerMs: Double = 8_000
+    @Option(help: "The maximum time to wait for the last responses.") var lingerMs: Double = 8_000
 
     func validate() throws {
-        if let seconds, !(seconds > 0 && seconds <= 86_400) { throw ValidationError("--seconds must be above 0 and at most 86400") }
+        if let seconds, !(seconds > 0 && seconds <= 86_400) { throw ValidationError("--seconds must be greater than 0 and at most 86400") }
         guard intervalMs >= 0.01, intervalMs <= 60_000 else { throw ValidationError("--interval-ms must be 0.01 to 60000") }
         guard lingerMs >= 0, lingerMs <= 60_000 else { throw ValidationError("--linger-ms must be 0 to 60000") }
     }

@@ -8,9 +8,9 @@ import Lab
 struct LabCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "lab",
-        abstract: "Build and use a data centre of namespaces on this machine: nodes, a SAN, networks and a client.",
+        abstract: "Run a test lab on this host: nodes, a SAN, networks and a client in Linux namespaces.",
         discussion: """
-            Needs root.
+            The lab commands require root.
 
             EXAMPLES
               apus lab up --nodes 3 --migration-limit 1Gbit
@@ -25,7 +25,7 @@ struct LabCommand: AsyncParsableCommand {
 
 /// What every lab command is told.
 struct LabOptions: ParsableArguments {
-    @Option(help: ArgumentHelp("Which lab: 1 to 6 lower-case letters.", valueName: "prefix"))
+    @Option(help: ArgumentHelp("The name of the lab: 1 to 6 lowercase letters.", valueName: "prefix"))
     var prefix = Self.usualPrefix
     static let usualPrefix = "lab"
 
@@ -34,15 +34,15 @@ struct LabOptions: ParsableArguments {
 
 struct LabUp: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "up", abstract: "Build a lab whose nodes form a cluster, with a witness disk and a volume for machines.",
+        commandName: "up", abstract: "Create a lab with a cluster, a witness disk and a volume for VMs.",
         discussion: """
-            LUN 1 becomes the witness of two or more nodes, as with `apus cluster create`; LUN 2 becomes the volume csv1.
+            With two or more nodes, LUN 1 becomes the witness, as with `apus cluster create`. LUN 2 becomes the volume csv1.
 
             EXAMPLES
-              apus lab up --nodes 2                   a running cluster called lab
+              apus lab up --nodes 2                   a running cluster named lab
               apus lab up --nodes 3 --witness none    three nodes without a witness
               apus lab up --nodes 2 --links 2         two networks for Corosync
-              apus lab up --nodes 3 --unjoined        leave forming a cluster to you
+              apus lab up --nodes 3 --unjoined        three standalone nodes
               apus lab up --nodes 2 --static --migration-limit 1Gbit
             """)
 
@@ -52,10 +52,10 @@ struct LabUp: AsyncParsableCommand {
 
         static func help(for kind: Kind) -> ArgumentHelp? {
             switch kind {
-            case .cluster: "Form a cluster called lab of the nodes."
-            case .unjoined: "The nodes belong to no cluster, and none is formed."
-            case .static: "Each node has a list of all of them instead of a cluster: no Corosync, no quorum."
-            case .bare: "Start no node service: the nodes are bare hosts."
+            case .cluster: "Create a cluster named lab from the nodes."
+            case .unjoined: "Start standalone nodes and create no cluster."
+            case .static: "Give each node a static list of all nodes instead of a cluster, without Corosync or quorum."
+            case .bare: "Start bare hosts without the node service."
             }
         }
     }
@@ -63,19 +63,23 @@ struct LabUp: AsyncParsableCommand {
     enum WitnessKind: String, ExpressibleByArgument, CaseIterable { case auto, disk, none }
 
     @OptionGroup var lab: LabOptions
-    @Option(help: "1 to 16.") var nodes = 2
-    @Option(help: "Networks between the nodes that Corosync uses: 1, or 2 with the network cluster2.") var links = 1
-    @Option(help: ArgumentHelp("What a node may send on the migration network, for instance 1Gbit.", valueName: "rate"))
+    @Option(help: "The number of nodes, 1 to 16.") var nodes = 2
+    @Option(help: "The number of Corosync links, 1 or 2. The second link uses the network cluster2.") var links = 1
+    @Option(help: ArgumentHelp("Limit the bandwidth of each node on the migration network, for example to 1Gbit.", valueName: "rate"))
     var migrationLimit: String?
-    @Option(name: .customLong("csv-gib"), help: "Size of each of the two disks for Cluster Shared Volumes, in GiB.") var csvGiB = 8
-    @Option(help: ArgumentHelp("The node service; without it the one beside this program.", valueName: "path")) var apusd: String?
+    @Option(name: .customLong("csv-gib"), help: "The size of each of the two LUNs for volumes, in GiB.") var csvGiB = 8
+    @Option(help: ArgumentHelp("The apusd executable. (default: the one installed with this program)", valueName: "path")) var apusd:
+        String?
     @Flag(exclusivity: .exclusive) var kind = Kind.cluster
-    @Option(help: "auto: LUN 1 for two or more nodes. disk: LUN 1. none.") var witness: WitnessKind?
-    @Flag(help: "Print the finished lab as JSON.") var json = false
-    @Option(help: ArgumentHelp("The process that it is for: tests end a lab whose process is gone.", visibility: .hidden)) var owner: Int32?
+    @Option(help: "The witness: auto (LUN 1 if there are two or more nodes), disk (always LUN 1) or none.") var witness: WitnessKind?
+    @Flag(help: "Print the status of the new lab as JSON.") var json = false
+    @Option(help: ArgumentHelp("The ID of the owning process. Tests remove a lab whose owner has exited.", visibility: .hidden)) var owner:
+        Int32?
 
     func validate() throws {
-        if kind != .cluster, witness != nil { throw ValidationError("--witness goes with a cluster, not with --\(kind.rawValue).") }
+        if kind != .cluster, witness != nil {
+            throw ValidationError("--witness requires a cluster and cannot be combined with --\(kind.rawValue).")
+        }
     }
 
     func run() async throws {
@@ -106,7 +110,7 @@ struct LabUp: AsyncParsableCommand {
         } else {
             let took = (ContinuousClock.now - start) / Duration.milliseconds(100)
             let which = lab.prefix == LabOptions.usualPrefix ? "" : " --prefix \(lab.prefix)"
-            print("Lab \(lab.prefix) is up after \((took).rounded() / 10) s. End it with: apus lab down\(which)")
+            print("Lab \(lab.prefix) is up after \((took).rounded() / 10) s. Remove it with: apus lab down\(which)")
             if let line = LabConsoleText.line(of: built) { print(line) }
         }
     }
@@ -127,22 +131,22 @@ struct LabUp: AsyncParsableCommand {
 
 struct LabDown: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "down", abstract: "End a lab, also one that is broken or half built, and leave nothing of it.",
+        commandName: "down", abstract: "Stop a lab and delete all its data, even if the lab is broken or incomplete.",
         discussion: "Example: apus lab down --prefix lab")
 
     @OptionGroup var lab: LabOptions
-    @Flag(help: "Print what was done as JSON.") var json = false
+    @Flag(help: "Print the result as JSON.") var json = false
 
     func run() async throws {
         let wasThere = try await LabBuilder.down(prefix: lab.prefix)
         if json { return try printAsJSON(["wasThere": wasThere]) }
-        print(wasThere ? "Lab \(lab.prefix) is gone." : "There was no lab \(lab.prefix).")
+        print(wasThere ? "Lab \(lab.prefix) was removed." : "There is no lab \(lab.prefix).")
     }
 }
 
 struct LabStatusCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "status", abstract: "Show what is up in a lab.", discussion: "Example: apus lab status --json")
+        commandName: "status", abstract: "Show the status of a lab.", discussion: "Example: apus lab status --json")
 
     @OptionGroup var lab: LabOptions
     @Flag(help: "Print JSON.") var json = false
@@ -154,7 +158,7 @@ struct LabStatusCommand: AsyncParsableCommand {
         var rows = [["NODE", "POWER", "APUSD", "CLUSTER", "MIGRATION", "CUT", "PROCESSES"]]
         for node in status.nodes {
             rows.append([
-                node.name.rawValue, node.isRunning ? "on" : "off", node.serviceAnswers ? "answers" : "silent", node.clusterAddress,
+                node.name.rawValue, node.isRunning ? "on" : "off", node.serviceAnswers ? "responding" : "unresponsive", node.clusterAddress,
                 node.migrationAddress, node.cut.isEmpty ? "-" : node.cut.map(\.rawValue).joined(separator: ","), String(node.processes),
             ])
         }
@@ -164,7 +168,11 @@ struct LabStatusCommand: AsyncParsableCommand {
         rows += status.disks.map { [String($0.lun), $0.product, $0.serial, String($0.byteCount >> 20), $0.file] }
         printColumns(rows)
         print(
-            "\nSAN \(status.sanIsRunning ? "on" : "OFF")\(status.sanIsCut ? ", CUT OFF," : "") at \(status.sanPortal), \(status.sanTarget)")
+            """
+            \nSAN \(status.sanIsRunning ? "on" : "OFF")\(status.sanIsCut ? ", DISCONNECTED," : "") at \(status.sanPortal), \
+            \(status.sanTarget)
+            """
+        )
         print("Migration network: \(status.migrationLimit.map { "limited to \($0)" } ?? "not limited")")
         if let line = LabConsoleText.line(of: lab) { print(line) }
     }
@@ -189,7 +197,7 @@ enum LabConsoleText {
 
 struct LabPath: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "path", abstract: "Print the path of a node's API socket, of its log, or of the file behind a disk of the SAN.",
+        commandName: "path", abstract: "Print the path of a node's API socket, a node's log or a LUN's backing file.",
         discussion: """
             EXAMPLES
               apus vm list --socket $(apus lab path n1)
@@ -197,12 +205,12 @@ struct LabPath: AsyncParsableCommand {
             """)
 
     @OptionGroup var lab: LabOptions
-    @Argument(help: "n1, n2, ...") var node: String?
-    @Flag(help: "The log of apusd instead.") var log = false
-    @Option(help: "The file behind this logical unit of the SAN.") var lun: Int?
+    @Argument(help: "The node: n1, n2, ...") var node: String?
+    @Flag(help: "Print the path of the apusd log instead of the API socket.") var log = false
+    @Option(help: "Print the path of the backing file of this LUN.") var lun: Int?
 
     func validate() throws {
-        guard (node == nil) != (lun == nil) else { throw ValidationError("Name either a node or a disk with --lun.") }
+        guard (node == nil) != (lun == nil) else { throw ValidationError("Specify either a node or --lun.") }
     }
 
     func run() async throws {
@@ -219,22 +227,23 @@ struct LabPath: AsyncParsableCommand {
 
 struct LabGuestImage: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "guest", abstract: "Write a disk image with a small Linux that boots in seconds, also where guests are emulated.",
+        commandName: "guest", abstract: "Create a disk image with a small Linux guest that boots in seconds, even under emulation.",
         discussion: """
-            It counts on its disk, ten times a second, and goes on from there after each start; its serial console shows how far it is. \
-            Its address is 10.77.X.Y, where X and Y are the last two numbers of its MAC address. The first call downloads a kernel with apt.
+            The guest writes a counter to its disk ten times per second and continues from the last value after each start. Its serial \
+            console shows the counter. Its IP address is 10.77.X.Y, where X and Y are the last two bytes of its MAC address. The first \
+            run downloads a kernel with apt.
 
             EXAMPLES
               apus lab guest guest.img
               apus vm create web1.yaml --image guest.img
             """)
 
-    @Argument(help: "Where it is written.") var file: String
+    @Argument(help: "The image file to create.") var file: String
 
     func run() async throws {
         let path = URL(fileURLWithPath: file).standardizedFileURL.path
         try await LabGuest.build(try .find()).makeImage(at: path, options: ["apus.journal=100"])
-        print("\(file) is written. Make a machine of it with: apus vm create FILE --image \(file)")
+        print("\(file) was created. Create a VM from it with: apus vm create FILE --image \(file)")
     }
 }
 
@@ -261,7 +270,9 @@ func cancelledByInterrupt<Result: Sendable>(_ work: @escaping @Sendable () async
 }
 
 func parseRate(_ text: String, option: String) throws -> BitRate {
-    guard let rate = BitRate(text) else { throw ValidationError("\(option): \"\(text)\" is no rate; write it as 1Gbit or 500Mbit.") }
+    guard let rate = BitRate(text) else {
+        throw ValidationError("\(option): invalid rate \"\(text)\". Use a value such as 1Gbit or 500Mbit.")
+    }
     return rate
 }
 

@@ -5,9 +5,10 @@ import Lab
 
 struct LabExec: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "exec", abstract: "Run a program on a node, on the SAN or on the client, with this terminal.",
+        commandName: "exec", abstract: "Run a program in this terminal on a node, the SAN or the client.",
         discussion: """
-            It runs in your working directory and ends with the node. It sees the processes of other nodes, too, so take care with pkill.
+            The program runs in your working directory and is killed when the node is powered off. It can also see the processes of other \
+            nodes, so be careful with pkill.
 
             EXAMPLES
               apus lab exec n1 -- bash
@@ -15,11 +16,11 @@ struct LabExec: AsyncParsableCommand {
             """)
 
     @OptionGroup var lab: LabOptions
-    @Argument(help: "n1, n2, ..., san, client or switches.") var member: String
+    @Argument(help: "Where to run the program: n1, n2, ..., san, client or switches.") var member: String
     @Argument(parsing: .postTerminator, help: "The program and its arguments, after --.") var command: [String]
 
     func validate() throws {
-        if command.isEmpty { throw ValidationError("Name a program after --, for instance: apus lab exec n1 -- ip address") }
+        if command.isEmpty { throw ValidationError("Specify a program after --, for example: apus lab exec n1 -- ip address") }
     }
 
     func run() async throws {
@@ -46,7 +47,7 @@ struct LabExec: AsyncParsableCommand {
 
 struct LabCut: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "cut", abstract: "Pull the plug of a node, or of the SAN, in one network.",
+        commandName: "cut", abstract: "Disconnect a node or the SAN from one network.",
         discussion: """
             EXAMPLES
               apus lab cut n1 storage
@@ -54,9 +55,9 @@ struct LabCut: AsyncParsableCommand {
             """)
 
     @OptionGroup var lab: LabOptions
-    @Argument(help: "n1, n2, ... or san.") var node: String
-    @Argument(help: "cluster, cluster2, storage, migration or machine.") var network: LabNetwork
-    @Flag(help: "Keep the node's link up, but pass nothing, as a dead switch does.") var silent = false
+    @Argument(help: "A node (n1, n2, ...) or san.") var node: String
+    @Argument(help: "The network: cluster, cluster2, storage, migration or machine (the VM network).") var network: LabNetwork
+    @Flag(help: "Keep the link up but drop all traffic, as a failed switch does.") var silent = false
 
     func validate() throws { try checkPlug(of: node, in: network) }
 
@@ -67,17 +68,17 @@ struct LabCut: AsyncParsableCommand {
         } else {
             try await lab.node(node).cut(network, isSilent: silent)
         }
-        print("\(node) is cut from the \(network.rawValue) network.")
+        print("\(node) is disconnected from the \(network.rawValue) network.")
     }
 }
 
 struct LabRestore: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "restore", abstract: "Plug a node, or the SAN, in again.", discussion: "Example: apus lab restore n1 storage")
+        commandName: "restore", abstract: "Reconnect a node or the SAN to a network.", discussion: "Example: apus lab restore n1 storage")
 
     @OptionGroup var lab: LabOptions
-    @Argument(help: "n1, n2, ... or san.") var node: String
-    @Argument(help: "cluster, cluster2, storage, migration or machine.") var network: LabNetwork
+    @Argument(help: "A node (n1, n2, ...) or san.") var node: String
+    @Argument(help: "The network: cluster, cluster2, storage, migration or machine (the VM network).") var network: LabNetwork
 
     func validate() throws { try checkPlug(of: node, in: network) }
 
@@ -88,72 +89,73 @@ struct LabRestore: AsyncParsableCommand {
         } else {
             try await lab.node(node).restore(network)
         }
-        print("\(node) is back on the \(network.rawValue) network.")
+        print("\(node) is reconnected to the \(network.rawValue) network.")
     }
 }
 
 private func checkPlug(of member: String, in network: LabNetwork) throws {
-    guard member != "san" || network == .storage else { throw ValidationError("The SAN has a plug in the storage network only.") }
+    guard member != "san" || network == .storage else { throw ValidationError("The SAN is connected only to the storage network.") }
 }
 
 struct LabSplit: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "split", abstract: "Split a network into parts that do not reach each other.",
+        commandName: "split", abstract: "Split a network into partitions that cannot reach each other.",
         discussion: "Example: apus lab split cluster n1,n2 n3,n4      and later: apus lab join cluster")
 
     @OptionGroup var lab: LabOptions
-    @Argument(help: "cluster, cluster2, storage, migration or machine.") var network: LabNetwork
-    @Argument(help: "The nodes of each part; nodes that are not named keep company with the first.", transform: parseNodeNames)
+    @Argument(help: "The network: cluster, cluster2, storage, migration or machine (the VM network).") var network: LabNetwork
+    @Argument(
+        help: "The nodes of each partition, separated by commas. Nodes that you omit join the first partition.", transform: parseNodeNames)
     var parts: [[NodeName]]
 
     func run() async throws {
         try await lab.open().split(network, into: parts)
-        print("The \(network.rawValue) network is in \(parts.count) parts.")
+        print("The \(network.rawValue) network is split into \(parts.count) partitions.")
     }
 }
 
 struct LabJoin: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "join", abstract: "Make a network that was split one again.", discussion: "Example: apus lab join cluster")
+        commandName: "join", abstract: "Rejoin the partitions of a split network.", discussion: "Example: apus lab join cluster")
 
     @OptionGroup var lab: LabOptions
-    @Argument(help: "cluster, cluster2, storage, migration or machine.") var network: LabNetwork
+    @Argument(help: "The network: cluster, cluster2, storage, migration or machine (the VM network).") var network: LabNetwork
 
     func run() async throws {
         try await lab.open().join(network)
-        print("The \(network.rawValue) network is one again.")
+        print("The \(network.rawValue) network is no longer split.")
     }
 }
 
 struct LabKill: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "kill", abstract: "Power a node off without warning, or end or stop one program on it.",
+        commandName: "kill", abstract: "Power off a node without warning, or send a signal to one of its programs.",
         discussion: """
             EXAMPLES
               apus lab kill n1
               apus lab kill n1 --program corosync
               apus lab kill n1 --program apusd --signal STOP      and later: --signal CONT
-              apus lab kill san          its service; later: apus lab power-on san
+              apus lab kill san          kill the iSCSI target; later: apus lab power-on san
             """)
 
     @OptionGroup var lab: LabOptions
-    @Argument(help: "n1, n2, ... or san.") var node: String
-    @Option(help: ArgumentHelp("Only this program, for instance corosync or apusd.", valueName: "name")) var program: String?
+    @Argument(help: "A node (n1, n2, ...) or san.") var node: String
+    @Option(help: ArgumentHelp("Signal only this program, for example corosync or apusd.", valueName: "name")) var program: String?
     @Option(
-        help: ArgumentHelp("With --program: what it gets instead of KILL, for instance STOP, CONT or TERM.", valueName: "signal"),
+        help: ArgumentHelp("With --program, send this signal instead of KILL, for example STOP, CONT or TERM.", valueName: "signal"),
         transform: parseSignal)
     var signal: Int32?
 
     func validate() throws {
-        if signal != nil, program == nil { throw ValidationError("--signal goes with --program.") }
-        if node == "san", program != nil { throw ValidationError("The SAN has one program only; leave --program out.") }
+        if signal != nil, program == nil { throw ValidationError("--signal requires --program.") }
+        if node == "san", program != nil { throw ValidationError("The SAN runs only one program. Omit --program.") }
     }
 
     func run() async throws {
         let lab = try await lab.open()
         if node == "san" {
             try await lab.stopSAN()
-            print("The SAN's service has ended.")
+            print("The iSCSI target of the SAN was stopped.")
             return
         }
         let node = try lab.node(self.node)
@@ -163,18 +165,18 @@ struct LabKill: AsyncParsableCommand {
             return
         }
         let count = node.signal(signal ?? SIGKILL, processesNamed: program)
-        guard count > 0 else { throw LabError.refused("No process on \(node.name) is called \"\(program)\".") }
-        print("\(program) on \(node.name) got the signal\(count > 1 ? " (\(count) processes)" : "").")
+        guard count > 0 else { throw LabError.refused("No process on \(node.name) is named \"\(program)\".") }
+        print("Sent the signal to \(program) on \(node.name)\(count > 1 ? " (\(count) processes)" : "").")
     }
 }
 
 struct LabPowerOn: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "power-on", abstract: "Boot a node that was powered off.", discussion: "Example: apus lab power-on n1")
+        commandName: "power-on", abstract: "Power on a node or the SAN.", discussion: "Example: apus lab power-on n1")
 
     @OptionGroup var lab: LabOptions
-    @Argument(help: "n1, n2, ... or san.") var node: String
-    @Flag(help: "Do not wait until apusd answers.") var noWait = false
+    @Argument(help: "A node (n1, n2, ...) or san.") var node: String
+    @Flag(help: "Do not wait until apusd responds.") var noWait = false
 
     func run() async throws {
         let lab = try await lab.open()
@@ -192,7 +194,8 @@ struct LabPowerOn: AsyncParsableCommand {
 
 struct LabLimit: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "limit", abstract: "Limit what each node sends on the migration network.", discussion: "Example: apus lab limit 1Gbit")
+        commandName: "limit", abstract: "Limit the bandwidth of each node on the migration network.",
+        discussion: "Example: apus lab limit 1Gbit")
 
     @OptionGroup var lab: LabOptions
     @Argument(help: "A rate such as 1Gbit or 500Mbit, or none.") var rate: String
@@ -219,7 +222,7 @@ func parseSignal(_ text: String) throws -> Int32 {
     let upper = text.uppercased()
     if let signal = known[upper.hasPrefix("SIG") ? String(upper.dropFirst(3)) : upper] { return signal }
     guard let number = Int32(text), (1...64).contains(number) else {
-        throw ValidationError("\"\(text)\" is no signal; write a number or one of \(known.keys.sorted().joined(separator: ", ")).")
+        throw ValidationError("\"\(text)\" is not a valid signal. Use a number or one of \(known.keys.sorted().joined(separator: ", ")).")
     }
     return number
 }

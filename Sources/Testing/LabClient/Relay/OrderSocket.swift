@@ -34,7 +34,7 @@ final class OrderSocket {
         socket.setTimeout(SO_RCVTIMEO, milliseconds: 5_000)
         guard UnixSocket.connect(descriptor, to: path) else { throw SystemError("reach a relay at \(path)") }
         socket.sendMessage(Array(order.utf8))
-        guard let answer = socket.receiveMessage() else { throw SystemError("get an answer from the relay at \(path)") }
+        guard let answer = socket.receiveMessage() else { throw SystemError("get a response from the relay at \(path)") }
         return answer
     }
 

@@ -4,9 +4,9 @@ import Glibc
 /// A target that is worse than the one behind it, for trying out what is made of such arrays.
 struct RelayCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "relay", abstract: "Passes iSCSI connections on to a target, and makes a bad array of it.",
+        commandName: "relay", abstract: "Forward iSCSI connections to a target and inject storage array faults.",
         discussion: """
-            Prints "ready" when it listens, and {"connections", "delayed", "lost", "refused", "repeated", "unreachable"} when it ends.
+            Prints "ready" when it listens, and {"connections", "delayed", "lost", "refused", "repeated", "unreachable"} when it exits.
 
             \(RelayOrder.help)
             """)
@@ -14,9 +14,9 @@ struct RelayCommand: ParsableCommand {
     @Option(help: "TCP port to listen on.") var port: UInt16 = 3261
     @Option(help: "IPv4 or IPv6 address of the target.") var to: String
     @Option(help: "TCP port of the target.") var targetPort: UInt16 = 3260
-    @Option(help: "SCSI commands that the target shall not know: the same as --order \"refuse on=CODES\".") var refuse: String?
-    @Option(name: .customLong("order"), help: "An order to begin with; may be repeated.") var orders: [String] = []
-    @Option(help: "Path of a socket to make, where `apus-lab-client order` gives more orders.") var orderSocket: String?
+    @Option(help: "Reject these SCSI commands as unsupported. Equivalent to --order \"refuse on=CODES\".") var refuse: String?
+    @Option(name: .customLong("order"), help: "A fault rule to apply at startup. Can be repeated.") var orders: [String] = []
+    @Option(help: "Create a control socket at this path, to which `apus-lab-client order` sends more rules.") var orderSocket: String?
 
     func validate() throws { _ = try firstOrders() }
 
@@ -40,15 +40,15 @@ struct RelayCommand: ParsableCommand {
 /// Changes what a relay does while it runs.
 struct OrderCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "order", abstract: "Gives an order to a relay that runs, and returns when it is in force.",
+        commandName: "order", abstract: "Send a fault rule to a running relay and wait until it takes effect.",
         discussion: """
-            Prints what the relay has counted so far. Without an order it only does that.
+            Prints the current counters of the relay. Without a rule, the command changes nothing.
 
             \(RelayOrder.help)
             """)
 
-    @Argument(help: "What the relay was given as --order-socket.") var socket: String
-    @Argument(help: "The order, as one word or several.") var order: [String] = []
+    @Argument(help: "The control socket of the relay (its --order-socket).") var socket: String
+    @Argument(help: "The fault rule, as one argument or several.") var order: [String] = []
 
     func validate() throws { _ = try RelayOrder(order.joined(separator: " ")) }
 

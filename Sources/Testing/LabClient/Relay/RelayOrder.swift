@@ -15,22 +15,22 @@ enum RelayOrder {
     case report
 
     static let help = """
-        Orders:
-          slow=5s    the target begins with a command 5 s after it got it: a write lands so much later
-          late=5s    a command is carried out at once and answered 5 s later, after others
-          lose       a command is carried out and never answered
-          twice=5s   it is answered, and once more 5 s later
-          refuse     the target does not know the command
-          stall=5s   nothing passes for 5 s, no sign of life either
-          drop       all connections break
-          reset      a LOGICAL UNIT RESET that the initiator did not order
-          clear      no more of all this; what was kept back goes out
-        The first five stay in force, for every SCSI command or for what more words choose:
-          on=8a,2a   operation codes, or: read, write, abort, unit-reset, sign (of life)
-          lun=2      one logical unit; also with reset
-          every=10   each tenth of them
-          first=1    as many, and no more
-        Times are in s or ms. An array that is slow still keeps its word: what ABORT TASK or a reset ends does not land afterwards.
+        Fault rules:
+          slow=5s    delay each command by 5 s, so that writes reach the disk late
+          late=5s    execute the command immediately and respond 5 s later, out of order
+          lose       execute the command and never respond
+          twice=5s   respond, and repeat the response 5 s later
+          refuse     reject the command as unsupported
+          stall=5s   block all traffic for 5 s, including keepalives
+          drop       close all connections
+          reset      send a LOGICAL UNIT RESET that the initiator did not request
+          clear      remove all rules and release the delayed traffic
+        The first five rules stay in effect. They apply to all SCSI commands, unless you add filters:
+          on=8a,2a   operation codes, or: read, write, abort, unit-reset, sign (keepalive)
+          lun=2      only this logical unit (also applies to reset)
+          every=10   only every tenth matching command
+          first=1    at most this many commands
+        Times are in s or ms. A delayed command that ABORT TASK or a reset cancels never reaches the disk.
         """
 
     /// - Parameter text: As ``help`` has it; nothing means ``report``.
@@ -44,7 +44,7 @@ enum RelayOrder {
         let name = parts.first ?? ""
         let time = try parts.dropFirst().first.map(Self.nanoseconds)
         func needed() throws -> UInt64 {
-            guard let time else { throw ValidationError("\"\(text)\" needs a time, as in \(name)=5s") }
+            guard let time else { throw ValidationError("\"\(text)\" requires a time, such as \(name)=5s") }
             return time
         }
         let choice = try RelayFault.Choice(words)
@@ -58,7 +58,7 @@ enum RelayOrder {
         case "drop": self = .drop
         case "reset": self = .reset(lun: choice.lun)
         case "clear": self = .clear
-        default: throw ValidationError("\"\(name)\" is no order for a relay")
+        default: throw ValidationError("\"\(name)\" is not a valid fault rule")
         }
     }
 
@@ -66,7 +66,7 @@ enum RelayOrder {
         for (unit, factor) in [("ms", 1e6), ("s", 1e9)] where text.hasSuffix(unit) {
             if let number = Double(text.dropLast(unit.count)), number >= 0, number <= 86_400 { return UInt64(number * factor) }
         }
-        throw ValidationError("\"\(text)\" is no time as 5s or 200ms")
+        throw ValidationError("\"\(text)\" is not a valid time. Use a value such as 5s or 200ms")
     }
 }
 
@@ -120,7 +120,7 @@ extension RelayFault.Choice {
             case ("lun", let number?) where (0...255).contains(number): lun = UInt16(number)
             case ("every", let number?) where number > 0: every = number
             case ("first", let number?) where number > 0: first = number
-            default: throw ValidationError("\"\(word)\" chooses no requests")
+            default: throw ValidationError("\"\(word)\" is not a valid filter")
             }
         }
     }
@@ -136,7 +136,7 @@ extension RelayFault.Choice {
             } else if word.count == 2, let code = UInt16(word, radix: 16) {
                 codes.insert(code)
             } else {
-                throw ValidationError("\"\(word)\" is no operation code")
+                throw ValidationError("\"\(word)\" is not a valid operation code")
             }
         }
     }
