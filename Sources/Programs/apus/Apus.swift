@@ -5,26 +5,26 @@ import ClusterModel
 struct Apus: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "apus",
-        abstract: "Runs virtual machines on a cluster of hosts that share a SAN, and moves them between hosts.",
+        abstract: "Run highly available virtual machines (VMs) on a cluster of hosts with shared storage.",
         discussion: """
-            A node is a host of the cluster. Machines keep their disks on Cluster Shared Volumes, which all nodes see, so any \
-            node can run them. Ask any node: it passes on what another has to do.
+            A node is a host that belongs to the cluster. VM disks are stored on volumes (shared LUNs) that all nodes can access, so any \
+            node can run any VM. You can run a command on any node. The node forwards the request if necessary.
 
             EXAMPLES
-              apus validate                        test the nodes, their networks and disks
-              apus node list                       the nodes and what they have to offer
-              apus vm create web.yaml              make a machine from a definition
-              apus vm start web                    run it
-              apus vm migrate web --to n2          move it while it runs
-              apus vm migrate web --to n2 --plan   first see what that would cost
+              apus validate                        test the nodes, networks and shared disks
+              apus node list                       list the nodes and their resources
+              apus vm create web.yaml              create a VM from a definition file
+              apus vm start web                    start the VM
+              apus vm migrate web --to n2          live-migrate the VM to n2
+              apus vm migrate web --to n2 --plan   estimate the duration and downtime
 
             EXIT CODES
-              0  done
-              1  refused or failed; the reason is on standard error
-              2  the command line is wrong
+              0  success
+              1  rejected or failed (see standard error for the reason)
+              2  invalid command line
 
             MANUAL
-              /usr/share/doc/apus/manual/README.md, or Docs in the sources
+              /usr/share/doc/apus/manual/README.md, or Docs in the source tree
             """,
         version: "apus \(ApusVersion.current)",
         subcommands: [
@@ -39,6 +39,7 @@ struct Apus: AsyncParsableCommand {
             LoadCommand.self,
             UserCommand.self,
             DiskCommand.self,
+            VolumeCommand.self,
             ImageCommand.self,
             ReportCommand.self,
             SupportCommand.self,
@@ -68,9 +69,9 @@ struct VersionCommand: ParsableCommand {
 
 struct CompletionCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "completion", abstract: "Print a script that completes apus commands in a shell.",
+        commandName: "completion", abstract: "Print a shell completion script for apus.",
         discussion: """
-            Names of machines, nodes and disks are completed too, where the node service answers.
+            The script also completes VM, node and disk names if the node service is reachable.
 
             EXAMPLES
               apus completion bash > /etc/bash_completion.d/apus
@@ -78,7 +79,7 @@ struct CompletionCommand: ParsableCommand {
               apus completion fish > /etc/fish/completions/apus.fish
             """)
     enum Shell: String, ExpressibleByArgument, CaseIterable { case bash, zsh, fish }
-    @Argument(help: "bash, zsh or fish.") var shell: Shell
+    @Argument(help: "The shell: bash, zsh or fish.") var shell: Shell
 
     func run() {
         let kind: CompletionShell =

@@ -5,22 +5,31 @@ import NodeClient
 
 struct ClusterMemory: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "memory", abstract: "How much of their memory the hosts may promise to guests.",
+        commandName: "memory", abstract: "Show or set the memory overcommit limit.",
         discussion: """
-            Each MiB is promised once, unless you say otherwise: a guest takes its memory when it first touches it, maybe weeks after its start. With \
-            more than 100 % machines start where guests may later need more than there is; then the host swaps, and Linux ends machines. With less, \
-            there is room for the machines of a host that is lost. What runs is left as it is. `apus node list` has the figures of each host.
+            The limit is the percentage of each host's memory that can be committed to VMs. The default is 100%, which means no \
+            overcommit. A guest consumes host memory only when it first uses that memory, which can be weeks after it starts.
+
+            Above 100%, guests can later need more memory than the host has. The host then swaps, and Linux can kill VMs. Below 100%, the \
+            remaining memory is reserved for the VMs of a failed node.
+
+            A new limit does not affect running VMs. To see the committed memory of each node, run `apus node list`.
 
             EXAMPLES
               apus cluster memory
-              apus cluster memory --promise 150
+              apus cluster memory --overcommit 150
             """)
-    @Option(help: ArgumentHelp("Of each host's memory.", valueName: "percent")) var promise: Int?
+    @Option(help: ArgumentHelp("Set the limit as a percentage of each host's memory, from 50 to 400.", valueName: "percent"))
+    var overcommit: Int?
+    /// The previous name of `--overcommit`.
+    @Option(help: .hidden) var promise: Int?
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
         let report =
-            if let promise { try await client.setMemory(SetMemoryRequest(percent: promise)) } else { try await client.clusterStatus() }
-        try show(report) { "Guests may be promised \(report.memoryPercent ?? MemoryPromise.usual) % of each host's memory." }
+            if let percent = overcommit ?? promise { try await client.setMemory(SetMemoryRequest(percent: percent)) } else {
+                try await client.clusterStatus()
+            }
+        try show(report) { "VMs can be allocated up to \(report.memoryPercent ?? MemoryPromise.usual)% of each host's memory." }
     }
 }

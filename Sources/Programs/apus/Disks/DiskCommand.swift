@@ -3,9 +3,25 @@ import ClusterAPI
 import ClusterModel
 import NodeClient
 
+/// `apus volume`: the commands of `apus disk` under the name of the objects that most of them manage.
+struct VolumeCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "volume", abstract: "Manage volumes. Same as `apus disk`.",
+        discussion: """
+            A volume is a shared LUN that Apus has formatted to store VM disks and images.
+
+            EXAMPLES
+              apus volume list
+              apus volume init naa.6001405abcdef --label csv1
+              apus volume grow csv1
+              apus volume drain csv1 --to csv2
+            """,
+        subcommands: DiskCommand.configuration.subcommands)
+}
+
 struct DiskCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "disk", abstract: "Disks of the SAN that all nodes see.",
+        commandName: "disk", abstract: "Manage shared disks (LUNs) and the volumes on them.",
         discussion: """
             EXAMPLES
               apus disk list
@@ -17,14 +33,14 @@ struct DiskCommand: AsyncParsableCommand {
 
     struct List: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Shared disks, what is on them and how much room is left.",
+            abstract: "List the shared disks with their contents and free space.",
             discussion: """
                 EXAMPLES
                   apus disk list
-                  apus disk list --extents     also show which machine's disk lies where
+                  apus disk list --extents     also show where each VM disk is stored
                 """)
         @OptionGroup var connection: ConnectionOptions
-        @Flag(help: "Show the extents that machines use.") var extents = false
+        @Flag(help: "Show the extents that VMs use.") var extents = false
 
         func run(asking client: NodeClient) async throws {
             let disks = try await client.disks()
@@ -47,8 +63,8 @@ struct DiskCommand: AsyncParsableCommand {
             }
             let deleted = disks.reduce(0) { $0 + ($1.deletedByteCount ?? 0) }
             guard deleted > 0 else { return text }
-            return text + "\n\n\(Units.bytes(deleted)) more belong to deleted machines, and are free as soon as somebody needs them. See: "
-                + "apus vm list --deleted"
+            return text + "\n\nDeleted VMs use another \(Units.bytes(deleted)). This space is reclaimed automatically when it is needed. "
+                + "See: apus vm list --deleted"
         }
 
         static func extentText(_ disks: [SharedDiskStatus]) -> String {
@@ -60,7 +76,7 @@ struct DiskCommand: AsyncParsableCommand {
                         Units.bytes(extent.extent.byteCount), Units.bytes(extent.extent.byteOffset))
                 }
             }
-            return table.text(none: "No machine uses any of them.")
+            return table.text(none: "No VM uses these disks.")
         }
 
         static func label(_ disk: SharedDiskStatus) -> String {
@@ -80,22 +96,21 @@ struct DiskCommand: AsyncParsableCommand {
 
     struct Initialize: RemoteCommand {
         static let configuration = CommandConfiguration(
-            commandName: "init", abstract: "Make a disk a Cluster Shared Volume, ready for machines.",
+            commandName: "init", abstract: "Format a shared disk as a volume for VM disks.",
             discussion: """
-                A disk that carries anything else is refused. With --force its content is destroyed; look at `apus disk list` twice \
-                before you use it.
+                A disk that contains other data is rejected. --force destroys that data, so check the disk ID with `apus disk list` first.
 
                 EXAMPLES
                   apus disk init naa.6001405abcdef --label csv1
                   apus disk init naa.6001405abcdef --label csv1 --force
                 """)
-        @Argument(help: "The disk, as `apus disk list` names it.", completion: Completions.disks) var disk: String
-        @Option(help: "How the volume will be called, for instance csv1.") var label: String
-        @Flag(help: "Destroy what is on the disk.") var force = false
+        @Argument(help: "The disk ID from `apus disk list`.", completion: Completions.disks) var disk: String
+        @Option(help: "Set the volume label, for example csv1.") var label: String
+        @Flag(help: "Overwrite existing data on the disk.") var force = false
         @OptionGroup var connection: ConnectionOptions
 
         func validate() throws {
-            if disk.isEmpty || label.isEmpty { throw ValidationError("Neither the disk nor the label may be empty.") }
+            if disk.isEmpty || label.isEmpty { throw ValidationError("The disk ID and the label must not be empty.") }
         }
 
         func run(asking client: NodeClient) async throws {

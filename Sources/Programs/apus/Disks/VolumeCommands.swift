@@ -36,11 +36,12 @@ struct DrainVolume: RemoteCommand {
               apus disk drain csv1 --to csv2
             """)
     @Argument(help: "The label or disk ID of the volume.") var volume: String
-    @Option(help: ArgumentHelp("The destination. (default: the volume with the most free space)", valueName: "volume")) var to: String?
+    @Option(help: ArgumentHelp("Move the data to this volume. (default: the volume with the most free space)", valueName: "volume")) var to:
+        String?
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        let farewell = "To see what remains, run: apus disk list --extents. To end the drain, run: apus disk resume \(volume)"
+        let farewell = "To see what remains, run: apus disk list --extents. To stop the drain, run: apus disk resume \(volume)"
         let note = { @Sendable in try await progress(client.waiting(.seconds(5))) }
         let status = try await OrderProgress.showing(note, farewell: farewell) {
             try await client.drainVolume(DrainVolumeRequest(volume: volume, destination: to))
@@ -60,7 +61,7 @@ struct DrainVolume: RemoteCommand {
 
 struct ResumeVolume: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "resume", abstract: "End a drain, and let the volume accept VMs and images again.",
+        commandName: "resume", abstract: "Stop a drain, and let the volume accept VMs and images again.",
         discussion: """
             A drain in progress stops after the current VM or image. Nothing is moved back.
 

@@ -6,10 +6,11 @@ enum Browser {
     static func show(_ path: String) throws {
         let absolute = URL(fileURLWithPath: path).path
         guard FileManager.default.isReadableFile(atPath: absolute) else {
-            throw CommandFailure(message: "There is no page \(absolute). apus report show --format html makes it again.")
+            throw CommandFailure(
+                message: "Cannot read the HTML report \(absolute). To generate it again, run: apus report show --format html")
         }
         guard try Desktop.open(absolute, in: ProcessInfo.processInfo.environment) else {
-            let sentence = "There is no desktop here. Open this page elsewhere; it is one file and needs nothing else:"
+            let sentence = "No desktop is available. Copy this self-contained HTML file to another computer and open it there:"
             return Console.print("\(Paragraphs.wrapped(sentence, to: Console.width))\n\(absolute)")
         }
         Console.print("Opened \(absolute)")

@@ -6,10 +6,10 @@ import ValidationReport
 
 struct ReportCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "report", abstract: "Reports of validations: list, show and compare them.",
+        commandName: "report", abstract: "List, show and compare validation reports.",
         discussion: """
-            Each run of apus validate leaves a report on the node it was started from, and on every member of its cluster: a page to \
-            read, and the same as JSON and JUnit XML. The 200 newest are kept.
+            Each run of `apus validate` saves a report on the node where it was started and on every node of that cluster. Reports are \
+            saved as HTML, JSON and JUnit XML. The 200 newest reports are kept.
 
             EXAMPLES
               apus report --open
@@ -23,10 +23,13 @@ struct ReportCommand: AsyncParsableCommand {
 struct ReportPlace: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "Folder of the reports. (default: $APUS_REPORTS, else /var/lib/apus/reports)", valueName: "path"), completion: .directory)
-    var folder: String?
+            "Read reports from this directory. (default: $APUS_REPORTS, then /var/lib/apus/reports)", valueName: "path"),
+        completion: .directory)
+    var directory: String?
+    /// The previous name of `--directory`.
+    @Option(help: .hidden) var folder: String?
 
-    var reports: ReportFolder { ReportFolder(folder ?? Self.defaultFolder) }
+    var reports: ReportFolder { ReportFolder(directory ?? folder ?? Self.defaultFolder) }
 
     static var defaultFolder: String {
         ProcessInfo.processInfo.environment["APUS_REPORTS"].flatMap { $0.isEmpty ? nil : $0 } ?? NodeDirectories().state + "/reports"
@@ -39,7 +42,7 @@ struct ReportPlace: ParsableArguments {
 
 struct ListReports: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list", abstract: "List the reports, the newest first.",
+        commandName: "list", abstract: "List the reports, newest first.",
         discussion: """
             EXAMPLES
               apus report list
@@ -52,19 +55,19 @@ struct ListReports: ParsableCommand {
         let reports: [StoredReport]
         do { reports = try place.reports.list() } catch { throw CommandFailure(message: error.description) }
         if json { return try Console.print(json: reports) }
-        var table = Table("ID", "BEGUN", "NODES", "VERDICT")
+        var table = Table("ID", "STARTED", "NODES", "RESULT")
         for report in reports {
             table.add(
                 report.id.map { String($0.uuidString.lowercased().prefix(8)) }, report.moment,
                 report.cluster?.rawValue ?? report.nodes.map(\.rawValue).joined(separator: ","), report.problem ?? report.sentence)
         }
-        Console.print(visibleText(table.text(none: "There is no report yet; apus validate makes one.")))
+        Console.print(visibleText(table.text(none: "There are no reports. To create one, run: apus validate")))
     }
 }
 
 struct ShowReport: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "show", abstract: "Show a report: its verdict and what to do.",
+        commandName: "show", abstract: "Show the result of a validation and the recommended actions.",
         discussion: """
             EXAMPLES
               apus report
@@ -74,18 +77,18 @@ struct ShowReport: AsyncParsableCommand {
             """)
     enum Format: String, ExpressibleByArgument, CaseIterable { case text, html, json, junit }
 
-    @Argument(help: ArgumentHelp("latest, the beginning of an ID, or the path of a report's JSON.", valueName: "report"))
+    @Argument(help: ArgumentHelp("The report: latest, an ID prefix, or the path of a JSON report.", valueName: "report"))
     var name = "latest"
-    @Option(help: "text, html, json or junit.") var format = Format.text
-    @Flag(help: "Open the page in the browser.") var open = false
-    @Flag(help: "The same as --format json.") var json = false
+    @Option(help: "Select the output format: text, html, json or junit.") var format = Format.text
+    @Flag(help: "Open the HTML report in a browser.") var open = false
+    @Flag(help: "Print JSON. Same as --format json.") var json = false
     @OptionGroup var place: ReportPlace
 
     func run() async throws {
         let (run, report) = try place.load(name)
         if open { return try Browser.show(report.html) }
         switch json ? .json : format {
-        case .text: Console.print(SummaryText.text(of: run) + "\n\nThe whole report: \(visibleText(report.html))")
+        case .text: Console.print(SummaryText.text(of: run) + "\n\nFull report: \(visibleText(report.html))")
         case .html: Console.print(HTMLReport.text(of: run))
         case .json: Console.print(String(decoding: try JSONReport.bytes(of: run), as: UTF8.self))
         case .junit: Console.print(JUnitReport.text(of: run))
@@ -95,9 +98,9 @@ struct ShowReport: AsyncParsableCommand {
 
 struct CompareReports: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "diff", abstract: "Tell what changed from one report to a later one.",
+        commandName: "diff", abstract: "Compare two reports.",
         discussion: """
-            Exit code 1 when something is worse: a test that ended in a worse way, or a new complaint.
+            The exit code is 1 if a test has a worse result in the later report, or if there is a new warning or failure.
 
             EXAMPLES
               apus report diff 1a2b3c4d latest

@@ -6,14 +6,16 @@ enum PasswordPrompt {
     static func ask() throws -> Secret {
         guard isatty(STDIN_FILENO) == 1 else { return try PasswordFile.read("-") }
         let first = try line("New password: ")
-        guard try line("The same again: ") == first else { throw CommandFailure(message: "The two are not the same. Nothing was changed.") }
+        guard try line("Confirm password: ") == first else {
+            throw CommandFailure(message: "The passwords do not match. Nothing was changed.")
+        }
         return Secret(first)
     }
 
     private static func line(_ prompt: String) throws -> String {
         var usual = termios()
         guard tcgetattr(STDIN_FILENO, &usual) == 0 else {
-            throw CommandFailure(message: "The terminal cannot be told to hide the password.")
+            throw CommandFailure(message: "Cannot turn off terminal echo to hide the password.")
         }
         var silent = usual
         silent.c_lflag &= ~tcflag_t(ECHO)
@@ -23,7 +25,7 @@ enum PasswordPrompt {
             Console.write("\n", to: STDERR_FILENO)
         }
         Console.write(prompt, to: STDERR_FILENO)
-        guard let text = readLine(), !text.isEmpty else { throw CommandFailure(message: "No password was given. Nothing was changed.") }
+        guard let text = readLine(), !text.isEmpty else { throw CommandFailure(message: "No password was entered. Nothing was changed.") }
         return text
     }
 }

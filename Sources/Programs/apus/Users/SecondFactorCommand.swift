@@ -4,48 +4,56 @@ import ClusterModel
 import Foundation
 import NodeClient
 
-struct SetSecondFactor: RemoteCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "second-factor", abstract: "Have a user show a code of an app, too, at each sign-in; or take that away.",
-        discussion: """
-            Any app for one-time codes will do (TOTP). It gets a key, and shows a code that proves it. Users can do the same in the console, in \\
-            the menu below their name.
+struct SetSecondFactor<Spelling: CommandSpelling>: RemoteCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: Spelling.isLegacy ? "second-factor" : "2fa",
+            abstract: "Enable or disable two-factor authentication (TOTP) for a user.",
+            discussion: """
+                The command shows a secret key. Add the key to any TOTP authenticator app, then enter the code from the app to confirm. \
+                Users can also set up two-factor authentication in the web console, in the menu under their name.
 
-            EXAMPLES
-              apus user second-factor anna
-              apus user second-factor anna --demand
-              apus user second-factor anna --remove
-            """)
-    @Argument(help: "A user.", transform: parseUserName) var name: UserName
-    @Flag(help: "Take it away: the phone is lost, and the recovery words with it.") var remove = false
-    @Flag(inversion: .prefixedNo, help: "Whether the user can do nothing without one but set it up.") var demand: Bool?
+                EXAMPLES
+                  apus user 2fa anna
+                  apus user 2fa anna --require
+                  apus user 2fa anna --remove
+                """, shouldDisplay: !Spelling.isLegacy)
+    }
+    @Argument(help: "The user name.", transform: parseUserName) var name: UserName
+    @Flag(help: "Disable two-factor authentication, for example if the device and the recovery codes are lost.") var remove = false
+    @Flag(inversion: .prefixedNo, help: "Require the user to set up two-factor authentication before doing anything else.")
+    var require: Bool?
+    /// The previous name of `--require`.
+    @Flag(inversion: .prefixedNo, help: .hidden) var demand: Bool?
     @OptionGroup var connection: ConnectionOptions
 
     func validate() throws {
-        if remove, demand != nil { throw ValidationError("Give --remove, --demand or --no-demand, not two of them.") }
+        if remove, (require ?? demand) != nil { throw ValidationError("Specify only one of --remove, --require and --no-require.") }
     }
 
     func run(asking client: NodeClient) async throws {
         if remove {
             try await client.removeSecondFactor(of: name)
-            return try show(["removed": name.rawValue]) { "\(name) signs in with the password alone." }
+            return try show(["removed": name.rawValue]) { "Two-factor authentication is disabled for \(name)." }
         }
-        if let demand {
-            let user = try await client.setUser(name, UserRequest(needsSecondFactor: demand))
+        if let isRequired = require ?? demand {
+            let user = try await client.setUser(name, UserRequest(needsSecondFactor: isRequired))
             return try show(user) {
-                demand ? "\(name) can do nothing without a second factor but set it up." : "\(name) may do without one."
+                "Two-factor authentication is \(isRequired ? "required" : "optional") for \(name)."
             }
         }
         let (key, cluster) = (SecondFactorRequest.makeKey(), try await client.membership().cluster ?? "")
         Console.write(
             """
-            Give the app this key: \(key.exposed)
-            As a picture: qrencode -t ansiutf8 '\(Self.address(of: key, name, cluster))'
-            The code that it shows now:\u{20}
+            Add this key to your authenticator app: \(key.exposed)
+            To show it as a QR code, run: qrencode -t ansiutf8 '\(Self.address(of: key, name, cluster))'
+            Enter the code from the app:\u{20}
             """, to: STDERR_FILENO)
-        guard let code = readLine(), !code.isEmpty else { throw CommandFailure(message: "No code was given. Nothing was changed.") }
+        guard let code = readLine(), !code.isEmpty else { throw CommandFailure(message: "No code was entered. Nothing was changed.") }
         let reply = try await client.setSecondFactor(of: name, SecondFactorRequest(key: key, code: code))
-        try show(reply) { (["Each of these words replaces a code, once. They are not shown again:"] + reply.words).joined(separator: "\n") }
+        try show(reply) {
+            (["Save these recovery codes. Each code works once, and they are not shown again:"] + reply.words).joined(separator: "\n")
+        }
     }
 
     /// As apps read it from a picture.

@@ -4,33 +4,36 @@ import ClusterModel
 import Foundation
 import NodeClient
 
-struct SetSignOn: RemoteCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "sign-on", abstract: "Have people of a provider of OpenID Connect sign in at the console.",
-        discussion: """
-            Without options it shows what is set. Each group that has a role here is given as GROUP=ROLE, or as GROUP=ROLE:TAG where the role holds \\
-            for machines with a tag alone. The provider has to know the client, and for each node the address \\
-            https://NODE:7061/v1/session/provider/return.
+struct SetSignOn<Spelling: CommandSpelling>: RemoteCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: Spelling.isLegacy ? "sign-on" : "sso",
+            abstract: "Configure single sign-on (SSO) to the web console with OpenID Connect.",
+            discussion: """
+                Without options, the command shows the current settings. Map each group to a role with GROUP=ROLE. To limit the role to \
+                VMs with a tag, use GROUP=ROLE:TAG. Register the client with the identity provider, and add the redirect URI \
+                https://NODE:7061/v1/session/provider/return for each node.
 
-            EXAMPLE
-              apus user sign-on --issuer https://login.example.org --client apus --secret-file secret.txt \\
-                --group admins=administrator --group shop=operator:shop
-            """)
-    @Option(help: "Address of the provider, as its tokens have it.") var issuer: String?
-    @Option(help: "What the provider calls this cluster.") var client: String?
-    @Option(help: ArgumentHelp("File with the client's secret; - reads it from standard input.", valueName: "path"), completion: .file())
+                EXAMPLE
+                  apus user sso --issuer https://login.example.org --client apus --secret-file secret.txt \\
+                    --group admins=administrator --group shop=operator:shop
+                """, shouldDisplay: !Spelling.isLegacy)
+    }
+    @Option(help: "Set the issuer URL, exactly as it appears in the provider's tokens.") var issuer: String?
+    @Option(help: "Set the client ID.") var client: String?
+    @Option(help: ArgumentHelp("Read the client secret from this file, or - for standard input.", valueName: "path"), completion: .file())
     var secretFile: String?
-    @Option(help: "The member of its tokens that has the groups.") var groupsClaim = "groups"
-    @Option(help: "An additional scope to request; may be repeated. (default: groups, if the provider offers it)") var scope: [String] = []
-    @Option(help: "A group with its role; may be repeated.", transform: parseGroup) var group: [SignOnProvider.Group] = []
-    @Flag(help: "Let nobody sign in by a provider any more.") var remove = false
+    @Option(help: "Read the user's groups from this claim.") var groupsClaim = "groups"
+    @Option(help: "Request an additional scope. Can be repeated. (default: groups, if the provider offers it)") var scope: [String] = []
+    @Option(help: "Map a group to a role. Can be repeated.", transform: parseGroup) var group: [SignOnProvider.Group] = []
+    @Flag(help: "Disable single sign-on.") var remove = false
     @OptionGroup var connection: ConnectionOptions
 
     func validate() throws {
         let isSet = issuer != nil || client != nil || !group.isEmpty || !scope.isEmpty
-        if remove, isSet { throw ValidationError("Give --remove alone.") }
+        if remove, isSet { throw ValidationError("--remove cannot be combined with other settings.") }
         if isSet, issuer == nil || client == nil || group.isEmpty {
-            throw ValidationError("Give --issuer, --client and at least one --group.")
+            throw ValidationError("Specify --issuer, --client and at least one --group.")
         }
     }
 
@@ -47,17 +50,19 @@ struct SetSignOn: RemoteCommand {
 
     private static func show(_ report: SignOnReport, _ command: SetSignOn) throws {
         try command.show(report) {
-            guard let provider = report.provider else { return "Nobody signs in by a provider." }
+            guard let provider = report.provider else { return "Single sign-on is not configured." }
             var table = Table("GROUP", "ROLE")
             for group in provider.groups { table.add(group.name, group.role.rawValue + reach(of: group.tags)) }
-            return "People of \(provider.issuer) sign in, as \(provider.client).\n" + table.text(none: "")
+            return "Single sign-on uses \(provider.issuer) with client ID \(provider.client).\n" + table.text(none: "")
         }
     }
 }
 
 private func parseGroup(_ text: String) throws -> SignOnProvider.Group {
     // Names of groups may have any letter, also "=".
-    guard let end = text.lastIndex(of: "="), end > text.startIndex else { throw ValidationError("\"\(text)\" is not like GROUP=ROLE.") }
+    guard let end = text.lastIndex(of: "="), end > text.startIndex else {
+        throw ValidationError("\"\(text)\" is not a valid group mapping. Use GROUP=ROLE.")
+    }
     let parts = text[text.index(after: end)...].split(separator: ":", maxSplits: 1)
     let tags = try parts.dropFirst().flatMap { $0.split(separator: ",") }.map { try MachineTag.parse(String($0)) }
     return SignOnProvider.Group(name: String(text[..<end]), role: try parseRole(String(parts.first ?? "")), tags: tags.isEmpty ? nil : tags)

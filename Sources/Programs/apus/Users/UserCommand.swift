@@ -7,18 +7,18 @@ import NodeClient
 struct UserCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "user",
-        abstract: "Who may sign in at the console in the browser, and which programs may act for them.",
+        abstract: "Manage users, roles and API tokens.",
         discussion: """
             ROLES
-              reader         looks at everything; read-only means the same
-              operator       creates, runs, moves and deletes machines, and validates, too
-              administrator  changes the cluster, its nodes and its users, too
+              reader         can view everything (alias: read-only)
+              operator       can also create, run, migrate and delete VMs, and validate
+              administrator  can also change the cluster, its nodes and its users
 
-            A role can hold for machines with a tag alone: its user sees and runs these, and nothing else of the cluster. Only administrators give \
-            and take such a tag.
+            You can limit a role to VMs with a tag. The user can then see and manage only those VMs, and nothing else in the cluster. Only \
+            administrators can add or remove such a tag.
 
-            Root on a node needs no user. The console is at port 7061 of every node. The users of a node that belongs to no cluster come along \
-            when it forms one.
+            Root on a node does not need a user account. The web console is on port 7061 of every node. When you create a cluster on a \
+            standalone node, that node's users become users of the cluster.
 
             EXAMPLES
               apus user add anna --role administrator
@@ -26,20 +26,21 @@ struct UserCommand: AsyncParsableCommand {
               apus user list
             """,
         subcommands: [
-            ListUsers.self, AddUser.self, SetUser.self, SetRole.self, SetSecondFactor.self, SetSignOn.self, RemoveUser.self, MakeToken.self,
-            RemoveToken.self,
+            ListUsers.self, AddUser.self, SetUser.self, SetRole.self, SetSecondFactor<StandardSpelling>.self,
+            SetSignOn<StandardSpelling>.self,
+            RemoveUser.self, MakeToken.self, RemoveToken.self, SetSecondFactor<LegacySpelling>.self, SetSignOn<LegacySpelling>.self,
         ])
 }
 
 struct ListUsers: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list", abstract: "List the users and their tokens.", discussion: "Example: apus user list")
+        commandName: "list", abstract: "List the users and their API tokens.", discussion: "Example: apus user list")
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
         let users = try await client.users()
         try show(users) {
-            var table = Table("NAME", "ROLE", "PASSWORD", "TOKENS", "SECOND FACTOR")
+            var table = Table("NAME", "ROLE", "PASSWORD", "TOKENS", "2FA")
             for user in users {
                 let tokens = user.tokens.map { token in
                     let until = token.expires.map { ", until \(APICoding.text(of: $0).prefix(10))" } ?? ""
@@ -47,10 +48,10 @@ struct ListUsers: RemoteCommand {
                 }
                 table.add(
                     user.name.rawValue, user.role.rawValue + reach(of: user.tags),
-                    user.signsInWithHost ? "the host's" : user.signsInWithProvider == true ? "the provider's" : "set",
+                    user.signsInWithHost ? "host (PAM)" : user.signsInWithProvider == true ? "SSO" : "set",
                     tokens.joined(separator: ", "), user.hasSecondFactor == true ? "set" : user.needsSecondFactor == true ? "missing" : nil)
             }
-            return table.text(none: "There is no user yet. Make one: apus user add NAME --role administrator")
+            return table.text(none: "There are no users. To add one, run: apus user add NAME --role administrator")
         }
     }
 }
@@ -59,7 +60,7 @@ struct ListUsers: RemoteCommand {
 struct ReachOptions: ParsableArguments {
     @Option(
         name: .customLong("tag"),
-        help: ArgumentHelp("Let the role hold for machines with this tag alone; may be repeated.", valueName: "tag"),
+        help: ArgumentHelp("Limit the role to VMs with this tag. Can be repeated.", valueName: "tag"),
         transform: MachineTag.parse)
     var tags: [MachineTag] = []
 }
@@ -71,16 +72,16 @@ func reach(of tags: [MachineTag]?) -> String {
 
 struct SetRole: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "role", abstract: "Say what a user may do, and with which machines.",
+        commandName: "role", abstract: "Set a user's role and the VMs that it applies to.",
         discussion: """
-            Without --tag the role holds for everything.
+            Without --tag, the role applies to the whole cluster.
 
             EXAMPLES
               apus user role anna administrator
               apus user role tom operator --tag shop
             """)
-    @Argument(help: "A user.", transform: parseUserName) var name: UserName
-    @Argument(help: "reader, operator or administrator.", transform: parseRole) var role: UserRole
+    @Argument(help: "The user name.", transform: parseUserName) var name: UserName
+    @Argument(help: "The role: reader, operator or administrator.", transform: parseRole) var role: UserRole
     @OptionGroup var reach: ReachOptions
     @OptionGroup var connection: ConnectionOptions
 
@@ -94,14 +95,14 @@ struct SetRole: RemoteCommand {
 struct PasswordOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "File with the password; - reads it from standard input. Without this option it is asked for.", valueName: "path"),
+            "Read the password from this file, or - for standard input. (default: prompt for it)", valueName: "path"),
         completion: .file())
     var passwordFile: String?
-    @Flag(help: "Let the PAM of the node that is asked decide, with its own users or its directory (LDAP, Active Directory).")
+    @Flag(help: "Authenticate through PAM on the node where the user signs in (local accounts, LDAP or Active Directory).")
     var host = false
 
     func validate() throws {
-        if host, passwordFile != nil { throw ValidationError("Give --password-file or --host, not both.") }
+        if host, passwordFile != nil { throw ValidationError("Specify --password-file or --host, not both.") }
     }
 
     func password(asking: Bool) throws -> Secret? {
@@ -113,7 +114,7 @@ struct PasswordOptions: ParsableArguments {
 
 struct AddUser: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "add", abstract: "Let somebody sign in.",
+        commandName: "add", abstract: "Add a user.",
         discussion: """
             EXAMPLES
               apus user add anna --role administrator
@@ -121,21 +122,21 @@ struct AddUser: RemoteCommand {
               apus user add tom --role operator --tag shop
               apus user add anna.meier --role reader --host
             """)
-    @Argument(help: "The name to sign in with.", transform: parseUserName) var name: UserName
-    @Option(help: "reader, operator or administrator.", transform: parseRole) var role: UserRole
+    @Argument(help: "The user name.", transform: parseUserName) var name: UserName
+    @Option(help: "Set the role: reader, operator or administrator.", transform: parseRole) var role: UserRole
     @OptionGroup var reach: ReachOptions
     @OptionGroup var password: PasswordOptions
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
         guard try await !client.users().contains(where: { $0.name == name }) else {
-            throw CommandFailure(message: "There is a user \(name) already. Change it with: apus user set \(name)")
+            throw CommandFailure(message: "User \(name) already exists. To change the user, run: apus user set \(name)")
         }
         let request = UserRequest(
             role: role, password: try password.password(asking: true), signsInWithHost: password.host ? true : nil,
             tags: reach.tags.isEmpty ? nil : reach.tags)
         let user = try await client.setUser(name, request)
-        try show(user) { "\(user.name) may sign in as \(user.role.rawValue)\(apus.reach(of: user.tags))." }
+        try show(user) { "User \(user.name) was added with the role \(user.role.rawValue)\(apus.reach(of: user.tags))." }
     }
 }
 
@@ -143,23 +144,25 @@ struct SetUser: RemoteCommand {
     static let configuration = CommandConfiguration(
         commandName: "set", abstract: "Change a user's role or password.",
         discussion: """
-            A new password ends the sessions that the old one began.
+            Changing the password signs out all sessions that used the old password.
 
             EXAMPLES
               apus user set anna --role operator
               apus user set anna --password
             """)
-    @Argument(help: "A user.", transform: parseUserName) var name: UserName
-    @Option(help: "reader, operator or administrator.", transform: parseRole) var role: UserRole?
-    @Flag(name: .customLong("password"), help: "Ask for a new password.") var asksForPassword = false
+    @Argument(help: "The user name.", transform: parseUserName) var name: UserName
+    @Option(help: "Set the role: reader, operator or administrator.", transform: parseRole) var role: UserRole?
+    @Flag(name: .customLong("password"), help: "Prompt for a new password.") var asksForPassword = false
     @OptionGroup var password: PasswordOptions
     @OptionGroup var connection: ConnectionOptions
 
     func validate() throws {
         if role == nil, !asksForPassword, password.passwordFile == nil, !password.host {
-            throw ValidationError("Say what is to change: --role, --password, --password-file or --host.")
+            throw ValidationError("Specify a setting to change: --role, --password, --password-file or --host.")
         }
-        if asksForPassword, password.host || password.passwordFile != nil { throw ValidationError("Give one way to the password.") }
+        if asksForPassword, password.host || password.passwordFile != nil {
+            throw ValidationError("Specify only one of --password, --password-file and --host.")
+        }
     }
 
     func run(asking client: NodeClient) async throws {
@@ -168,63 +171,68 @@ struct SetUser: RemoteCommand {
         }
         let new = try password.password(asking: asksForPassword)
         let user = try await client.setUser(name, UserRequest(role: role, password: new, signsInWithHost: password.host ? true : nil))
-        try show(user) { "\(user.name) has the role \(user.role.rawValue)\(new == nil ? "" : ", and a new password")." }
+        try show(user) { "\(user.name) has the role \(user.role.rawValue)\(new == nil ? "" : " and a new password")." }
     }
 }
 
 struct RemoveUser: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "remove", abstract: "Remove a user, and end the user's sessions.", discussion: "Example: apus user remove anna"
+        commandName: "remove", abstract: "Remove a user and sign out the user's sessions.", discussion: "Example: apus user remove anna"
     )
-    @Argument(help: "A user.", transform: parseUserName) var name: UserName
+    @Argument(help: "The user name.", transform: parseUserName) var name: UserName
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
         try await client.removeUser(name)
-        try show(["removed": name.rawValue]) { "\(name) may not sign in any more." }
+        try show(["removed": name.rawValue]) { "User \(name) was removed." }
     }
 }
 
 struct MakeToken: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "token", abstract: "Make a token with which a program acts for a user.",
+        commandName: "token", abstract: "Create an API token for a user.",
         discussion: """
-            Programs send it at port 7061 of any node, in the header `Authorization: Bearer TOKEN`. With --folder it is written beside the \
-            certificate with which nodes prove who they are; that folder serves `apus --node ADDRESS --identity FOLDER`.
+            API clients send the token to port 7061 of any node in the header `Authorization: Bearer TOKEN`. With --directory, the token \
+            is saved together with the cluster's CA certificate. You can then use that directory with `apus --node ADDRESS --identity \
+            DIRECTORY`.
 
             EXAMPLES
               apus user token anna grafana --role reader
-              apus user token anna laptop --folder ~/.config/apus --days 90
+              apus user token anna laptop --directory ~/.config/apus --days 90
             """)
-    @Argument(help: "A user.", transform: parseUserName) var name: UserName
-    @Argument(help: "What the token is for. One of the same name is replaced.", transform: parseTokenLabel) var label: TokenLabel
-    @Option(help: "The most that may be done with it. (default: what the user may)", transform: parseRole) var role: UserRole?
-    @Option(help: "For how many days it is good. (default: until it is removed)") var days: Int?
-    @Option(help: ArgumentHelp("Write it to this folder instead of showing it.", valueName: "path"), completion: .directory)
-    var folder: String?
+    @Argument(help: "The user name.", transform: parseUserName) var name: UserName
+    @Argument(help: "The token name. An existing token with this name is replaced.", transform: parseTokenLabel) var label: TokenLabel
+    @Option(help: "Limit the token to this role. (default: the user's role)", transform: parseRole) var role: UserRole?
+    @Option(help: "Expire the token after this many days. (default: never)") var days: Int?
+    @Option(help: ArgumentHelp("Save the token in this directory instead of printing it.", valueName: "path"), completion: .directory)
+    var directory: String?
+    /// The previous name of `--directory`.
+    @Option(help: .hidden) var folder: String?
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
         let reply = try await client.makeAccessToken(of: name, AccessTokenRequest(label: label, role: role, lifetimeDays: days))
-        guard let folder else { return try show(reply) { reply.token.exposed } }
+        guard let folder = directory ?? folder else { return try show(reply) { reply.token.exposed } }
         do { try TokenFolder.write(reply, to: folder) } catch {
-            throw CommandFailure(message: "The token cannot be written to \(folder): \(error.localizedDescription)")
+            throw CommandFailure(message: "Cannot write the token to \(folder): \(error.localizedDescription)")
         }
-        try show(["folder": folder]) { "The token is in \(folder). Try it: apus node list --node ADDRESS --identity \(folder)" }
+        try show(["folder": folder]) {
+            "The token was saved in \(folder). To test it, run: apus node list --node ADDRESS --identity \(folder)"
+        }
     }
 }
 
 struct RemoveToken: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "remove-token", abstract: "End a token: the program that has it may do nothing any more.",
+        commandName: "remove-token", abstract: "Revoke an API token.",
         discussion: "Example: apus user remove-token anna grafana")
-    @Argument(help: "A user.", transform: parseUserName) var name: UserName
+    @Argument(help: "The user name.", transform: parseUserName) var name: UserName
     @Argument(help: "The name of the token.", transform: parseTokenLabel) var label: TokenLabel
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
         try await client.removeAccessToken(label, of: name)
-        try show(["removed": label.rawValue]) { "The token \(label) of \(name) has ended." }
+        try show(["removed": label.rawValue]) { "API token \(label) of \(name) was revoked." }
     }
 }
 
@@ -237,7 +245,7 @@ func parseTokenLabel(_ text: String) throws -> TokenLabel {
 func parseRole(_ text: String) throws -> UserRole {
     let word = text.lowercased()
     guard let role = word == "read-only" ? .reader : UserRole(rawValue: word) else {
-        throw ValidationError("\"\(text)\" is no role. Use reader, operator or administrator.")
+        throw ValidationError("\"\(text)\" is not a role. Use reader, operator or administrator.")
     }
     return role
 }
