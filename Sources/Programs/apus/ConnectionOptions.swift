@@ -10,25 +10,30 @@ struct ConnectionOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Socket of the node service. (default: $APUS_SOCKET, else /run/apus/apusd.sock, else n1 of the lab)", valueName: "path"),
+            "Connect to this node service socket. (default: $APUS_SOCKET, then /run/apus/apusd.sock, then n1 of the lab)", valueName: "path"
+        ),
         completion: .file(extensions: ["sock"]))
     var socket: String?
 
     @Option(
         help: ArgumentHelp(
-            "Ask the node at this address instead, over TLS; port 7060 unless given, with a token 7061.", valueName: "address[:port]"))
+            "Connect to the node at this address over TLS. The default port is 7060, or 7061 with an API token.",
+            valueName: "address[:port]"))
     var node: String?
 
     @Option(
         help: ArgumentHelp(
-            "With --node: folder with your certificate and key, a node's or an administrator's, or with your token (`apus user token`). (default: /etc/apus/identity, else this member's own)",
-            valueName: "folder"),
+            """
+            With --node, authenticate with the credentials in this directory: the certificate and key of a node or an administrator, or an \
+            API token from `apus user token`. (default: /etc/apus/identity, then this node's own credentials)
+            """,
+            valueName: "directory"),
         completion: .directory)
     var identity: String?
 
     func validate() throws {
-        if node != nil, socket != nil { throw ValidationError("Give --node or --socket, not both.") }
-        if node == nil, identity != nil { throw ValidationError("--identity goes with --node.") }
+        if node != nil, socket != nil { throw ValidationError("Specify --node or --socket, not both.") }
+        if node == nil, identity != nil { throw ValidationError("--identity requires --node.") }
         if let node { _ = try Self.parse(address: node) }
     }
 
@@ -51,14 +56,16 @@ struct ConnectionOptions: ParsableArguments {
         if let place = places.first(where: { FileManager.default.fileExists(atPath: $0 + "/ca-cert.pem") }) { return place }
         throw CommandFailure(
             message:
-                "--node needs certificates, and there are none in \(places.joined(separator: " or ")). Run this as root on a member, or name the "
-                + "folder with a node's or an administrator's: --identity FOLDER")
+                "--node requires certificates, but none were found in \(places.joined(separator: " or ")). Run this command as root on a "
+                + "cluster node, or specify a directory with the credentials of a node or an administrator: --identity DIRECTORY")
     }
 
     /// A file as the node will open it: relative paths are this command's own, and mean nothing to another host.
     func pathOnNode(_ file: String) throws -> String {
         if file.hasPrefix("/") { return file }
-        guard node == nil else { throw ValidationError("With --node \"\(file)\" is a file on that node; give its full path.") }
+        guard node == nil else {
+            throw ValidationError("With --node, \"\(file)\" refers to a file on that node. Specify an absolute path.")
+        }
         return URL(fileURLWithPath: file).path
     }
 
@@ -72,7 +79,7 @@ struct ConnectionOptions: ParsableArguments {
 
     /// `10.71.0.2`, `n2.example:7061`, `[fd00::2]:7060` or `fd00::2`.
     static func parse(address text: String, usualPort: Int = apiPort) throws -> (address: String, port: Int) {
-        let complaint = ValidationError("\"\(text)\" is no address. Write ADDRESS or ADDRESS:PORT, for instance 10.71.0.2:7060.")
+        let complaint = ValidationError("\"\(text)\" is not a valid address. Use ADDRESS or ADDRESS:PORT, for example 10.71.0.2:7060.")
         let host: Substring
         let portText: Substring?
         if text.hasPrefix("[") {

@@ -31,6 +31,8 @@ enum HomeNode {
     func announce() {
         guard case .lab(_, let node) = self else { return }
         FileHandle.standardError.write(
-            Data("apus: This host is no node. Asking \(node.name) of the lab; --socket or --node name another one.\n".utf8))
+            Data(
+                "apus: This host is not a node. Connecting to lab node \(node.name). Use --socket or --node to select another node.\n".utf8)
+        )
     }
 }

@@ -7,23 +7,26 @@ import NodeClient
 
 struct BackUpCluster: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "backup", abstract: "Write the cluster's configuration to a file, for the day when all nodes are gone.",
+        commandName: "backup", abstract: "Back up the cluster configuration to a file for disaster recovery.",
         discussion: """
-            The file has all that a new cluster needs to find the machines again on their volumes: machines with the places of their disks, images, \
-            users, receivers and settings. It has no content of disks: `apus vm backup` copies that. `apus cluster create --from-backup` and \
-            `apus cluster restore` read it.
+            The file contains everything that a new cluster needs to find the VMs on their volumes: VM definitions and disk locations, \
+            images, users, notification receivers and settings. It does not contain disk data. To back up disk data, use `apus vm backup`. \
+            To restore the file, use `apus cluster create --from-backup` or `apus cluster restore`.
 
-            SECRETS: it has hashes of passwords and tokens, secrets of webhooks, passwords of mail servers, and what cloud images are told. Only its \
-            owner can read it. The cluster's own keys and the passwords of fence devices are not in it.
+            SECRETS
+            The file contains password and token hashes, webhook secrets, mail server passwords and cloud-init data. Only its owner can \
+            read it. It does not contain the cluster's private keys or the passwords of fence devices.
 
-            Take one a day, and keep it away from the nodes and the SAN. An existing file is replaced as a whole. Crontab of root on one node:
+            SCHEDULE
+            Back up daily, and store the file outside the nodes and the SAN. An existing file is replaced atomically. For example, add \
+            this line to root's crontab on one node:
               0 3 * * *  apus cluster backup /mnt/elsewhere/apus-$(date +\\%a).json
 
             EXAMPLES
               apus cluster backup /mnt/elsewhere/prod.json
               apus cluster backup - | gpg -e -r anna >prod.json.gpg
             """)
-    @Argument(help: "The file; - for standard output.", completion: .file()) var file: String
+    @Argument(help: "The file to write, or - for standard output.", completion: .file()) var file: String
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
@@ -31,7 +34,7 @@ struct BackUpCluster: RemoteCommand {
         let text = try APICoding.readableEncoder.encode(backup) + Data("\n".utf8)
         // A newer node may have said more than this program knows, which would be missing.
         guard (try? ClusterBackupFile(String(decoding: text, as: UTF8.self))) == backup else {
-            throw CommandFailure(message: "The node runs another version of Apus than this command. Run it on the node itself.")
+            throw CommandFailure(message: "The node runs a different Apus version than this command. Run the command on the node.")
         }
         guard file != "-" else { return Console.print(String(decoding: text, as: UTF8.self)) }
         do throws(FileFailure) {
@@ -40,27 +43,28 @@ struct BackUpCluster: RemoteCommand {
         } catch { throw CommandFailure(message: "\(error)") }
         let configuration = backup.configuration
         try show(["file": file]) {
-            "\(file) has \(configuration.machines.count) machines and \(configuration.users.count) users of cluster \(configuration.cluster.name)."
+            let contents = "\(Units.count(configuration.machines.count, "VM")), \(Units.count(configuration.users.count, "user"))"
+            return "Saved the configuration of cluster \(configuration.cluster.name) to \(file) (\(contents))."
         }
     }
 }
 
 struct RestoreCluster: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "restore", abstract: "Bring what a backup of a former cluster has into this one.",
+        commandName: "restore", abstract: "Restore the configuration backup of a previous cluster into this cluster.",
         discussion: """
-            `apus cluster create --from-backup` does it for a new cluster. Order it by itself when that broke off, when a volume was missing, or to \
-            start the machines. What is here already stays as it is, so it can be repeated.
+            `apus cluster create --from-backup` runs this restore for a new cluster. Run it separately if that restore was interrupted, if \
+            a volume was missing, or to start the VMs. Existing objects are not changed, so you can safely repeat the command.
 
-            A machine comes back where its volumes prove that its disks are its own, and is off until it is started. The others are named, with the \
-            reason.
+            A VM is restored only if its volumes confirm that its disks still belong to it. Restored VMs stay stopped until you start \
+            them. The command lists each VM that it cannot restore, with the reason.
 
             EXAMPLES
               apus cluster restore prod.json
               apus cluster restore prod.json --start
             """)
-    @Argument(help: "What `apus cluster backup` wrote; - for standard input.", completion: .file()) var file: String
-    @Flag(help: "Start the machines that ran when the backup was made.") var start = false
+    @Argument(help: "The file from `apus cluster backup`, or - for standard input.", completion: .file()) var file: String
+    @Flag(help: "Start the VMs that were running when the backup was created.") var start = false
     @OptionGroup var former: FormerClusterOptions
     @OptionGroup var connection: ConnectionOptions
 
@@ -71,7 +75,8 @@ struct RestoreCluster: RemoteCommand {
 
 /// What must be said of the cluster that a backup is of.
 struct FormerClusterOptions: ParsableArguments {
-    @Flag(help: "The nodes of the former cluster are off for good, or erased. Without it you are asked.") var formerNodesAreOff = false
+    @Flag(help: "Confirm that all nodes of the previous cluster are permanently off or erased, and skip the prompt.")
+    var formerNodesAreOff = false
 
     /// Reads the backup, and asks about its nodes.
     func request(_ file: String, start: Bool = false) throws -> RestoreClusterRequest {
@@ -79,7 +84,7 @@ struct FormerClusterOptions: ParsableArguments {
         do {
             let handle = file == "-" ? FileHandle.standardInput : try FileHandle(forReadingFrom: URL(fileURLWithPath: file))
             text = String(decoding: try handle.readToEnd() ?? Data(), as: UTF8.self)
-        } catch { throw CommandFailure(message: "\(file) cannot be read: \(CreateMachine.reason(error))") }
+        } catch { throw CommandFailure(message: "Cannot read \(file): \(CreateMachine.reason(error))") }
         let backup: ClusterBackupFile
         do { backup = try ClusterBackupFile(text) } catch { throw CommandFailure(message: "\(file): \(error)") }
         if !formerNodesAreOff {
@@ -87,7 +92,8 @@ struct FormerClusterOptions: ParsableArguments {
             let nodes = former.nodes.map(\.name.rawValue).joined(separator: ", ")
             try Question(
                 text:
-                    "Two clusters destroy what is on their disks. Are all nodes of \(former.cluster.name) off for good, or erased: \(nodes)?",
+                    "Two clusters that use the same disks destroy the data on them. "
+                    + "Are all nodes of \(former.cluster.name) (\(nodes)) permanently off or erased?",
                 refusal: "Nothing was changed.", option: "--former-nodes-are-off"
             ).confirmExplicitly()
         }

@@ -6,22 +6,23 @@ import NodeClient
 
 struct BalanceCluster: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "balance", abstract: "Suggest few moves that use the nodes more evenly.",
+        commandName: "balance", abstract: "Recommend migrations that balance the load across the nodes.",
         discussion: """
-            Each with its reason. With --apply the machines are moved live, one after the other.
+            The command recommends as few migrations as possible and shows the reason for each. With --apply, it live-migrates the VMs one \
+            at a time.
 
             EXAMPLES
               apus cluster balance
               apus cluster balance --apply
             """)
-    @Flag(help: "Make the moves.") var apply = false
+    @Flag(help: "Run the recommended migrations.") var apply = false
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
         let moves = try await client.balance()
         try show(moves) {
             moves.isEmpty
-                ? "The nodes are used evenly enough."
+                ? "The cluster is balanced. No migrations are needed."
                 : moves.map { "\($0.machine): \($0.from) -> \($0.to). \($0.reason)" }.joined(separator: "\n")
         }
         guard apply else { return }
@@ -30,7 +31,7 @@ struct BalanceCluster: RemoteCommand {
             let order = MigrationOrder(vm: move.machine, from: move.from, destination: move.to, kind: .live)
             var last = try await client.startMigration(order)
             for try await now in try await client.followMigration(last.id) { last = now }
-            Console.progress((last.record?.message ?? "\(move.machine): it is not known how its move ended.") + "\n")
+            Console.progress((last.record?.message ?? "\(move.machine): the result of the migration is unknown.") + "\n")
             hasFailed = hasFailed || last.record?.outcome != .completed
         }
         if hasFailed { throw ExitCode(1) }

@@ -24,7 +24,7 @@ extension RemoteCommand {
                     }
                     if change.outcome != nil { return try finish(change) }
                 }
-                failure = APIError(.unreachable, "The node service stopped telling.")
+                failure = APIError(.unreachable, "The node service stopped reporting progress.")
             } catch let failure as CommandFailure {
                 throw failure
             } catch {
@@ -34,12 +34,14 @@ extension RemoteCommand {
             }
             try await Task.sleep(for: .milliseconds(300))
         }
-        throw CommandFailure(message: "\(failure?.message ?? "The change could not be followed.") See: apus cluster status")
+        throw CommandFailure(message: "\(failure?.message ?? "Cannot track the progress of the operation.") See: apus cluster status")
     }
 
     private func finish(_ change: ClusterChange) throws {
         if connection.json { try Console.print(json: change) }
-        guard change.outcome == .done else { throw CommandFailure(message: connection.json ? nil : change.message ?? "it failed") }
+        guard change.outcome == .done else {
+            throw CommandFailure(message: connection.json ? nil : change.message ?? "The operation failed.")
+        }
         if !connection.json { Console.print(change.message ?? "Done.") }
     }
 }

@@ -6,7 +6,7 @@ import NodeClient
 
 struct ClusterCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "cluster", abstract: "The cluster: form it, look at it, end it.",
+        commandName: "cluster", abstract: "Create, monitor and manage the cluster.",
         discussion: """
             EXAMPLES
               apus cluster create prod --nodes n1,n2 --token $(ssh n2 apus node token)
@@ -27,49 +27,52 @@ struct ClusterCommand: AsyncParsableCommand {
 
 struct CreateCluster: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "create", abstract: "Form a cluster of this node and others.",
+        commandName: "create", abstract: "Create a cluster from this node and other nodes.",
         discussion: """
-            Asked at one of the nodes; none of them belongs to a cluster yet. Each other node shows a one-time word with \
-            `apus node token`. The nodes are validated first, as `apus validate` does, unless that was done within the last day and \
-            nothing failed; if they are not suitable you are asked whether to go on. If anything fails, every node is left as it was.
+            Run this command on one of the nodes. All nodes must be standalone. On each other node, run `apus node token` to create a \
+            one-time join token.
 
-            WITNESS: an even number of nodes needs one to break a tie. `auto` takes the first shared disk that all nodes see, which must \
-            be empty. For an odd number it takes an empty disk of at most 1 GiB, if there is one.
+            The nodes are validated first, as with `apus validate`, unless they passed validation within the last 24 hours. If validation \
+            fails, you are asked whether to continue. If the cluster cannot be created, all nodes are left unchanged.
 
-            WHEN A CLUSTER WAS LOST: --from-backup gives the new one the machines that `apus cluster backup` has written down. Their disks are \
-            found again on their volumes, whatever the nodes are called and whichever LUNs the volumes have now. The machines are off \
-            afterwards. The former witness disk is taken again with --force.
+            WITNESS
+            A cluster with an even number of nodes needs a witness to break ties. `auto` selects the first shared disk that all nodes can \
+            access. That disk must be empty. With an odd number of nodes, `auto` selects an empty disk of at most 1 GiB, if one exists.
+
+            DISASTER RECOVERY
+            --from-backup restores the VMs from a file that `apus cluster backup` created. Apus finds their disks on the volumes, even if \
+            node names or LUN numbers have changed. The restored VMs are stopped. To reuse the previous witness disk, add --force.
 
             EXAMPLES
               apus cluster create prod --nodes n1,n2 --token $(ssh n2 apus node token)
-              apus cluster create prod --nodes n1,n2,n3 --token WORD --token WORD
-              apus cluster create prod --nodes n1,n2 --token WORD --witness disk:ID
+              apus cluster create prod --nodes n1,n2,n3 --token TOKEN --token TOKEN
+              apus cluster create prod --nodes n1,n2 --token TOKEN --witness disk:ID
               ssh n2 apus node token | apus cluster create prod --nodes n1,n2 --token -
-              apus cluster create prod --nodes n3,n4 --token WORD --force --from-backup prod.json
+              apus cluster create prod --nodes n3,n4 --token TOKEN --force --from-backup prod.json
             """)
-    @Argument(help: "How the cluster will be called.", transform: ClusterName.parse) var name: ClusterName
-    @Option(help: ArgumentHelp("Every node of it, this one included.", valueName: "n1,n2,..."), transform: parseNodeNames)
+    @Argument(help: "The name of the new cluster.", transform: ClusterName.parse) var name: ClusterName
+    @Option(help: ArgumentHelp("List all nodes of the cluster, including this node.", valueName: "n1,n2,..."), transform: parseNodeNames)
     var nodes: [NodeName] = []
     @Option(
         name: .customLong("token"),
         help: ArgumentHelp(
-            "What `apus node token` printed on another node; once for each. With - they are read from standard input, where no other user sees "
-                + "them.", valueName: "word"))
+            "Use this join token from `apus node token`. Repeat for each other node. Use - to read the tokens from standard input, "
+                + "which hides them from other users.", valueName: "token"))
     var tokens: [String] = []
-    @Option(help: ArgumentHelp("auto, disk:ID, share:PATH or none.", valueName: "witness"), transform: parseWitness)
+    @Option(help: ArgumentHelp("Select the witness: auto, disk:ID, share:PATH or none.", valueName: "witness"), transform: parseWitness)
     var witness = WitnessChoice.auto
-    @Flag(help: "Destroy what the witness disk carries.") var force = false
+    @Flag(help: "Overwrite existing data on the witness disk.") var force = false
     @Option(
-        help: ArgumentHelp("Give it the machines, users and settings of a cluster that is gone.", valueName: "file"), completion: .file())
+        help: ArgumentHelp("Restore VMs, users and settings from the backup of a lost cluster.", valueName: "file"), completion: .file())
     var fromBackup: String?
     @OptionGroup var former: FormerClusterOptions
     @OptionGroup var prior: PriorValidationOptions
     @OptionGroup var connection: ConnectionOptions
 
     func validate() throws {
-        if fromBackup == nil, former.formerNodesAreOff { throw ValidationError("--former-nodes-are-off goes with --from-backup.") }
+        if fromBackup == nil, former.formerNodesAreOff { throw ValidationError("--former-nodes-are-off requires --from-backup.") }
         if fromBackup == "-", tokens.contains("-") {
-            throw ValidationError("Standard input is one thing: the tokens or the backup. Give the other one by its name.")
+            throw ValidationError("--token and --from-backup cannot both read from standard input.")
         }
     }
 
@@ -85,7 +88,7 @@ struct CreateCluster: RemoteCommand {
 
 struct ClusterStatus: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "status", abstract: "How the cluster is, as this node sees it.",
+        commandName: "status", abstract: "Show the cluster status as seen from this node.",
         discussion: """
             EXAMPLE
               apus cluster status
@@ -112,30 +115,32 @@ struct ClusterStatus: RemoteCommand {
 
 struct DestroyCluster: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "destroy", abstract: "End the cluster: every node belongs to none afterwards.",
+        commandName: "destroy", abstract: "Destroy the cluster and make all of its nodes standalone.",
         discussion: """
-            Refused while machines run. Volumes and what is on them stay; the witness disk is made empty. Asks first, as \
-            `apus vm delete` does. A node that does not answer is left out only with --force; it has to be made a free one by itself later.
+            Stop all VMs first. The volumes and their data are kept. The witness disk is erased. The command asks for confirmation. If a \
+            node is unreachable, use --force to skip it, and later run the command with --local on that node.
 
-            With --local only this node is made a free one: one that was evicted, or that was left over by a cluster that is gone.
+            With --local, only this node becomes standalone. Use it on an evicted node, or on a node whose cluster no longer exists.
 
             EXAMPLES
               apus cluster destroy prod
               apus cluster destroy --local
               apus cluster destroy --local --force
             """)
-    @Argument(help: "The cluster's name.", transform: ClusterName.parse) var name: ClusterName?
-    @Flag(help: "Only make this node a free one.") var local = false
-    @Flag(help: "Although a node does not answer; with --local: although this one was not evicted.") var force = false
-    @Flag(help: "Do not ask.") var yes = false
+    @Argument(help: "The name of the cluster.", transform: ClusterName.parse) var name: ClusterName?
+    @Flag(help: "Make only this node standalone.") var local = false
+    @Flag(help: "Continue even if a node is unreachable. With --local, continue even if this node was not evicted.") var force = false
+    @Flag(help: "Do not ask for confirmation.") var yes = false
     @OptionGroup var connection: ConnectionOptions
 
     func validate() throws {
-        if name == nil, !local { throw ValidationError("Give the name of the cluster, or --local to make only this node a free one.") }
+        if name == nil, !local { throw ValidationError("Specify the cluster name, or use --local to make only this node standalone.") }
     }
 
     func run(asking client: NodeClient) async throws {
-        let what = local ? "Make this node a free one; it forgets its cluster" : "End the cluster \(name.map { "\($0)" } ?? "")"
+        let what =
+            local
+            ? "Delete the cluster configuration from this node and make it standalone" : "Destroy cluster \(name.map { "\($0)" } ?? "")"
         if !yes { try Question(text: "\(what)?", refusal: "Nothing was changed.").confirm() }
         let request = DestroyClusterRequest(name: name, localOnly: local, force: force)
         try await follow(try await client.destroyCluster(request), asking: client)
@@ -148,7 +153,7 @@ func parseNodeNames(_ text: String) throws -> [NodeName] {
 
 func parseWitness(_ text: String) throws -> WitnessChoice {
     guard let choice = WitnessChoice(text) else {
-        throw ValidationError("\"\(text)\" is no witness; write auto, none, disk:ID or share:/PATH.")
+        throw ValidationError("\"\(text)\" is not a valid witness. Use auto, none, disk:ID or share:/PATH.")
     }
     return choice
 }

@@ -6,7 +6,7 @@ import NodeClient
 
 struct ClusterQuorum: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "quorum", abstract: "Who has votes, who holds the witness, what may fail next; and how it is counted.",
+        commandName: "quorum", abstract: "Show or change the quorum and witness settings.",
         discussion: """
             EXAMPLES
               apus cluster quorum
@@ -16,9 +16,10 @@ struct ClusterQuorum: AsyncParsableCommand {
 
     struct Show: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Who has votes, who holds the witness, what may fail next.",
+            abstract: "Show the votes, the witness and the failures that the cluster can tolerate.",
             discussion: """
-                A partition of the cluster goes on only with more than half of the votes. The witness breaks a tie.
+                A cluster partition has quorum only if it has more than half of the votes. This prevents split-brain. The witness breaks \
+                ties.
 
                 EXAMPLE
                   apus cluster quorum
@@ -33,19 +34,21 @@ struct ClusterQuorum: AsyncParsableCommand {
 
     struct SetQuorum: RemoteCommand {
         static let configuration = CommandConfiguration(
-            commandName: "set", abstract: "Change how quorum is counted, while the cluster runs.",
+            commandName: "set", abstract: "Change the quorum settings while the cluster is running.",
             discussion: """
                 MODELS
-                  auto                          as the number of nodes asks for
-                  node-majority                 nodes alone; for an odd number of them
-                  node-and-disk-majority        for an even number; a disk breaks the tie
-                  node-and-file-share-majority  the same with a folder on a share
-                  disk-only                     the witness disk alone; for repairs
+                  auto                          select by the number of nodes
+                  node-majority                 only nodes vote (odd number of nodes)
+                  node-and-disk-majority        a disk breaks ties (even number of nodes)
+                  node-and-file-share-majority  a directory on a file share breaks ties
+                  disk-only                     only the witness disk votes (for repairs)
 
                 WITNESS
-                  auto, none, disk:ID (see `apus disk list`), share:/PATH. It is exchanged while the cluster runs: the new one is \
-                initialised, the old one loses its vote, then the new one gets it. Before work on the array, take the witness into \
-                maintenance: nobody touches the disk then, and its loss is no alarm.
+                Specify auto, none, disk:ID (see `apus disk list`) or share:/PATH. You can replace the witness while the cluster is \
+                running. Apus initializes the new witness, removes the vote of the old one, and then gives the vote to the new one.
+
+                Before you work on the storage array, turn on witness maintenance. The nodes then do not access the witness disk, and its \
+                loss raises no alert.
 
                 EXAMPLES
                   apus cluster quorum set --model auto
@@ -55,15 +58,17 @@ struct ClusterQuorum: AsyncParsableCommand {
                   apus cluster quorum set --isolation-limit 4min --token-timeout 3s
                 """)
         @Option(
-            help: ArgumentHelp("auto, or one of the models above.", valueName: "model"),
+            help: ArgumentHelp("Set the quorum model: auto, or one of the models above.", valueName: "model"),
             completion: .list(["auto"] + QuorumModel.allCases.map(\.rawValue)))
         var model: String?
-        @Option(help: ArgumentHelp("Another witness: auto, disk:ID, share:/PATH or none.", valueName: "witness"), transform: parseWitness)
+        @Option(
+            help: ArgumentHelp("Replace the witness: auto, disk:ID, share:/PATH or none.", valueName: "witness"), transform: parseWitness)
         var witness: WitnessChoice?
-        @Flag(help: "With --witness: destroy what the disk or folder carries.") var force = false
-        @Option(help: ArgumentHelp("on: the witness does not count, for work on the array. off: it counts again.", valueName: "on|off"))
+        @Flag(help: "With --witness, overwrite existing data on the disk or in the directory.") var force = false
+        @Option(help: ArgumentHelp("Suspend the witness vote during storage maintenance (on), or restore it (off).", valueName: "on|off"))
         var witnessMaintenance: String?
-        @Option(help: ArgumentHelp("on: votes follow the nodes that are up. off: every member keeps its vote.", valueName: "on|off"))
+        @Option(
+            help: ArgumentHelp("Adjust votes to the nodes that are up (on), or keep the vote of every node (off).", valueName: "on|off"))
         var dynamic: String?
         @Option(
             help: ArgumentHelp("Stop VMs that have been paused without quorum for this long. (default: never)", valueName: "time|never"),
@@ -71,7 +76,7 @@ struct ClusterQuorum: AsyncParsableCommand {
         var stopAfter: TimeLimit?
         @Option(
             help: ArgumentHelp(
-                "Fence a node that has been isolated for this long; 0 fences it at once. (default: none)", valueName: "time|none"),
+                "Fence a node that has been isolated for this long, or immediately with 0. (default: none)", valueName: "time|none"),
             transform: TimeLimit.init(parsing:))
         var isolationLimit: TimeLimit?
         @Option(
@@ -81,28 +86,28 @@ struct ClusterQuorum: AsyncParsableCommand {
         var tokenTimeout: Int?
         @Option(help: ArgumentHelp("Use the migration network while the cluster network is down. (default: on)", valueName: "on|off"))
         var migrationFallback: String?
-        @Flag(help: "Do not ask.") var yes = false
+        @Flag(help: "Do not ask for confirmation.") var yes = false
         @OptionGroup var connection: ConnectionOptions
 
         func validate() throws {
             let settings: [Any?] = [model, dynamic, stopAfter, witnessMaintenance, isolationLimit, tokenTimeout, migrationFallback]
             guard witness != nil || settings.contains(where: { $0 != nil }) else {
                 throw ValidationError(
-                    "Say what to change: --model, --witness, --witness-maintenance, --dynamic, --stop-after, --isolation-limit, "
+                    "Specify a setting to change: --model, --witness, --witness-maintenance, --dynamic, --stop-after, --isolation-limit, "
                         + "--token-timeout or --migration-fallback.")
             }
             if witness != nil, settings.contains(where: { $0 != nil }) {
-                throw ValidationError("Change the witness alone, then the rest: exchanging it takes several steps.")
+                throw ValidationError("--witness cannot be combined with other settings. Replace the witness first, then change the rest.")
             }
-            if force, witness == nil { throw ValidationError("--force goes with --witness.") }
+            if force, witness == nil { throw ValidationError("--force requires --witness.") }
             if let model, model != "auto", QuorumModel(rawValue: model) == nil {
                 throw ValidationError(
-                    "\"\(model)\" is no model. Use auto, \(QuorumModel.allCases.map(\.rawValue).joined(separator: ", ")).")
+                    "\"\(model)\" is not a quorum model. Use auto, \(QuorumModel.allCases.map(\.rawValue).joined(separator: ", ")).")
             }
             for (option, value) in [
                 ("--dynamic", dynamic), ("--witness-maintenance", witnessMaintenance), ("--migration-fallback", migrationFallback),
             ] {
-                if let value, value != "on", value != "off" { throw ValidationError("\(option) takes on or off, not \"\(value)\".") }
+                if let value, value != "on", value != "off" { throw ValidationError("\(option) must be on or off, not \"\(value)\".") }
             }
         }
 
@@ -112,9 +117,9 @@ struct ClusterQuorum: AsyncParsableCommand {
             }
             if model == QuorumModel.diskOnly.rawValue, !yes {
                 let warning =
-                    "Disk Only: the cluster stops when the witness disk does, however many nodes are up, and one node is enough to run it."
+                    "With disk-only, the cluster stops if the witness disk fails, even if all nodes are up. A single node can have quorum."
                 Console.complain(warning)
-                try Question(text: "Let the witness disk alone decide?", refusal: "Nothing was changed.", warning: warning).confirm()
+                try Question(text: "Use only the witness disk for quorum?", refusal: "Nothing was changed.", warning: warning).confirm()
             }
             var request = SetQuorumRequest(
                 model: model.flatMap(QuorumModel.init), isModelAutomatic: model.map { $0 == "auto" }, isDynamic: dynamic.map { $0 == "on" },
@@ -132,34 +137,40 @@ struct ClusterQuorum: AsyncParsableCommand {
 
 struct StartCluster: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "start", abstract: "Make this partition go on although it has no majority.",
+        commandName: "start", abstract: "Force quorum on a partition that has no majority.",
         discussion: """
-            For the case that the other nodes will not come back soon. The nodes that this one sees become the majority. MAKE SURE THAT \
-            THE OTHERS RUN NOTHING: power them off, or they and this side may write to the same disks. What they changed in the \
-            configuration and this side has not heard of is lost; when they return, they give way. The history records who forced it and why.
+            Use this command only if the other nodes will not return soon. The nodes that this node can reach become the majority.
+
+            WARNING: Power off the other nodes first. Otherwise, both partitions can write to the same disks (split-brain).
+
+            Configuration changes that only the other nodes have are lost. When those nodes rejoin, they adopt the configuration of this \
+            partition. The event log records who forced quorum and why.
 
             EXAMPLE
-              apus cluster start --force-quorum --reason "n2 and n3 burnt" --yes
+              apus cluster start --force-quorum --reason "n2 and n3 destroyed by fire" --yes
             """)
-    @Flag(help: "Required: there is no other way to start a cluster without a majority.") var forceQuorum = false
-    @Option(help: "Why; for the history.") var reason: String
-    @Flag(help: "Do not ask.") var yes = false
+    @Flag(help: "Force quorum. This flag is required.") var forceQuorum = false
+    @Option(help: "Record this reason in the event log.") var reason: String
+    @Flag(help: "Do not ask for confirmation.") var yes = false
     @OptionGroup var connection: ConnectionOptions
 
     func validate() throws {
         guard forceQuorum else {
             throw ValidationError(
-                "A cluster starts by itself as soon as a majority of its votes is there. To go on without: --force-quorum.")
+                "A cluster starts automatically when a majority of its votes is present. To start without a majority, use --force-quorum.")
         }
     }
 
     func run(asking client: NodeClient) async throws {
         let before = try await client.clusterStatus()
-        guard !before.isOpen else { throw CommandFailure(message: "This partition has quorum; nothing has to be forced.") }
+        guard !before.isOpen else { throw CommandFailure(message: "This partition already has quorum. You do not need to force it.") }
         let warning = Self.warning(before)
         Console.complain(warning)
         // A script that forgot about it must not do this by accident.
-        if !yes { try Question(text: "Go on without them?", refusal: "Nothing was changed.", warning: warning).confirmExplicitly() }
+        if !yes {
+            try Question(text: "Force quorum without the unreachable nodes?", refusal: "Nothing was changed.", warning: warning)
+                .confirmExplicitly()
+        }
         let report = try await client.forceQuorum(ForceQuorumRequest(reason: reason))
         try show(report) { ClusterText.quorum(report) }
     }
@@ -168,18 +179,21 @@ struct StartCluster: RemoteCommand {
     static func warning(_ report: ClusterStatusReport) -> String {
         let missing = report.nodes.filter { !$0.isPresent }.map(\.name.rawValue).joined(separator: ", ")
         var lines = [
-            "Quorum is about to be forced as \(report.node) sees the cluster: \(report.votesPresent) of \(report.votesTotal) votes here, "
+            "You are about to force quorum on the partition of \(report.node): "
+                + "\(report.votesPresent) of \(report.votesTotal) votes present, "
                 + "\(report.votesNeeded) needed.",
-            "Absent: \(missing.isEmpty ? "no node" : missing). They must not run anything while you do this, and until they have joined again: "
-                + "power them off, or two sides may write to the same disks.",
+            "Unreachable nodes: \(missing.isEmpty ? "none" : missing). These nodes must not run any VMs until they have rejoined. "
+                + "Power them off, or both partitions can write to the same disks.",
         ]
         if let witness = report.witness {
-            let holder = witness.holder.map { "also from \($0), which held it last" } ?? "from whoever holds it"
+            let holder = witness.holder.map { "even from \($0), its last holder" } ?? "even if another node holds it"
             lines.append(
-                witness.problem.map { "The \(witness.description) cannot be used from here, so the configuration may be old: \($0)" }
-                    ?? "The \(witness.description) is taken over if it answers, \(holder).")
+                witness.problem.map {
+                    "The \(witness.description) is not usable from this node, so the configuration may be outdated: \($0)"
+                }
+                    ?? "If the \(witness.description) is reachable, this partition takes it over, \(holder).")
         }
-        lines.append("Changes of the configuration that only the others have are lost; they drop them when they return, and say so.")
+        lines.append("Configuration changes that only the other nodes have are lost. Those nodes discard and report them when they rejoin.")
         return lines.joined(separator: "\n")
     }
 }
@@ -193,26 +207,27 @@ enum ClusterText {
         return
             [
                 Table.list([
-                    ("Cluster", report.cluster), ("State", state(report)),
-                    ("Votes", votes(report)), ("Outlook", report.tolerance), ("", report.shortages.map(room)),
-                    ("Changes", report.configuration),
-                    ("Processors", processor.map { "\($0.level.name)\(features), on every node" }),
+                    ("Cluster", report.cluster), ("Quorum", state(report)),
+                    ("Votes", votes(report)), ("Tolerance", report.tolerance), ("Capacity", report.shortages.map(room)),
+                    ("Configuration", report.configuration),
+                    ("CPU", processor.map { "\($0.level.name)\(features), on every node" }),
                 ]), "", self.nodes(report),
             ].joined(separator: "\n") + warnings(report) + (report.isOpen ? "" : "\n\nSee troubleshooting.md: The cluster is closed.")
     }
 
     private static func state(_ report: ClusterStatusReport) -> String {
-        report.isOpen ? "running" : "no quorum, as \(report.node) sees it" + (report.isIsolated == true ? "; its VMs keep running" : "")
+        guard !report.isOpen else { return "OK" }
+        return "no quorum (as seen from \(report.node))" + (report.isIsolated == true ? ", but its VMs keep running" : "")
     }
 
     static func quorum(_ report: ClusterStatusReport) -> String {
         var pairs: [(String, String?)] = [
-            ("Model", "\(report.model)" + (report.isModelAutomatic ? ", as the number of nodes asks for" : ", chosen by the operator")),
-            ("Dynamic", report.isDynamic ? "on: votes follow the nodes that are up" : "off"), ("Votes", votes(report)),
-            ("Outlook", report.tolerance),
+            ("Model", "\(report.model)" + (report.isModelAutomatic ? " (selected automatically)" : " (set manually)")),
+            ("Dynamic", report.isDynamic ? "on (votes adjust to the nodes that are up)" : "off"), ("Votes", votes(report)),
+            ("Tolerance", report.tolerance),
         ]
         if let witness = report.witness {
-            let holder = witness.holder.map { "held by \($0)" } ?? "held by nobody"
+            let holder = witness.holder.map { "held by \($0)" } ?? "not held by any node"
             pairs.append(
                 (
                     "Witness",
@@ -222,12 +237,12 @@ enum ClusterText {
         }
         let stop = report.stopsPausedVMs == false ? "" : " and stopped after \(report.secondsUntilStop) s"
         if report.isIsolated == nil || report.isolationLimitSeconds == 0 {
-            pairs.append(("Without", "VMs are paused at once\(stop)"))
+            pairs.append(("On quorum loss", "VMs are paused immediately\(stop)"))
         } else {
-            pairs.append(("Without", "VMs keep running while their node reaches the volumes; otherwise they are paused\(stop)"))
+            pairs.append(("On quorum loss", "VMs keep running while their node can access the volumes. Otherwise, they are paused\(stop)"))
             pairs.append(("Isolation", report.isolationLimitSeconds.map { "a node is fenced after \($0) s" } ?? "no time limit"))
         }
-        pairs.append(("Token", report.tokenMilliseconds.map { "\($0) ms" }))
+        pairs.append(("Token timeout", report.tokenMilliseconds.map { "\($0) ms" }))
         pairs.append(("Fallback", report.usesMigrationNetwork.map { $0 ? "migration network" : "off" }))
         return Table.list(pairs) + "\n\n" + nodes(report) + warnings(report)
     }
@@ -235,15 +250,15 @@ enum ClusterText {
     /// What the loss of a node would leave down: the worst case with names, and how many there are.
     static func room(_ shortages: [NodeShortage]) -> String {
         guard let worst = shortages.max(by: { $0.count < $1.count }) else {
-            return "Whichever node is lost, the others have room for its machines."
+            return "If any one node fails, the other nodes have enough capacity for its VMs."
         }
         let names = worst.machines.prefix(3).map(\.rawValue).joined(separator: ", ")
         let more = worst.count > 3 ? " and \(worst.count - 3) more" : ""
         let others = shortages.filter { $0.node != worst.node }.map(\.node.rawValue)
         let list = others.prefix(3).joined(separator: ", ") + (others.count > 3 ? ", ..." : "")
-        let also = others.isEmpty ? "" : " The loss of \(list) costs machines, too."
+        let also = others.isEmpty ? "" : " A failure of \(list) would also leave VMs stopped."
         if let reason = worst.reason { return "If \(worst.node) fails, no other node can run \(names)\(more): \(reason)\(also)" }
-        return "If \(worst.node) is lost, no other node has room for \(names)\(more).\(also)"
+        return "If \(worst.node) fails, no other node has enough capacity for \(names)\(more).\(also)"
     }
 
     private static func votes(_ report: ClusterStatusReport) -> String {
@@ -251,7 +266,7 @@ enum ClusterText {
     }
 
     private static func nodes(_ report: ClusterStatusReport) -> String {
-        var table = Table(">ID", "NODE", "STATE", "SEEN", ">VOTES", ">MACHINES", "ROLE")
+        var table = Table(">ID", "NODE", "STATE", "REACHABLE", ">VOTES", ">VMS", "ROLE")
         for node in report.nodes {
             let roles = [node.isCoordinator ? "coordinator" : nil, report.witness?.holder == node.name ? "holds the witness" : nil]
             table.add(

@@ -6,34 +6,34 @@ import NodeClient
 
 struct EventsCommand: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "events", abstract: "What happened in the cluster, in one order for all nodes.",
+        commandName: "events", abstract: "Show the cluster event log.",
         discussion: """
-            Each event has a number that is the same on every node. With --follow, goes on printing until it is interrupted, or \
-            nobody reads it any more.
+            Events have the same IDs and the same order on every node. With --follow, the command prints new events until you interrupt it \
+            or its output is closed.
 
             EXAMPLES
               apus events
               apus events --follow
               apus events --note "Switch 2 is being replaced"
-              apus events notify                 who is told of them by webhook or mail
+              apus events notify                 list webhook and email receivers
               apus events --json | jq -r '.[] | select(.severity == "error") | .sentence'
             """,
         subcommands: [NotifyCommand.self])
-    @Flag(name: .shortAndLong, help: "Go on as events happen.") var follow = false
-    @Option(help: ArgumentHelp("Only those after this number.", valueName: "number")) var after: UInt64 = 0
-    @Option(help: ArgumentHelp("Write a line of your own into the history, for whoever reads it later.", valueName: "text"))
+    @Flag(name: .shortAndLong, help: "Print new events as they occur.") var follow = false
+    @Option(help: ArgumentHelp("Show only the events after this ID.", valueName: "number")) var after: UInt64 = 0
+    @Option(help: ArgumentHelp("Add a note to the event log.", valueName: "text"))
     var note: String?
     @OptionGroup var connection: ConnectionOptions
 
     func validate() throws {
-        if note != nil, follow || after > 0 { throw ValidationError("--note only writes; it does not go with --follow or --after.") }
+        if note != nil, follow || after > 0 { throw ValidationError("--note cannot be combined with --follow or --after.") }
     }
 
     func run(asking client: NodeClient) async throws {
         if let note {
             let request = NoteEventRequest(sentence: note)
             try await client.noteEvent(request)
-            return try show(request) { "It is in the history. See: apus events" }
+            return try show(request) { "The note was added to the event log. See: apus events" }
         }
         guard follow else {
             let events = try await client.events(after: after)
@@ -58,7 +58,7 @@ struct EventsCommand: RemoteCommand {
             table.add(
                 String(event.id), time(event), event.severity.rawValue, event.node.map { names[$0]?.rawValue ?? "\($0)" }, words(event))
         }
-        return table.text(none: after == 0 ? "Nothing has happened yet." : "Nothing has happened after event \(after).")
+        return table.text(none: after == 0 ? "The event log is empty." : "There are no events after event \(after).")
     }
 
     static func line(_ event: ClusterEvent, _ names: [NodeID: NodeName]) -> String {

@@ -5,57 +5,59 @@ import NodeClient
 
 struct ShutDownCluster: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "shutdown", abstract: "Shut down every machine, for hosts that all go off.",
+        commandName: "shutdown", abstract: "Shut down all VMs before you power off all hosts.",
         discussion: """
-            For work on the power supply, and for the script of a UPS. Guests are asked to shut down: those of a low priority first, those of a \
-            high one last. What still runs after four minutes is ended, as by a power cut. The hosts themselves stay on.
+            Use this command before power maintenance, or in a UPS shutdown script. Guests are shut down in order of priority, lowest \
+            first. VMs that are still running after four minutes are powered off. The hosts stay on.
 
-            As soon as a node is back its machines start again, those of a high priority first. It does no harm to order it twice, or on every host.
+            When a node is back up, its VMs start again, highest priority first. You can safely run the command twice, or on every host.
 
             EXAMPLES
               apus cluster shutdown
               SHUTDOWNCMD "apus cluster shutdown --yes; shutdown -h now"      in upsmon.conf of each host
             """)
-    @Flag(help: "Do not ask.") var yes = false
+    @Flag(help: "Do not ask for confirmation.") var yes = false
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        if !yes { try Question(text: "Shut down all machines of the cluster?", refusal: "Nothing was changed.").confirm() }
+        if !yes { try Question(text: "Shut down all VMs in the cluster?", refusal: "Nothing was changed.").confirm() }
         try await follow(try await client.shutDownCluster(), asking: client)
     }
 }
 
 struct UpdateCluster: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "update", abstract: "Give all hosts new packages, one after the other, while the machines run.",
+        commandName: "update", abstract: "Run a rolling update of all hosts while the VMs keep running.",
         discussion: """
-            Machines leave a host live, its packages are installed, it restarts if its kernel asks for that, and the machines come back. Then the \
-            next host. It stops at the first that does not come back well. A host that has nothing to install is left alone.
+            Apus updates one host at a time. It live-migrates the VMs to other nodes, installs the packages, reboots the host if its \
+            kernel requires it, and migrates the VMs back. The update stops at the first host that does not return healthy. Hosts with \
+            nothing to install are skipped.
 
-            The packages are those of the hosts' own sources (apt), or lie in a folder of the same name on every host. An older version than the \
-            installed one is refused.
+            Packages come from each host's apt sources, or from a directory that has the same path on every host. Downgrades are rejected.
 
-            With --release the hosts get the next release of Debian. Before anything leaves a host, it is looked at whether there is room, and whether \
-            anything would be lost. There is no way back to the release before. A power cut breaks nothing off.
+            With --release, the hosts are upgraded to the next Debian release. Before Apus drains a host, it checks that there is enough \
+            free space and that no manually installed or third-party package would be removed. You cannot return to the previous release. \
+            The upgrade continues after a power failure.
 
-            Ctrl-C ends the display, not the update.
+            Ctrl-C stops the progress display. The update continues.
 
             EXAMPLES
               apus cluster update
               apus cluster update --packages /srv/apus-0.3
-              apus cluster update --release trixie n1      first one host
+              apus cluster update --release trixie n1      upgrade one host first
               apus cluster update --cancel
             """)
-    @Option(help: ArgumentHelp("Install what lies here, on every host.", valueName: "folder")) var packages: String?
-    @Option(help: ArgumentHelp("Give the hosts this release of Debian, the one after theirs.", valueName: "codename")) var release: String?
-    @Argument(help: ArgumentHelp("Only these hosts.", valueName: "node"), transform: NodeName.parse) var nodes: [NodeName] = []
-    @Flag(help: "Update no further host. The one in hand stays paused.") var cancel = false
+    @Option(help: ArgumentHelp("Install the packages in this directory on every host.", valueName: "directory")) var packages: String?
+    @Option(help: ArgumentHelp("Upgrade to this Debian release, which must be the next one.", valueName: "codename")) var release: String?
+    @Argument(help: ArgumentHelp("The nodes to update. (default: all nodes)", valueName: "node"), transform: NodeName.parse) var nodes:
+        [NodeName] = []
+    @Flag(help: "Cancel the update. The node that is being updated stays paused.") var cancel = false
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
         if cancel {
             let status = try await client.cancelUpdate()
-            return try show(status) { "No further host is updated." }
+            return try show(status) { "The update was canceled. No more hosts will be updated." }
         }
         let first = try await client.updateCluster(
             UpdateClusterRequest(packages: packages, release: release, nodes: nodes.isEmpty ? nil : nodes))
@@ -82,6 +84,6 @@ struct UpdateCluster: RemoteCommand {
         }
         if connection.json { try Console.print(json: status) }
         if let problem = status.problem { throw CommandFailure(message: connection.json ? nil : problem) }
-        if !connection.json { Console.print("\(nodes.isEmpty ? "All hosts" : "These hosts") are up to date.") }
+        if !connection.json { Console.print("\(nodes.isEmpty ? "All hosts" : "The selected hosts") are up to date.") }
     }
 }

@@ -6,13 +6,15 @@ import NodeClient
 
 struct NotifyCommand: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "notify", abstract: "Who is told of events outside of the cluster: webhooks and mailboxes.",
+        commandName: "notify", abstract: "Configure event notifications by webhook or email.",
         discussion: """
-            A receiver is told of events as they happen, in order. The node that leads the cluster sends them, so every node needs a way \
-            to it. Without a name this shows all receivers, with a name alone one; a secret or password is never shown.
+            A receiver is a webhook or a set of email recipients. It is notified of events in order, as they occur. The cluster leader \
+            sends the notifications, so every node must be able to reach the receiver. Without a name, the command lists all receivers. \
+            With only a name, it shows that receiver. Secrets and passwords are never shown.
 
-            A webhook gets each event by POST, as JSON. Mail goes by the server that you name. Either takes the place of what the receiver \
-            had before; --severity alone changes only that. With --test every node sends a test now.
+            A webhook receives each event as JSON in a POST request. Email is sent through the SMTP server that you specify. --webhook and \
+            --mail-server replace all previous settings of the receiver. --severity alone changes only the severity. With --test, every \
+            node sends a test notification.
 
             EXAMPLES
               apus events notify
@@ -23,43 +25,43 @@ struct NotifyCommand: RemoteCommand {
               apus events notify admins --test
               apus events notify admins --remove
             """)
-    @Argument(help: "The receiver.", completion: Completions.receivers, transform: ReceiverName.parse) var name: ReceiverName?
-    @Option(help: "Tell only of events that are at least as severe: information, warning, error. (default: warning)")
+    @Argument(help: "The name of the receiver.", completion: Completions.receivers, transform: ReceiverName.parse) var name: ReceiverName?
+    @Option(help: "Set the minimum severity to send: information, warning or error. (default: warning)")
     var severity: ClusterEvent.Severity?
-    @Option(help: ArgumentHelp("Post events to this server.", valueName: "url")) var webhook: String?
+    @Option(help: ArgumentHelp("Post events to this URL.", valueName: "url")) var webhook: String?
     @Option(
-        help: ArgumentHelp("File with the secret that signs what is posted; - reads it from standard input.", valueName: "path"),
+        help: ArgumentHelp("Read the secret that signs webhook requests from this file, or - for standard input.", valueName: "path"),
         completion: .file())
     var secretFile: String?
-    @Option(help: ArgumentHelp("Send mail by this server; the port follows from the encryption unless given.", valueName: "host[:port]"))
+    @Option(help: ArgumentHelp("Send email through this SMTP server. The default port depends on --encryption.", valueName: "host[:port]"))
     var mailServer: String?
-    @Option(help: "starttls (port 587), tls from the first byte (465), or none (25). (default: starttls)")
+    @Option(help: "Set the SMTP encryption: starttls (port 587), tls (implicit TLS, port 465) or none (port 25). (default: starttls)")
     var encryption: MailSettings.Encryption?
-    @Option(help: ArgumentHelp("The sender of the mail.", valueName: "address")) var mailFrom: String?
-    @Option(help: ArgumentHelp("A recipient of the mail; once for each.", valueName: "address")) var mailTo: [String] = []
-    @Option(help: ArgumentHelp("The name by which the mail server knows the cluster.", valueName: "name")) var user: String?
-    @Option(help: ArgumentHelp("File with its password; - reads it from standard input.", valueName: "path"), completion: .file())
+    @Option(help: ArgumentHelp("Send email from this address.", valueName: "address")) var mailFrom: String?
+    @Option(help: ArgumentHelp("Send email to this address. Can be repeated.", valueName: "address")) var mailTo: [String] = []
+    @Option(help: ArgumentHelp("Authenticate to the SMTP server as this user.", valueName: "name")) var user: String?
+    @Option(help: ArgumentHelp("Read the SMTP password from this file, or - for standard input.", valueName: "path"), completion: .file())
     var passwordFile: String?
-    @Flag(help: "Tell the receiver nothing any more.") var remove = false
-    @Flag(help: "Have every node send a test, and show what the receiver says.") var test = false
+    @Flag(help: "Remove the receiver.") var remove = false
+    @Flag(help: "Send a test notification from every node and show the responses.") var test = false
     @OptionGroup var connection: ConnectionOptions
     @ParentCommand var events: EventsCommand
 
     func validate() throws {
         if events.follow || events.after > 0 || events.note != nil {
-            throw ValidationError("--follow, --after and --note do not go with notify.")
+            throw ValidationError("--follow, --after and --note cannot be used with notify.")
         }
         guard [webhook != nil, mailServer != nil, remove, test].count(where: { $0 }) <= 1 else {
-            throw ValidationError("Give one of --webhook, --mail-server, --remove and --test.")
+            throw ValidationError("Specify only one of --webhook, --mail-server, --remove and --test.")
         }
-        if severity != nil, remove || test { throw ValidationError("--severity does not go with --remove or --test.") }
-        if webhook == nil, secretFile != nil { throw ValidationError("--secret-file goes with --webhook.") }
+        if severity != nil, remove || test { throw ValidationError("--severity cannot be combined with --remove or --test.") }
+        if webhook == nil, secretFile != nil { throw ValidationError("--secret-file requires --webhook.") }
         if mailServer == nil, mailFrom != nil || !mailTo.isEmpty || encryption != nil || user != nil || passwordFile != nil {
-            throw ValidationError("--mail-from, --mail-to, --encryption, --user and --password-file go with --mail-server.")
+            throw ValidationError("--mail-from, --mail-to, --encryption, --user and --password-file require --mail-server.")
         }
         guard let name else {
             let isQuestion = webhook == nil && mailServer == nil && severity == nil && !remove && !test
-            if !isQuestion { throw ValidationError("Name the receiver, for instance: apus events notify ops --test") }
+            if !isQuestion { throw ValidationError("Specify the receiver, for example: apus events notify ops --test") }
             return
         }
         // Any text in the place of the password, which is not read yet.
@@ -74,8 +76,8 @@ struct NotifyCommand: RemoteCommand {
     private func channel(secret: Secret?) throws -> NotificationReceiver.Channel? {
         if let webhook { return .webhook(Webhook(url: webhook, secret: secret)) }
         guard let mailServer else { return nil }
-        guard let mailFrom, !mailTo.isEmpty else { throw ValidationError("--mail-server needs --mail-from and --mail-to.") }
-        guard (user == nil) == (passwordFile == nil) else { throw ValidationError("Give both --user and --password-file, or neither.") }
+        guard let mailFrom, !mailTo.isEmpty else { throw ValidationError("--mail-server requires --mail-from and --mail-to.") }
+        guard (user == nil) == (passwordFile == nil) else { throw ValidationError("Specify both --user and --password-file, or neither.") }
         let encryption = encryption ?? .starttls
         let (server, port) = try ConnectionOptions.parse(address: mailServer, usualPort: encryption.usualPort)
         return .mail(
@@ -92,7 +94,7 @@ struct NotifyCommand: RemoteCommand {
         let receivers: [ReceiverStatus]
         if remove {
             receivers = try await client.removeReceiver(name)
-            return try show(receivers) { "\(name) is told of nothing any more." }
+            return try show(receivers) { "Receiver \(name) was removed." }
         } else if let request = try await request(for: name, client) {
             receivers = try await client.setReceiver(request)
         } else {
@@ -100,7 +102,8 @@ struct NotifyCommand: RemoteCommand {
         }
         guard let receiver = receivers.first(where: { $0.receiver.name == name }) else { throw Self.unknown(name) }
         try show(receiver) {
-            NotificationText.receivers([receiver]) + (webhook ?? mailServer == nil ? "" : "\nTry it: apus events notify \(name) --test")
+            NotificationText.receivers([receiver])
+                + (webhook ?? mailServer == nil ? "" : "\nTo test it, run: apus events notify \(name) --test")
         }
     }
 
@@ -122,38 +125,38 @@ struct NotifyCommand: RemoteCommand {
         let failed = answers.filter { $0.answer == nil }.map(\.node.rawValue)
         guard failed.isEmpty else {
             throw CommandFailure(
-                message: "\(name) would not be told of events while \(failed.joined(separator: " or ")) leads the cluster.")
+                message: "\(name) would not receive notifications while \(failed.joined(separator: " or ")) leads the cluster.")
         }
     }
 
     private static func unknown(_ name: ReceiverName) -> CommandFailure {
-        CommandFailure(message: "There is no receiver \(name) yet. Set one up with --webhook or --mail-server; --help has examples.")
+        CommandFailure(message: "There is no receiver \(name). Create it with --webhook or --mail-server. See --help for examples.")
     }
 }
 
 enum NotificationText {
     static func receivers(_ receivers: [ReceiverStatus]) -> String {
-        var table = Table("RECEIVER", "LEAST SEVERITY", "TOLD BY", "SECRET", ">SENT UP TO", "PROBLEM")
+        var table = Table("RECEIVER", "MIN SEVERITY", "DESTINATION", "SECRET", ">LAST SENT", "PROBLEM")
         for status in receivers {
             table.add(
                 status.receiver.name.rawValue, status.receiver.leastSeverity.rawValue, place(of: status.receiver),
                 status.hasSecret ? "set" : nil, String(status.sentUpTo), status.problem)
         }
-        return table.text(none: "Nobody is told of events. Set up a receiver; `apus events notify --help` has examples.")
+        return table.text(none: "No notification receivers are configured. For examples, see: apus events notify --help")
     }
 
     private static func place(of receiver: NotificationReceiver) -> String {
         switch receiver.channel {
         case .webhook(let webhook): webhook.url
         case .mail(let settings):
-            "mail to \(settings.recipients.joined(separator: ", ")) by \(settings.server):\(settings.port) (\(settings.encryption.rawValue))"
+            "mail to \(settings.recipients.joined(separator: ", ")) via \(settings.server):\(settings.port) (\(settings.encryption.rawValue))"
         }
     }
 
     static func answers(_ answers: [ReceiverAnswer]) -> String {
-        var table = Table("SENT BY", "ANSWER", "PROBLEM")
+        var table = Table("SENT BY", "RESPONSE", "PROBLEM")
         for answer in answers { table.add(answer.node.rawValue, answer.answer, answer.problem) }
-        return table.text(none: "No node is up to send a test.")
+        return table.text(none: "No node is available to send a test notification.")
     }
 }
 

@@ -5,9 +5,10 @@ import NodeClient
 
 struct NetworkCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "network", abstract: "Networks for machines, described once for all nodes.",
+        commandName: "network", abstract: "Manage cluster-wide VM networks.",
         discussion: """
-            A network is a VLAN on an uplink of the hosts. Each node makes the bridge for it, and a machine's definition names it: \
+            A network is a VLAN on an uplink of the hosts. Each node creates the bridge for it. To connect a VM, specify the network in \
+            the VM definition: \
             networks: [{ name: lan, network: office }]
 
             EXAMPLES
@@ -35,20 +36,22 @@ extension RemoteCommand {
 
 struct AddNetwork: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "add", abstract: "Describe a network for machines.",
+        commandName: "add", abstract: "Add a VM network.",
         discussion: """
-            An uplink that carries addresses of a host is not touched before you order it there: apus node network --help
+            If the uplink has host IP addresses, Apus does not change it until you approve the change on that node. See: apus node network \
+            --help
 
             EXAMPLES
               apus network add office --uplink bond0 --vlan 20 --note "second floor"
               apus network add guests --uplink bond0 --vlan 30 --isolated
-              apus network add test                  for machines that stay on one node
+              apus network add test                  for VMs that stay on one node
             """)
-    @Argument(help: "The network's name.", transform: NetworkName.parse) var name: NetworkName
-    @Option(help: ArgumentHelp("The interface by which it leaves the hosts, the same on all.", valueName: "interface")) var uplink: String?
-    @Option(help: "Its tag there. (default: what comes without one)") var vlan: Int?
-    @Flag(help: "Its guests cannot speak to each other.") var isolated = false
-    @Option(help: ArgumentHelp("What it is for.", valueName: "text")) var note: String?
+    @Argument(help: "The name of the new network.", transform: NetworkName.parse) var name: NetworkName
+    @Option(help: ArgumentHelp("Use this host interface as the uplink. It must have the same name on all nodes.", valueName: "interface"))
+    var uplink: String?
+    @Option(help: "Set the VLAN ID on the uplink. (default: untagged)") var vlan: Int?
+    @Flag(help: "Block traffic between the VMs on this network.") var isolated = false
+    @Option(help: ArgumentHelp("Set a description.", valueName: "text")) var note: String?
     @OptionGroup var connection: ConnectionOptions
 
     private var network: ClusterNetwork {
@@ -59,7 +62,7 @@ struct AddNetwork: RemoteCommand {
 
     func run(asking client: NodeClient) async throws {
         if let other = try await client.networks().first(where: { $0.network.name == name })?.network, other != network {
-            throw CommandFailure(message: "There is a network \(name) already, \(other.place). Change it with: apus network set \(name)")
+            throw CommandFailure(message: "Network \(name) already exists (\(other.place)). To change it, run: apus network set \(name)")
         }
         try await set(network, client)
     }
@@ -67,24 +70,28 @@ struct AddNetwork: RemoteCommand {
 
 struct SetNetwork: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "set", abstract: "Change a network. Its machines follow while they run.",
+        commandName: "set", abstract: "Change a network. The change also applies to running VMs.",
         discussion: """
             EXAMPLES
               apus network set office --vlan 21
               apus network set office --vlan none --no-isolated --note none
             """)
     @Argument(help: "The network.", completion: Completions.networks, transform: NetworkName.parse) var name: NetworkName
-    @Option(help: ArgumentHelp("The interface by which it leaves the hosts, or none.", valueName: "interface")) var uplink: String?
-    @Option(help: "Its tag there, or none.") var vlan: String?
-    @Flag(inversion: .prefixedNo, help: "Whether its guests are kept from each other.") var isolated: Bool?
-    @Option(help: ArgumentHelp("What it is for, or none.", valueName: "text")) var note: String?
+    @Option(help: ArgumentHelp("Set the uplink interface, or none.", valueName: "interface")) var uplink: String?
+    @Option(help: "Set the VLAN ID, or none for untagged.") var vlan: String?
+    @Flag(inversion: .prefixedNo, help: "Block or allow traffic between the VMs on this network.") var isolated: Bool?
+    @Option(help: ArgumentHelp("Set the description, or none.", valueName: "text")) var note: String?
     @OptionGroup var connection: ConnectionOptions
 
     private func value(_ text: String) -> String? { text.lowercased() == "none" ? nil : text }
 
     func validate() throws {
-        guard uplink != nil || vlan != nil || isolated != nil || note != nil else { throw ValidationError("Say what is to change.") }
-        if let tag = vlan.flatMap(value), Int(tag) == nil { throw ValidationError("\"\(tag)\" is no VLAN; write 20, or none.") }
+        guard uplink != nil || vlan != nil || isolated != nil || note != nil else {
+            throw ValidationError("Specify a setting to change: --uplink, --vlan, --isolated or --note.")
+        }
+        if let tag = vlan.flatMap(value), Int(tag) == nil {
+            throw ValidationError("\"\(tag)\" is not a VLAN ID. Use a number such as 20, or none.")
+        }
     }
 
     func run(asking client: NodeClient) async throws {
@@ -99,7 +106,7 @@ struct SetNetwork: RemoteCommand {
 
 struct ListNetworks: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list", abstract: "The networks, and which nodes reach them.",
+        commandName: "list", abstract: "List the networks and the nodes on which they are available.",
         discussion: """
             EXAMPLE
               apus network list
@@ -114,7 +121,7 @@ struct ListNetworks: RemoteCommand {
 
 struct ShowNetwork: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "show", abstract: "A network, with its machines and what each node has of it.",
+        commandName: "show", abstract: "Show a network, its VMs and its status on each node.",
         discussion: """
             EXAMPLE
               apus network show office
@@ -130,7 +137,7 @@ struct ShowNetwork: RemoteCommand {
 
 struct RemoveNetwork: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "remove", abstract: "Remove a network that no machine has.",
+        commandName: "remove", abstract: "Remove a network that no VM uses.",
         discussion: """
             EXAMPLE
               apus network remove office
@@ -140,32 +147,34 @@ struct RemoveNetwork: RemoteCommand {
 
     func run(asking client: NodeClient) async throws {
         let all = try await client.removeNetwork(name)
-        try show(all) { "\(name) is removed." }
+        try show(all) { "Network \(name) was removed." }
     }
 }
 
 struct NodeNetwork: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "network", abstract: "What this node does to its host for the networks of the cluster.",
+        commandName: "network", abstract: "Preview or apply this host's bridge configuration for the VM networks.",
         discussion: """
-            A node makes bridges by itself, except on an uplink that carries addresses of its host. --take orders that: the bridge gets the addresses \
-            and routes, and gives them back when the other nodes and the disks are not reached within 30 seconds. What has worked once is done again \
-            whenever the host starts; the host's own settings stay as they are.
+            A node creates bridges automatically, except on an uplink that has host IP addresses. Use --take to bridge such an uplink. \
+            Apus moves the addresses and routes to the bridge, and rolls back if it cannot reach the other nodes and the shared disks \
+            within 30 seconds. After a successful change, Apus applies it again at every boot. The host's own network configuration is not \
+            modified.
 
             EXAMPLES
               apus node network --plan
               apus node network --plan --take bond0
               apus node network --take bond0
             """)
-    @Flag(help: "Only show what would change.") var plan = false
-    @Option(help: ArgumentHelp("Put this uplink into a bridge, with the host's addresses.", valueName: "interface")) var take: String?
+    @Flag(help: "Show the changes without applying them.") var plan = false
+    @Option(help: ArgumentHelp("Add this uplink to a bridge and move the host's addresses to the bridge.", valueName: "interface"))
+    var take: String?
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
         let report = try await client.changeHostNetwork(HostNetworkRequest(take: take, isPlan: plan))
         try show(report) {
             let steps = report.steps.map { "  \($0)\n" }.joined()
-            let head = steps.isEmpty ? "\(report.node) has nothing to change.\n" : "\(report.node) \(plan ? "would run" : "ran"):\n\(steps)"
+            let head = steps.isEmpty ? "\(report.node) needs no changes.\n" : "\(report.node) \(plan ? "would run" : "ran"):\n\(steps)"
             return head + "\n" + NetworkText.reach(report.networks, of: "NETWORK")
         }
     }

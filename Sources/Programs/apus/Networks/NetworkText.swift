@@ -2,17 +2,17 @@ import ClusterAPI
 import ClusterModel
 
 enum NetworkText {
-    private static let none = "The cluster has no networks. Make one: apus network add --help"
+    private static let none = "The cluster has no networks. To add one, see: apus network add --help"
 
     static func networks(_ all: [NetworkStatus]) -> String {
-        var table = Table("NETWORK", "UPLINK", "VLAN", "ISOLATED", "MACHINES", "NODES", "NOTE")
+        var table = Table("NETWORK", "UPLINK", "VLAN", "ISOLATED", "VMS", "NODES", "NOTE")
         for status in all {
             let (network, missing) = (
                 status.network, status.nodes.filter { $0.value.bridge == nil || $0.value.isUnlinked == true }.keys.sorted()
             )
             table.add(
                 network.name.rawValue, network.uplink, network.vlan.map(String.init), network.isIsolated == true ? "yes" : nil,
-                "\(status.machines.count)", missing.isEmpty ? "all" : "not \(missing.joined(separator: ", "))", network.note)
+                "\(status.machines.count)", missing.isEmpty ? "all" : "all except \(missing.joined(separator: ", "))", network.note)
         }
         return table.text(none: none)
     }
@@ -20,20 +20,20 @@ enum NetworkText {
     static func network(_ status: NetworkStatus) -> String {
         let network = status.network
         let facts = Table.list([
-            ("Network", network.name.rawValue), ("Is", network.place), ("Isolated", network.isIsolated == true ? "yes" : nil),
+            ("Network", network.name.rawValue), ("Connection", network.place), ("Isolated", network.isIsolated == true ? "yes" : nil),
             ("Note", network.note),
-            ("Machines", status.machines.isEmpty ? "none" : status.machines.map(\.rawValue).joined(separator: ", ")),
+            ("VMs", status.machines.isEmpty ? "none" : status.machines.map(\.rawValue).joined(separator: ", ")),
         ])
         return facts + "\n\n" + reach(status.nodes, of: "NODE")
     }
 
     /// - Parameter subject: What its keys are.
     static func reach(_ all: [String: NetworkReach], of subject: String) -> String {
-        var table = Table(subject, "BRIDGE", "CARRIES", "PROBLEM")
+        var table = Table(subject, "BRIDGE", "TRAFFIC", "PROBLEM")
         for (name, reach) in all.sorted(by: { $0.key < $1.key }) {
             table.add(
                 name, reach.bridge, reach.bytesPerSecond.map { "\($0 * 8 / 1_000) kbit/s" },
-                reach.problem ?? (reach.isUnlinked == true ? "Its uplink has no link." : nil))
+                reach.problem ?? (reach.isUnlinked == true ? "The uplink is down." : nil))
         }
         return table.text(none: none)
     }

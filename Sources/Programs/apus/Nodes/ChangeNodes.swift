@@ -5,11 +5,11 @@ import NodeClient
 
 struct NodeToken: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "token", abstract: "Print a one-time word that lets another node take this one into a cluster.",
+        commandName: "token", abstract: "Create a one-time join token for adding this node to a cluster.",
         discussion: """
-            Run it as root on the node that shall join. The word tells where the node is and what it will show there, and proves that \
-            whoever has it saw this terminal; carry it over a way that you trust. It can be used once, and is void after an hour, or \
-            when the node service is restarted.
+            Run this command as root on the node that you want to add. The token contains the node's address and identity, and authorizes \
+            its holder to add the node. Transfer it over a secure channel. The token can be used once. It expires after one hour by \
+            default, or when the node service restarts.
 
             EXAMPLES
               apus node token
@@ -17,7 +17,8 @@ struct NodeToken: RemoteCommand {
               apus cluster create prod --nodes n1,n2 --token $(ssh n2 apus node token)
             """)
     @Option(
-        name: .customLong("valid"), help: ArgumentHelp("How long it may be used: 1m to 24h.", valueName: "time"), transform: parseLifetime)
+        name: .customLong("valid"), help: ArgumentHelp("Set the lifetime of the token, from 1m to 24h.", valueName: "time"),
+        transform: parseLifetime)
     var lifetime = 3_600
     @OptionGroup var connection: ConnectionOptions
 
@@ -27,7 +28,7 @@ struct NodeToken: RemoteCommand {
         try show(reply) { reply.token }
         if !connection.json {
             Console.progress(
-                "Lets \(reply.node) at \(reply.address):\(reply.port) be taken into a cluster once, until \(APICoding.text(of: reply.expires)).\n"
+                "One-time join token for \(reply.node) (\(reply.address):\(reply.port)), valid until \(APICoding.text(of: reply.expires)).\n"
             )
         }
     }
@@ -35,25 +36,30 @@ struct NodeToken: RemoteCommand {
 
 struct AddNode: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "add", abstract: "Take another node into the cluster.",
+        commandName: "add", abstract: "Add a node to the cluster.", usage: "apus node add <token> [<options>]",
         discussion: """
-            Asked at any member. The node gets its certificates and the configuration, and its vote once it holds all of it. A node that \
-            cannot be added stays as it was. It is validated together with the members first, as `apus validate` does, unless that was \
-            done within the last day and nothing failed.
+            Run this command on any cluster node. The new node receives its certificates and the cluster configuration, and gets a vote \
+            when it has the complete configuration. If the node cannot be added, it is left unchanged.
+
+            The new node is first validated together with the cluster nodes, as with `apus validate`, unless they passed validation within \
+            the last 24 hours.
 
             EXAMPLES
-              apus node add WORD
-              ssh n3 apus node token | apus node add -      no other user of this host sees the word
+              apus node add TOKEN
+              ssh n3 apus node token | apus node add -      hide the token from other users
             """)
-    @Argument(help: ArgumentHelp("What `apus node token` printed on the node; - reads it from standard input.", valueName: "word"))
-    var token: String
+    @Argument(help: "The join token from `apus node token` on the new node, or - for standard input.") var token: String?
     @OptionGroup var prior: PriorValidationOptions
     @OptionGroup var connection: ConnectionOptions
 
+    func validate() throws {
+        if token == nil { throw ValidationError("Specify a join token. To create one, run this command on the new node: apus node token") }
+    }
+
     func run(asking client: NodeClient) async throws {
-        let words = try TokenWords.read([token])
+        let words = try TokenWords.read(self.token.map { [$0] } ?? [])
         guard words.count == 1, let token = words.first else {
-            throw ValidationError("Nodes are added one after the other; there are \(words.count) words on standard input.")
+            throw ValidationError("You can add only one node at a time, but standard input contains \(words.count) join tokens.")
         }
         let validation = try await prior.validate([token], asking: client, isQuiet: connection.json)
         try await follow(try await client.addNode(AddNodeRequest(token: token, validation: validation)), asking: client)
@@ -64,17 +70,18 @@ struct EvictNode: RemoteCommand {
     static let configuration = CommandConfiguration(
         commandName: "evict", abstract: "Stop a node and remove it from the cluster.",
         discussion: """
-            Asked at another member. The node must run no machines; move them first. It belongs to no cluster afterwards.
+            Run this command on another cluster node. Migrate all VMs off the node first. The evicted node becomes standalone.
 
-            A node that does not answer is removed only with --force. First make sure that it is off: nothing here can stop what it may \
-            still be writing. One that is seen to live is not removed. When it comes back it is refused, and says so.
+            To evict an unreachable node, use --force. Make sure that the node is powered off first, because eviction cannot stop it from \
+            writing to the shared disks. A node that shows signs of life is not evicted. If an evicted node returns, the cluster rejects \
+            it, and the node reports that it was evicted.
 
             EXAMPLES
               apus node evict n3
               apus node evict n3 --force
             """)
     @Argument(help: "The node.", completion: Completions.nodes, transform: NodeName.parse) var node: NodeName
-    @Flag(help: "Remove it although it does not answer. Make sure that it is off.") var force = false
+    @Flag(help: "Evict the node even if it is unreachable. Make sure that it is powered off.") var force = false
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
@@ -84,19 +91,20 @@ struct EvictNode: RemoteCommand {
 
 struct StopNode: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "stop", abstract: "Stop a member; it stays one, also after a reboot, until it is started.",
+        commandName: "stop", abstract: "Stop a cluster node until you start it again.",
         discussion: """
-            The node must run no machines; move them first. It hands its vote to the others before it goes, and stays if they could not go \
-            on without it.
+            The node remains a cluster member and stays stopped after a reboot. Migrate all VMs off the node first. The node gives up its \
+            vote before it stops. It does not stop if the other nodes would lose quorum.
 
-            With --force its machines are stopped, and it stops in any case. The others pause their machines if they have no quorum then.
+            With --force, the node stops its VMs and then stops in any case. If the other nodes lose quorum as a result, they pause their \
+            VMs.
 
             EXAMPLES
               apus node stop n2
               apus node stop n2 --force
             """)
     @Argument(help: "The node.", completion: Completions.nodes, transform: NodeName.parse) var node: NodeName
-    @Flag(help: "Stop its machines first, and stop also when the others lose quorum.") var force = false
+    @Flag(help: "Stop the node's VMs first, and stop the node even if the other nodes lose quorum.") var force = false
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
@@ -106,7 +114,7 @@ struct StopNode: RemoteCommand {
 
 struct StartNode: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "start", abstract: "Start a member that was stopped.",
+        commandName: "start", abstract: "Start a stopped cluster node.",
         discussion: """
             EXAMPLE
               apus node start n2
@@ -125,7 +133,7 @@ func parseLifetime(_ text: String) throws -> Int {
     let unit = text.last.flatMap { units[$0] }
     let digits = unit == nil ? text[...] : text.dropLast()
     guard digits.utf8.count <= 6, let number = Int(digits), case let seconds = number * (unit ?? 1), (60...86_400).contains(seconds) else {
-        throw ValidationError("\"\(text)\" is no time a token may last; write 1m to 24h.")
+        throw ValidationError("\"\(text)\" is not a valid token lifetime. Use a value from 1m to 24h.")
     }
     return seconds
 }

@@ -7,8 +7,9 @@ struct FenceNode: RemoteCommand {
     static let configuration = CommandConfiguration(
         commandName: "fence", abstract: "Fence an isolated node, so that its VMs restart on other nodes.",
         discussion: """
-            An isolated node reaches the volumes but not the cluster, and keeps its VMs running. Fencing stops them like a power cut. Use it \
-            if you cannot repair the cluster network soon and need to manage those VMs. Run it on a node that has quorum.
+            An isolated node can access the volumes but cannot reach the cluster, and keeps its VMs running. Fencing stops those VMs as a \
+            power failure would. Use this command if you cannot repair the cluster network soon and need to manage the VMs. Run it on a \
+            node that has quorum.
 
             EXAMPLE
               apus node fence n2

@@ -6,23 +6,23 @@ import NodeClient
 
 struct LoadCommand: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "load", abstract: "How busy nodes and machines are, now and over days.",
+        commandName: "load", abstract: "Show current and historical resource usage of nodes, VMs and volumes.",
         discussion: """
-            Every node keeps what it measures for two months: means of five minutes for two days, and of an hour before that. Without a name it shows \
-            what is busy now, and which volumes, or the memory of the hosts, will be full at their present pace.
+            Each node keeps its measurements for two months: five-minute averages for the last two days, and hourly averages before that. \
+            Without a name, the command shows the current usage and forecasts when volumes or host memory will be full.
 
             EXAMPLES
               apus load
-              apus load web1                   the last day of a machine
-              apus load csv1 --hours 1440      two months of a volume
+              apus load web1                   show the last 24 hours of a VM
+              apus load csv1 --hours 1440      show two months of a volume
               apus load n1 --hours 6 --json
             """)
-    @Argument(help: "A machine, a node or a volume.") var name: String?
-    @Option(help: "So many hours back, at most 1440.") var hours = 24
+    @Argument(help: "The name of a VM, node or volume.") var name: String?
+    @Option(help: "Show this many hours of history, up to 1440.") var hours = 24
     @OptionGroup var connection: ConnectionOptions
 
     func validate() throws {
-        guard (1...1_440).contains(hours) else { throw ValidationError("--hours goes from 1 to 1440.") }
+        guard (1...1_440).contains(hours) else { throw ValidationError("--hours must be from 1 to 1440.") }
     }
 
     /// What is shown without a name.
@@ -49,7 +49,7 @@ struct LoadCommand: RemoteCommand {
         for disk in try await client.disks() {
             if case .clusterSharedVolume(let id, name) = disk.content { return id.uuidString }
         }
-        throw CommandFailure(message: "There is no machine, node or volume \(name).")
+        throw CommandFailure(message: "There is no VM, node or volume named \(name).")
     }
 
     private static func text(_ present: Present) -> String {
@@ -64,10 +64,10 @@ struct LoadCommand: RemoteCommand {
             }
         }
         let full = present.capacity.map { warning in
-            "\(warning.volume.map { "The volume \($0)" } ?? "The memory of the hosts") is full about "
-                + "\(warning.fullAt.formatted(.iso8601.year().month().day())) at this pace."
+            "\(warning.volume.map { "Volume \($0)" } ?? "Host memory") will be full around "
+                + "\(warning.fullAt.formatted(.iso8601.year().month().day())) at the current growth rate."
         }
-        return ([table.text(none: "No node says how busy it is.")] + full).joined(separator: "\n")
+        return ([table.text(none: "No node reported its resource usage.")] + full).joined(separator: "\n")
     }
 
     /// Two dozen lines, whatever the time.
@@ -84,8 +84,8 @@ struct LoadCommand: RemoteCommand {
                     return known.isEmpty ? nil : text(known.reduce(0, +) / Double(known.count), of: curve.figure)
                 }
         }
-        guard rows.contains(where: { $0.dropFirst().contains { $0 != nil } }) else { return "Nothing was measured then." }
-        let titles = history.curves.map { ">" + $0.figure.rawValue.uppercased() }
+        guard rows.contains(where: { $0.dropFirst().contains { $0 != nil } }) else { return "There are no measurements for this period." }
+        let titles = history.curves.map { $0.figure == .room ? ">USED" : ">" + $0.figure.rawValue.uppercased() }
         return Table.text(["FROM"] + titles, rows)
     }
 

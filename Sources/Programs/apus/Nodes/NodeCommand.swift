@@ -4,14 +4,14 @@ import NodeClient
 
 struct NodeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "node", abstract: "The hosts of the cluster.",
+        commandName: "node", abstract: "Manage the nodes of the cluster.",
         discussion: """
             EXAMPLES
-              apus node setup                    on a host that is no node yet
+              apus node setup                    set up this host as a node
               apus node list
-              apus node token                    on a node that shall join: prints the word that lets it in
-              apus node add WORD                 on a member: takes that node in
-              apus node pause n1 --drain         before work on the host: its machines leave it
+              apus node token                    on the new node: create a join token
+              apus node add TOKEN                on a cluster node: add the new node
+              apus node pause n1 --drain         migrate all VMs off n1 for maintenance
               apus node resume n1
               apus node evict n3
             """,
@@ -23,10 +23,10 @@ struct NodeCommand: AsyncParsableCommand {
 
     struct List: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Every node, whether it answers, and what it has to offer.",
+            abstract: "List the nodes with their state and resources.",
             discussion: """
-                ACCELERATION is found by starting a tiny guest on the node: kvm runs guests at the speed of the host, tcg \
-                translates them and is many times slower. The coordinator is the node that allocates disk space.
+                Apus detects ACCELERATION by starting a small test guest on the node. kvm runs guests at native speed. tcg emulates the \
+                CPU and is many times slower. The coordinator is the node that allocates disk space.
 
                 EXAMPLES
                   apus node list
@@ -40,11 +40,12 @@ struct NodeCommand: AsyncParsableCommand {
         }
 
         static func text(_ nodes: [NodeStatus]) -> String {
-            var table = Table("NAME", "ADDRESS", "STATE", ">MEMORY", ">FREE", ">PROMISED", ">MACHINES", "ACCELERATION", "QEMU", "ROLE")
+            var table = Table("NAME", "ADDRESS", "STATE", ">MEMORY", ">FREE", ">COMMITTED", ">VMS", "ACCELERATION", "QEMU", "ROLE")
             for node in nodes {
                 let facts = node.facts
                 table.add(
-                    node.name.rawValue, node.address, facts == nil && node.state != .isolated ? "no answer" : node.state?.rawValue ?? "up",
+                    node.name.rawValue, node.address,
+                    facts == nil && node.state != .isolated ? "unreachable" : node.state?.rawValue ?? "up",
                     facts.map { Units.mebibytes($0.memoryTotalMiB) }, facts.map { Units.mebibytes($0.memoryAvailableMiB) },
                     facts?.memoryPromisedMiB.map { Units.mebibytes($0) },
                     facts.map { String($0.machinesRunning) },
@@ -61,10 +62,10 @@ struct NodeCommand: AsyncParsableCommand {
                 }
             }
             let quarantined = nodes.filter { $0.state == .quarantined }.map {
-                "\($0.name): It was lost three times within an hour, and gets no machines until you agree: apus node resume \($0.name)"
+                "\($0.name): Quarantined after three failures within an hour. To let it run VMs again, run: apus node resume \($0.name)"
             }
             let isolated = nodes.filter { $0.state == .isolated }.map {
-                "\($0.name): It is cut off from the cluster, and its VMs keep running. See: apus cluster status"
+                "\($0.name): Isolated from the cluster. Its VMs keep running. See: apus cluster status"
             }
             return ([table.text(none: "No node is configured.")] + isolated + quarantined + slow + problems).joined(separator: "\n")
         }

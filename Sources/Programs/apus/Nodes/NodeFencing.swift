@@ -6,45 +6,46 @@ import NodeClient
 
 struct NodeFencing: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "fencing", abstract: "What switches a node off when it is lost: its fence device.",
+        commandName: "fencing", abstract: "Show, configure or test the fence device of a node.",
         discussion: """
-            A lost node must be proven unable to write before its machines start elsewhere. Where the reservations of the volumes do not \
-            prove it, the others switch the node off at its management board, a power switch or a hypervisor. The programs that do so are \
-            Debian's fence agents; all other nodes need the one that is named here. `fence_ipmilan -o metadata` tells its options.
+            A failed node must be fenced before its VMs restart on other nodes. If persistent reservations cannot confirm that the node \
+            has stopped writing, the other nodes power it off through its fence device: a BMC, a power switch or a hypervisor. Apus uses \
+            Debian's fence agents. Install the agent on all other nodes. To list the options of an agent, run it as in `fence_ipmilan -o \
+            metadata`.
 
-            A device takes the place of the one before, with all its options. Without options of its own this shows what is set; a \
-            password is never shown. With --test the other nodes ask the device whether the node has power; nothing is switched.
+            --agent replaces the previous device and all of its options. Without options, the command shows the current settings. The \
+            password is never shown. With --test, the other nodes query the power state from the device without changing it.
 
             EXAMPLES
               apus node fencing n2 --agent fence_ipmilan --option ip=192.0.2.7 --option lanplus=1 --option username=apus --password-file -
               apus node fencing n2 --test
               apus node fencing n2 --remove
             """)
-    @Argument(help: "The node that is to be switched off when it is lost.", completion: Completions.nodes, transform: NodeName.parse)
+    @Argument(help: "The node that the device powers off.", completion: Completions.nodes, transform: NodeName.parse)
     var name: NodeName
-    @Option(help: ArgumentHelp("The fence agent for its device.", valueName: "fence_...")) var agent: String?
+    @Option(help: ArgumentHelp("Use this fence agent.", valueName: "fence_...")) var agent: String?
     @Option(
-        name: .customLong("option"), help: ArgumentHelp("An option for the agent; once for each.", valueName: "name=value"),
+        name: .customLong("option"), help: ArgumentHelp("Pass an option to the fence agent. Can be repeated.", valueName: "name=value"),
         transform: parseAgentOption)
     var options: [(name: String, value: String)] = []
     @Option(
-        help: ArgumentHelp("File with the password for the device; - reads it from standard input.", valueName: "path"), completion: .file()
+        help: ArgumentHelp("Read the device password from this file, or - for standard input.", valueName: "path"), completion: .file()
     )
     var passwordFile: String?
-    @Flag(help: "Let nothing switch the node off any more.") var remove = false
-    @Flag(help: "Have the other nodes ask the device; nothing is switched.") var test = false
+    @Flag(help: "Remove the fence device.") var remove = false
+    @Flag(help: "Query the power state from the other nodes without changing it.") var test = false
     @OptionGroup var connection: ConnectionOptions
 
     func validate() throws {
         guard [agent != nil, remove, test].count(where: { $0 }) <= 1 else {
-            throw ValidationError("Give one of --agent, --remove and --test.")
+            throw ValidationError("Specify only one of --agent, --remove and --test.")
         }
         guard let agent else {
-            if !options.isEmpty || passwordFile != nil { throw ValidationError("--option and --password-file go with --agent.") }
+            if !options.isEmpty || passwordFile != nil { throw ValidationError("--option and --password-file require --agent.") }
             return
         }
         if let twice = Dictionary(grouping: options, by: \.name).first(where: { $0.value.count > 1 }) {
-            throw ValidationError("The option \(twice.key) is given twice.")
+            throw ValidationError("The option \(twice.key) is specified more than once.")
         }
         if let mistake = device(agent, password: nil).mistake { throw ValidationError(mistake) }
     }
@@ -66,40 +67,41 @@ struct NodeFencing: RemoteCommand {
             report = try await client.setFenceDevice(of: name, FenceDeviceRequest(device: nil))
         }
         let nodes = report.nodes.filter { $0.name == name }
-        try show(nodes.first) { FencingText.nodes(nodes) + (agent == nil ? "" : "\nTry it: apus node fencing \(name) --test") }
+        try show(nodes.first) { FencingText.nodes(nodes) + (agent == nil ? "" : "\nTo test it, run: apus node fencing \(name) --test") }
     }
 
     private func runTest(_ client: NodeClient) async throws {
         let answers = try await client.testFenceDevice(of: name)
         try show(answers) {
-            var table = Table("ASKED BY", "\(name)", "PROBLEM")
+            var table = Table("TESTED FROM", "\(name)", "PROBLEM")
             for answer in answers { table.add(answer.node.rawValue, answer.isOn.map { $0 ? "on" : "off" }, answer.problem) }
-            return table.text(none: "Nobody asked.")
+            return table.text(none: "No other node is available to test the device.")
         }
         let failed = answers.filter { $0.isOn == nil }.map(\.node.rawValue)
         guard failed.isEmpty else {
-            throw CommandFailure(message: "\(failed.joined(separator: ", ")) could not switch \(name) off if it were lost.")
+            throw CommandFailure(message: "\(failed.joined(separator: ", ")) would not be able to power off \(name) after a failure.")
         }
     }
 }
 
 struct ClusterFencing: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "fencing", abstract: "How lost nodes are fenced, and in which order the ways are tried.",
+        commandName: "fencing", abstract: "Show the fencing configuration, or set the order of the fencing levels.",
         discussion: """
             LEVELS
-              reservations  the node's registration is removed from the volumes, which takes its right to write; done within a second
-              agent         its fence device switches it off (`apus node fencing`)
-              watchdog      its own watchdog has reset it (`watchdog:` in its node.yaml)
+              reservations  revoke the node's write access to the volumes by removing its registration (within a second)
+              agent         power off the node through its fence device (`apus node fencing`)
+              watchdog      wait until the node's watchdog has reset it (`watchdog:` in its node.yaml)
 
-            The next level is tried where the one before proved nothing. Reservations follow in any case: they also keep a node off the \
-            disks that is switched on again. The last level is an operator's word: `apus node confirm-off`.
+            If a level cannot confirm that the node is fenced, Apus tries the next level. The node's registration is always removed as \
+            well, so that the node cannot write to the volumes when it is powered on again. As a last resort, you can confirm manually \
+            that the node is off with `apus node confirm-off`.
 
             EXAMPLES
               apus cluster fencing
               apus cluster fencing --order agent,reservations
             """)
-    @Option(help: ArgumentHelp("The levels, the first one first.", valueName: "level,..."), transform: parseFencingOrder)
+    @Option(help: ArgumentHelp("Try the fencing levels in this order.", valueName: "level,..."), transform: parseFencingOrder)
     var order: [FencingLevel]?
     @OptionGroup var connection: ConnectionOptions
 
@@ -132,7 +134,7 @@ enum PasswordFile {
             text = readLine()
         } else {
             do { text = try String(contentsOfFile: path, encoding: .utf8) } catch {
-                throw CommandFailure(message: "The password cannot be read from \(path): \(error.localizedDescription)")
+                throw CommandFailure(message: "Cannot read the password from \(path): \(error.localizedDescription)")
             }
         }
         // Editors and `echo` end a file with a new line.
@@ -144,17 +146,18 @@ enum PasswordFile {
 
 func parseAgentOption(_ text: String) throws -> (name: String, value: String) {
     let parts = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-    guard parts.count == 2, !parts[0].isEmpty else { throw ValidationError("\"\(text)\" is no option of an agent; write name=value.") }
+    guard parts.count == 2, !parts[0].isEmpty else { throw ValidationError("\"\(text)\" is not a valid agent option. Use name=value.") }
     return (String(parts[0]), String(parts[1]))
 }
 
 func parseFencingOrder(_ text: String) throws -> [FencingLevel] {
     let levels = try text.split(separator: ",", omittingEmptySubsequences: false).map { word in
         guard let level = FencingLevel(rawValue: String(word)) else {
-            throw ValidationError("\"\(word)\" is no level. Use \(FencingLevel.allCases.map(\.rawValue).joined(separator: ", ")).")
+            throw ValidationError(
+                "\"\(word)\" is not a fencing level. Use \(FencingLevel.allCases.map(\.rawValue).joined(separator: ", ")).")
         }
         return level
     }
-    guard Set(levels).count == levels.count else { throw ValidationError("Name each level once.") }
+    guard Set(levels).count == levels.count else { throw ValidationError("Specify each level only once.") }
     return levels
 }

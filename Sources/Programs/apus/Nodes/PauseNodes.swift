@@ -5,23 +5,25 @@ import NodeClient
 
 struct PauseNode: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "pause", abstract: "Place no new machines on a node; with --drain, move away those that it has.",
+        commandName: "pause", abstract: "Pause a node for maintenance, and optionally drain its VMs.",
         discussion: """
-            For work on a host. Machines leave live, or as `apus vm set` says for each; one that changes its memory faster than the network \
-            carries it is moved by quick migration. A machine that no other node can take stays, and it is said why; it leaves as soon as there is room.
+            No new VMs are placed on a paused node. With --drain, its VMs are live-migrated to other nodes, unless you set another action \
+            for a VM with `apus vm set`. If a guest changes its memory faster than the network can transfer it, Apus uses quick migration. \
+            If no other node can run a VM, Apus reports the reason and migrates the VM as soon as capacity is available.
 
-            Ctrl-C ends the display, not the draining: `apus node resume` does that. A paused node stays paused when it reboots, unless \
-            --until-up says that its host only goes off for a while: then machines that cannot leave are shut down after two minutes, and \
-            started when it is back. `apus-drain.service` does that whenever the host is shut down.
+            Ctrl-C stops only the progress display. To stop the drain, run `apus node resume`.
+
+            A paused node stays paused after a reboot, unless you use --until-up. With --until-up, VMs that cannot be migrated are shut \
+            down after two minutes and started again when the node returns. `apus-drain.service` does this whenever the host shuts down.
 
             EXAMPLES
               apus node pause n1 --drain
               apus node resume n1
             """)
-    @Argument(help: "The node; without it the one that is asked.", completion: Completions.nodes, transform: NodeName.parse) var node:
-        NodeName?
-    @Flag(help: "Move its machines to other nodes.") var drain = false
-    @Flag(help: "Only until the node is up the next time.") var untilUp = false
+    @Argument(help: "The node. (default: the node that you are connected to)", completion: Completions.nodes, transform: NodeName.parse)
+    var node: NodeName?
+    @Flag(help: "Migrate the node's VMs to other nodes.") var drain = false
+    @Flag(help: "Resume the node automatically the next time it comes up.") var untilUp = false
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
@@ -33,15 +35,16 @@ struct PauseNode: RemoteCommand {
 
 struct ResumeNode: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "resume", abstract: "Let a node take machines again that is paused, or was lost too often.",
+        commandName: "resume", abstract: "Resume a paused or quarantined node, so that it can run VMs again.",
         discussion: """
-            A node that was lost three times within an hour gets no machines until you agree. Find out first why it was lost: `apus events`.
+            A node that fails three times within an hour is quarantined and receives no VMs until you resume it. Check `apus events` for \
+            the cause first.
 
             EXAMPLE
               apus node resume n1 --failback
             """)
     @Argument(help: "The node.", completion: Completions.nodes, transform: NodeName.parse) var node: NodeName
-    @Flag(help: "Bring back the machines that left it when it was drained.") var failback = false
+    @Flag(help: "Migrate the VMs that were drained from the node back to it.") var failback = false
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
@@ -51,10 +54,10 @@ struct ResumeNode: RemoteCommand {
 
 struct ConfirmNodeOff: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "confirm-off", abstract: "Vouch that a lost node is off, so that its machines start elsewhere.",
+        commandName: "confirm-off", abstract: "Confirm that a failed node is powered off, so that its VMs can fail over.",
         discussion: """
-            Needed only where the cluster cannot prove by itself that the node writes nothing any more; `apus events` says so then. Look at the \
-            host first: were it alive, two nodes would write to the same disks. A node that is seen to live is not taken for off.
+            Use this command only if `apus events` reports that the cluster cannot fence the node. Check the host first. If it is still \
+            running, two nodes can write to the same disks. Apus rejects the confirmation if the node shows signs of life.
 
             EXAMPLE
               apus node confirm-off n2

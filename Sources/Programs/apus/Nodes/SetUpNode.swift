@@ -4,45 +4,48 @@ import Foundation
 
 struct SetUpNode: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "setup", abstract: "Make this host a node: write its node.yaml and start the node service.",
+        commandName: "setup", abstract: "Set up this host as a node: write node.yaml and start the node service.",
         discussion: """
-            Run it as root on each host, once. What is left out is taken from the host: its name, its address, and the shared disks that the \
-            kernel has, by Fibre Channel or open-iscsi. Where it has none, name the SAN's iSCSI target, and Apus logs in itself.
+            Run this command once on each host, as root. By default, Apus uses the host's name, its IP address, and the shared disks that \
+            the kernel provides through Fibre Channel or open-iscsi. If the kernel has no shared disks, specify an iSCSI portal and \
+            target. Apus then logs in to the target directly.
 
             EXAMPLES
               apus node setup
               apus node setup --address 10.71.0.1 --migration-address 10.73.0.1
               apus node setup --portal 10.74.0.100 --target iqn.2001-05.com.example:storage
             """)
-    @Option(help: "What the cluster calls it. (default: the name of the host)") var name: String?
-    @Option(help: "Where the other nodes reach it. (default: the address of the host, if it has one)") var address: String?
-    @Option(help: "The same in a second network, which all nodes have or none.") var secondAddress: String?
-    @Option(help: "Where the memory of machines that move comes in. (default: --address)") var migrationAddress: String?
-    @Option(help: ArgumentHelp("The SAN's iSCSI portal.", valueName: "address[:port]")) var portal: String?
-    @Option(help: ArgumentHelp("The SAN's iSCSI target.", valueName: "iqn")) var target: String?
-    @Option(help: ArgumentHelp("How the host calls itself there. (default: as open-iscsi does)", valueName: "iqn")) var initiator: String?
-    @Option(help: "The user that the target asks for (CHAP).") var user: String?
-    @Option(help: ArgumentHelp("A file with that user's secret, which only root may read.", valueName: "file"), completion: .file())
+    @Option(help: "Set the node name. (default: the host name)") var name: String?
+    @Option(help: "Set the address on the cluster network. (default: the host's address, if it has only one)") var address: String?
+    @Option(help: "Set the address on a second cluster network. Configure it on all nodes or on none.") var secondAddress: String?
+    @Option(help: "Set the address for incoming migration traffic. (default: --address)") var migrationAddress: String?
+    @Option(help: ArgumentHelp("Connect to this iSCSI portal.", valueName: "address[:port]")) var portal: String?
+    @Option(help: ArgumentHelp("Log in to this iSCSI target.", valueName: "iqn")) var target: String?
+    @Option(help: ArgumentHelp("Set the iSCSI initiator name. (default: the name that open-iscsi uses)", valueName: "iqn")) var initiator:
+        String?
+    @Option(help: "Set the CHAP user name.") var user: String?
+    @Option(
+        help: ArgumentHelp("Read the CHAP secret from this file. Only root may have read access.", valueName: "file"), completion: .file())
     var secretFile: String?
     @Option(
-        help: ArgumentHelp("How to run VMs. (default: kvm if the CPU supports it, otherwise auto)", valueName: "kvm|tcg|auto"),
+        help: ArgumentHelp("Select the VM accelerator. (default: kvm if the CPU supports it, otherwise auto)", valueName: "kvm|tcg|auto"),
         transform: { text in
             guard let setting = AccelerationSetting(text) else { throw ValidationError("\"\(text)\" \(AccelerationSetting.mistake)") }
             return setting
         })
     var acceleration: AccelerationSetting?
-    @Option(help: "Where it is written.", completion: .file()) var file = "/etc/apus/node.yaml"
-    @Flag(help: "Replace the file that is there.") var force = false
-    @Flag(help: "Write the file only.") var noStart = false
+    @Option(help: "Write the node configuration to this file.", completion: .file()) var file = "/etc/apus/node.yaml"
+    @Flag(help: "Overwrite an existing file.") var force = false
+    @Flag(help: "Write the file, but do not start the node service.") var noStart = false
 
     func validate() throws {
-        guard (portal == nil) == (target == nil) else { throw ValidationError("--portal and --target go together.") }
-        guard (user == nil) == (secretFile == nil) else { throw ValidationError("--user and --secret-file go together.") }
+        guard (portal == nil) == (target == nil) else { throw ValidationError("--portal and --target must be used together.") }
+        guard (user == nil) == (secretFile == nil) else { throw ValidationError("--user and --secret-file must be used together.") }
     }
 
     func run() async throws {
         if !force, FileManager.default.fileExists(atPath: file) {
-            throw CommandFailure(message: "\(file) is there already: this host is a node. --force replaces it.")
+            throw CommandFailure(message: "\(file) already exists, so this host is already a node. Use --force to overwrite the file.")
         }
         let text = try settings()
         let draft = file + ".new"
@@ -50,7 +53,7 @@ struct SetUpNode: AsyncParsableCommand {
             try FileManager.default.createDirectory(
                 atPath: (file as NSString).deletingLastPathComponent, withIntermediateDirectories: true)
             try Data(text.utf8).write(to: URL(filePath: draft))
-        } catch { throw CommandFailure(message: "\(file) cannot be written; run this as root: \(error.localizedDescription)") }
+        } catch { throw CommandFailure(message: "Cannot write \(file): \(error.localizedDescription) Run this command as root.") }
         defer { unlink(draft) }
         // The node service knows what is right.
         let check = try await HostProgram.run(["apusd", "--check", "--config", draft])
@@ -59,17 +62,17 @@ struct SetUpNode: AsyncParsableCommand {
                 message: check.text.replacingOccurrences(of: draft, with: file).replacingOccurrences(of: "apusd: ", with: ""))
         }
         guard rename(draft, file) == 0 else {
-            throw CommandFailure(message: "\(file) cannot be written: \(String(cString: strerror(errno)))")
+            throw CommandFailure(message: "Cannot write \(file): \(String(cString: strerror(errno)))")
         }
         Console.print("\(file):\n\n" + text.split(separator: "\n").map { "    " + $0 }.joined(separator: "\n") + "\n")
         if noStart { return }
         let start = try await HostProgram.run(["systemctl", "enable", "--now", "apusd"], seconds: 60)
         guard start.isSuccess else {
-            throw CommandFailure(message: "The node service does not start: \(start.text) See: journalctl -u apusd")
+            throw CommandFailure(message: "The node service failed to start: \(start.text) See: journalctl -u apusd")
         }
         Console.print(
             """
-            The node service runs. When the other hosts are set up, form a cluster on one of them:
+            The node service is running. After you set up the other hosts, create a cluster on one of them:
               apus cluster create NAME --nodes \(try ownName()),OTHER --token $(ssh OTHER apus node token)
             """)
     }
@@ -97,7 +100,7 @@ struct SetUpNode: AsyncParsableCommand {
 
     private func ownName() throws -> String {
         let given = name ?? ProcessInfo.processInfo.hostName.split(separator: ".").first.map { $0.lowercased() } ?? ""
-        do { return try NodeName(given).rawValue } catch { throw CommandFailure(message: "\(error) Name the node with --name.") }
+        do { return try NodeName(given).rawValue } catch { throw CommandFailure(message: "\(error) Specify a node name with --name.") }
     }
 
     private static func withPort(_ portal: String) -> String {
@@ -119,7 +122,9 @@ struct SetUpNode: AsyncParsableCommand {
     /// The address of a host that has one; link-local ones and those of bridges for guests do not count.
     private func onlyAddress() throws -> String {
         var first: UnsafeMutablePointer<ifaddrs>?
-        guard getifaddrs(&first) == 0 else { throw CommandFailure(message: "The addresses of this host cannot be read. Give --address.") }
+        guard getifaddrs(&first) == 0 else {
+            throw CommandFailure(message: "Cannot read the IP addresses of this host. Specify --address.")
+        }
         defer { freeifaddrs(first) }
         var found: [String] = []
         for entry in sequence(first: first, next: { $0?.pointee.ifa_next }) {
@@ -136,9 +141,9 @@ struct SetUpNode: AsyncParsableCommand {
         guard found.count == 1, let only = found.first else {
             throw CommandFailure(
                 message: found.isEmpty
-                    ? "This host has no IPv4 address. Give one: --address"
-                    : "This host has the addresses \(found.joined(separator: ", ")). Say which is for the cluster, and perhaps which for the memory "
-                        + "of machines: --address \(found[0]) --migration-address \(found[found.count - 1])")
+                    ? "This host has no IPv4 address. Specify an address with --address."
+                    : "This host has several addresses: \(found.joined(separator: ", ")). Select one for the cluster network and, "
+                        + "optionally, one for migration: --address \(found[0]) --migration-address \(found[found.count - 1])")
         }
         return only
     }

@@ -7,11 +7,11 @@ import Foundation
 enum TokenWords {
     static func read(_ given: [String]) throws -> [String] {
         guard given.contains("-") else { return given }
-        if Console.terminal != nil { Console.prompt("Enter the words that `apus node token` printed, then Ctrl-D:\n") }
+        if Console.terminal != nil { Console.prompt("Enter the join tokens from `apus node token`, then press Ctrl-D:\n") }
         var words: [String] = []
         while let line = readLine() { words += line.split(whereSeparator: \.isWhitespace).map(String.init) }
         guard !words.isEmpty else {
-            throw ValidationError("There is no word on standard input. Print one on the other node with: apus node token")
+            throw ValidationError("Standard input contains no join token. Create one on the other node with: apus node token")
         }
         return given.filter { $0 != "-" } + words
     }

@@ -6,7 +6,7 @@ import NodeClient
 
 struct SupportCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "support", abstract: "What others need to help with a problem.",
+        commandName: "support", abstract: "Collect diagnostic data for troubleshooting.",
         discussion: """
             EXAMPLE
               apus support bundle
@@ -16,17 +16,17 @@ struct SupportCommand: AsyncParsableCommand {
 
 struct SupportBundle: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "bundle", abstract: "Pack logs and the state of this node and its cluster into one file.",
+        commandName: "bundle", abstract: "Create a support bundle with the logs and state of this node and its cluster.",
         discussion: """
-            Run it as root, on each node that the problem may have to do with. Secrets are left out: passwords, tokens and keys, what cloud images \
-            are told, and what guests print. Names, addresses and the cluster's history are in it. The console makes one of all nodes.
+            Run this command as root on each affected node. The bundle excludes passwords, tokens, keys, cloud-init data and guest console \
+            output. It includes names, addresses and the event log. To create one bundle for all nodes, use the web console.
 
             EXAMPLES
               apus support bundle
               apus support bundle /tmp/apus.tar.gz --days 14
             """)
-    @Argument(help: "The file. (default: apus-support-NODE-TIME.tar.gz here)", completion: .file()) var file: String?
-    @Option(help: "So many days of logs.") var days = 3
+    @Argument(help: "The file to write. (default: ./apus-support-NODE-TIME.tar.gz)", completion: .file()) var file: String?
+    @Option(help: "Include this many days of logs.") var days = 3
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
@@ -58,14 +58,14 @@ struct SupportBundle: RemoteCommand {
         let path = file ?? name + ".tar.gz"
         let packed = try await HostProgram.run(
             ["tar", "--create", "--gzip", "--file", path, "--directory", folder.deletingLastPathComponent().path, name], seconds: 120)
-        guard packed.isSuccess else { throw CommandFailure(message: "\(path) cannot be written: \(packed.text)") }
+        guard packed.isSuccess else { throw CommandFailure(message: "Cannot write \(path): \(packed.text)") }
         chmod(path, 0o600)
-        try show(["file": path]) { "\(path) has what this node knows. Look through it before you send it to anybody." }
+        try show(["file": path]) { "Created the support bundle \(path). Review its contents before you share it." }
     }
 
     private func write(_ part: String, in folder: URL, _ content: () async throws -> Data) async {
         let data: Data
-        do { data = try await content() } catch { data = Data("Not there: \(error)\n".utf8) }
+        do { data = try await content() } catch { data = Data("Not available: \(error)\n".utf8) }
         try? data.write(to: folder.appending(component: part))
     }
 

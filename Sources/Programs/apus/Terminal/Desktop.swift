@@ -23,7 +23,7 @@ enum Desktop {
         process.standardOutput = FileHandle.nullDevice
         process.standardError = FileHandle.nullDevice
         do { try process.run() } catch {
-            throw CommandFailure(message: "\(opener) could not be started: \(error.localizedDescription) The page is \(address).")
+            throw CommandFailure(message: "Cannot start \(opener): \(error.localizedDescription) Open \(address) manually.")
         }
         return true
     }

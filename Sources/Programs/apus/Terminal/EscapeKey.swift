@@ -18,12 +18,12 @@ struct EscapeKey: Hashable, Sendable, CustomStringConvertible {
         let lower = text.lowercased()
         let prefix = ["^", "ctrl-", "ctrl+", "c-"].first { lower.hasPrefix($0) && lower.utf8.count == $0.utf8.count + 1 }
         guard prefix != nil, let key = text.uppercased().utf8.last, (UInt8(ascii: "@")...UInt8(ascii: "_")).contains(key) else {
-            throw ValidationError("\"\(text)\" is no key with Ctrl. Write ^] or ctrl-a.")
+            throw ValidationError("\"\(text)\" is not a Ctrl key combination. Use a form such as ^] or ctrl-a.")
         }
         byte = key & 0x1f
         // Backspace, Tab, Enter as Ctrl-J and Ctrl-M, and Esc, with which arrows and function keys begin.
         guard ![0x08, 0x09, 0x0a, 0x0d, 0x1b].contains(byte) else {
-            throw ValidationError("\(self) is what another key of the keyboard sends, too. Choose another, for instance ^a.")
+            throw ValidationError("\(self) sends the same code as another key. Choose a different combination, for example ^a.")
         }
     }
 

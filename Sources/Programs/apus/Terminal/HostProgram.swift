@@ -10,7 +10,7 @@ enum HostProgram {
             error: .string(limit: 1 << 16))
         var text = (result.standardError + result.standardOutput).trimmingCharacters(in: .whitespacesAndNewlines)
         // By timeout(1).
-        if result.terminationStatus == .exited(124) { text += "\(text.isEmpty ? "" : " ")\(words[0]) has not ended within \(seconds) s." }
+        if result.terminationStatus == .exited(124) { text += "\(text.isEmpty ? "" : " ")\(words[0]) timed out after \(seconds) s." }
         return (result.terminationStatus.isSuccess, text)
     }
 }

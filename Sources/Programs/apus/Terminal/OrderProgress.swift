@@ -31,9 +31,9 @@ enum OrderProgress {
             await withDiscardingTaskGroup { group in
                 var isFirst = true
                 for await _ in interrupts {
-                    guard isFirst else { leave(saying: "Left \(what), which is being ended.") }
+                    guard isFirst else { leave(saying: "Stopped waiting. The node is still canceling \(what).") }
                     isFirst = false
-                    say("Ending \(what). Ctrl-C again does not wait for that.")
+                    say("Canceling \(what). Press Ctrl-C again to exit without waiting.")
                     group.addTask { await end(cancel) }
                 }
             }
@@ -52,7 +52,7 @@ enum OrderProgress {
                 await pause(for: .milliseconds(200))
             } catch {
                 // The order has ended meanwhile.
-                if !Task.isCancelled { say("It goes on: \(error)") }
+                if !Task.isCancelled { say("Cannot cancel the operation: \(error)") }
                 return
             }
         }

@@ -45,14 +45,15 @@ struct Question {
     }
 
     private func failure(_ answer: Answer) -> CommandFailure {
-        let hint = option.map { " \($0) answers beforehand." } ?? ""
+        let hint = option.map { " Use \($0) to skip the prompt." } ?? ""
         switch answer {
         case .yes, .no: return CommandFailure(message: refusal)
         case .unclear(let text):
-            return CommandFailure(message: "\(refusal) Standard input says \"\(text)\", which is neither yes nor no.\(hint)")
+            return CommandFailure(message: "\(refusal) Standard input contains \"\(text)\", which is neither yes nor no.\(hint)")
         case .silence:
-            return CommandFailure(message: "\(refusal) No answer came on standard input within \(patience.components.seconds) s.\(hint)")
-        case .nobody: return CommandFailure(message: refusal + (option.map { " Where nobody can be asked, confirm with \($0)." } ?? ""))
+            return CommandFailure(
+                message: "\(refusal) No answer was received on standard input within \(patience.components.seconds) s.\(hint)")
+        case .nobody: return CommandFailure(message: refusal + (option.map { " Without a terminal, confirm with \($0)." } ?? ""))
         }
     }
 

@@ -25,7 +25,7 @@ enum RawTerminal {
     }
 
     private static var refusal: CommandFailure {
-        CommandFailure(message: "The terminal cannot be told to pass on every key: \(String(cString: strerror(errno))).")
+        CommandFailure(message: "Cannot switch the terminal to raw mode: \(String(cString: strerror(errno))).")
     }
 
     private static func restore() {

@@ -19,6 +19,9 @@ enum Units {
 
     static func mebibytes(_ count: Int) -> String { bytes(UInt64(clamping: count).multipliedReportingOverflow(by: 1 << 20).partialValue) }
 
+    /// A count with a regular noun: `1 VM`, `2 VMs`.
+    static func count(_ number: Int, _ noun: String) -> String { "\(number) \(noun)\(number == 1 ? "" : "s")" }
+
     /// `2026-03-01T12:00:00Z`.
     static func time(_ date: Date) -> String { date.formatted(.iso8601) }
 
@@ -57,7 +60,7 @@ enum Units {
     /// `300ms`, `1.5s`, `2min`. Spaces are ignored.
     /// - Throws: `ValidationError` unless it is between 1 ms and an hour.
     static func parseMilliseconds(_ text: String) throws -> Int {
-        let complaint = ValidationError("\"\(text)\" is no length of time. Write 300ms or 1.5s; from 1ms to 60min.")
+        let complaint = ValidationError("\"\(text)\" is not a valid duration. Use a value from 1ms to 60min, such as 300ms or 1.5s.")
         let (number, unit) = split(text)
         let factors = ["ms": 1.0, "s": 1_000, "min": 60_000]
         guard let value = number, let factor = factors[unit] else { throw complaint }
@@ -69,7 +72,7 @@ enum Units {
     /// `1Gbit`, `500 Mbit/s`, decimal as links are sold.
     /// - Throws: `ValidationError` unless it is between 1 Mbit/s and 10 Tbit/s.
     static func parseBitsPerSecond(_ text: String) throws -> UInt64 {
-        let complaint = ValidationError("\"\(text)\" is no bandwidth. Write 500Mbit or 1Gbit; from 1Mbit to 10Tbit.")
+        let complaint = ValidationError("\"\(text)\" is not a valid bandwidth. Use a value from 1Mbit to 10Tbit, such as 500Mbit or 1Gbit.")
         let (number, unit) = split(text)
         let factors = ["kbit": 1e3, "mbit": 1e6, "gbit": 1e9, "tbit": 1e12]
         guard let value = number, let factor = factors[unit.hasSuffix("/s") ? String(unit.dropLast(2)) : unit] else { throw complaint }

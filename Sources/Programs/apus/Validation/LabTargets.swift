@@ -12,7 +12,7 @@ struct LabTargets {
     init(of lab: Lab) throws {
         self.lab = lab
         guard let first = lab.nodes.first(where: \.isRunning) else {
-            throw CommandFailure(message: "No node of lab \(lab.description.prefix) runs.", exitCode: 2)
+            throw CommandFailure(message: "No node of lab \(lab.description.prefix) is running.", exitCode: 2)
         }
         self.first = first
         client = NodeClient(socketPath: first.apiSocket)

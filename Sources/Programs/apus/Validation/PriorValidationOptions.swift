@@ -6,12 +6,12 @@ import Validation
 
 /// That nodes are validated before they become members, and what an administrator may say about it.
 struct PriorValidationOptions: ParsableArguments {
-    @Flag(help: "Do not validate the nodes first. The cluster's history says so.") var skipValidation = false
-    @Flag(help: "Go on although the validation finds failures. The cluster's history says so.") var ignoreFailures = false
+    @Flag(help: "Do not validate the nodes first. This is recorded in the event log.") var skipValidation = false
+    @Flag(help: "Continue even if validation fails. This is recorded in the event log.") var ignoreFailures = false
 
     func validate() throws {
         if skipValidation, ignoreFailures {
-            throw ArgumentParser.ValidationError("Without a validation there are no failures; give --skip-validation or --ignore-failures.")
+            throw ArgumentParser.ValidationError("Specify --skip-validation or --ignore-failures, not both.")
         }
     }
 
@@ -33,26 +33,26 @@ struct PriorValidationOptions: ParsableArguments {
         }
         var status = first
         if first.isEnded {
-            if !isQuiet { Console.progress("Validated within the last day: \(first.sentence ?? "").\n") }
+            if !isQuiet { Console.progress("Validated within the last 24 hours: \(first.sentence ?? "").\n") }
         } else {
-            if !isQuiet { Console.progress("Validating the nodes first (--skip-validation leaves it out).\n") }
+            if !isQuiet { Console.progress("Validating the nodes first (use --skip-validation to skip this step).\n") }
             let display: any ValidationDisplay =
                 if isQuiet { SilentValidation() } else if Console.isWatched { WatchedValidation() } else { LoggedValidation() }
             status = try await ValidationFollower(client: client, display: display).follow(first)
         }
-        let sentence = status.sentence ?? status.problem ?? "There is no verdict"
-        let report = status.report.map { " The report: \($0)" } ?? ""
+        let sentence = status.sentence ?? status.problem ?? "Validation produced no result"
+        let report = status.report.map { " Report: \($0)" } ?? ""
         switch status.verdict {
         case .pass, .warning, .notApplicable:
             if !isQuiet, !first.isEnded { Console.progress("\(sentence).\(report)\n") }
         case .failure:
             Console.complain("\(sentence).\(report)")
             guard !ignoreFailures else { break }
-            let refusal = "nothing was changed. Mend what the report names, or go on all the same with --ignore-failures."
-            try Question(text: "Go on all the same?", refusal: refusal, warning: "\(sentence).\(report)", option: nil).confirmExplicitly()
+            let refusal = "Nothing was changed. Fix the failures in the report, or use --ignore-failures to continue anyway."
+            try Question(text: "Continue anyway?", refusal: refusal, warning: "\(sentence).\(report)", option: nil).confirmExplicitly()
         case .cancelled, nil:
             throw CommandFailure(
-                message: "\(sentence); nothing was changed. Try again, or leave the validation out with --skip-validation.")
+                message: "\(sentence). Nothing was changed. Try again, or skip validation with --skip-validation.")
         }
         return PriorValidation(run: status.id)
     }

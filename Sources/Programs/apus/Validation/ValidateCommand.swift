@@ -9,17 +9,20 @@ import Validation
 /// `apus validate`: tests nodes before they become a cluster, and a cluster at any time after.
 struct ValidateCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "validate", abstract: "Test nodes, networks and disks with what a cluster will ask of them.",
+        commandName: "validate", abstract: "Test whether nodes, networks and shared disks are suitable for a cluster.",
         discussion: """
-            Asked at a node that belongs to no cluster, it tests that node and those whose one-time words (`apus node token`) are given; \
-            the words are not used up. Asked at a member of a cluster, it tests all members, or the named ones, and nodes that are to be \
-            added if their words are given. On a terminal it walks \
-            through its pages and asks; with --yes, or without a terminal, it runs straight from what is given here.
+            On a standalone node, the command tests that node and the nodes whose join tokens (`apus node token`) you specify. Validation \
+            does not use up the tokens. On a cluster node, it tests all cluster nodes or the nodes that you name, plus any new nodes whose \
+            tokens you specify.
 
-            TESTS are `all`, a category (inventory, network, storage, system, hypervisor, cluster) or a test as in network/latency; \
-            several with commas. --list shows them. No test writes to a disk unless --disk names it or --all-empty-disks is given, and then only \
-            to a scratch area that is put back at the end, and only if every node sees the disk, nobody uses it, and it carries nothing but \
-            an Apus volume without machines.
+            On a terminal, a wizard guides you through the options. With --yes, or without a terminal, the tests start immediately.
+
+            TESTS
+            Specify `all`, a category (inventory, network, storage, system, hypervisor, cluster) or a single test such as network/latency. \
+            Separate multiple values with commas. --list shows all tests.
+
+            Tests write to a disk only if you select it with --disk or --all-empty-disks. The disk must be visible to every node, not in \
+            use, and either empty or an Apus volume without VMs. Tests write only to a scratch area and restore its contents afterward.
 
             EXAMPLES
               apus validate
@@ -29,30 +32,33 @@ struct ValidateCommand: AsyncParsableCommand {
               apus validate --list
 
             EXIT CODES
-              0  suitable, also with warnings
+              0  suitable, possibly with warnings
               1  not suitable
-              2  could not run, or was ended early
+              2  validation could not run or was canceled
             """)
 
-    @Argument(help: ArgumentHelp("Only these nodes.", valueName: "node"), transform: NodeName.parse) var nodes: [NodeName] = []
+    @Argument(help: ArgumentHelp("The nodes to test. (default: all nodes)", valueName: "node"), transform: NodeName.parse) var nodes:
+        [NodeName] = []
     @Option(
         name: .customLong("token"),
         help: ArgumentHelp(
-            "What `apus node token` printed on a node that belongs to no cluster; once for each. With - they are read from standard input.",
-            valueName: "word"))
+            "Also test the standalone node with this join token. Can be repeated. Use - to read the tokens from standard input.",
+            valueName: "token"))
     var tokens: [String] = []
-    @Option(help: ArgumentHelp("Only these tests.", valueName: "tests"), transform: Self.parseTests) var tests: [[String]] = []
-    @Option(help: ArgumentHelp("All but these tests.", valueName: "tests"), transform: Self.parseTests) var skip: [[String]] = []
+    @Option(help: ArgumentHelp("Run only these tests.", valueName: "tests"), transform: Self.parseTests) var tests: [[String]] = []
+    @Option(help: ArgumentHelp("Skip these tests.", valueName: "tests"), transform: Self.parseTests) var skip: [[String]] = []
     @Option(
         name: .customLong("disk"),
-        help: ArgumentHelp("A shared disk that tests may write to, if it is empty or ours and not in use. Several times.", valueName: "id"))
+        help: ArgumentHelp(
+            "Allow tests to write to this shared disk if it is empty or an unused Apus volume. Can be repeated.", valueName: "id"))
     var disks: [String] = []
-    @Flag(help: "Tests may write to every shared disk that carries nothing.") var allEmptyDisks = false
-    @Option(name: .customLong("share"), help: ArgumentHelp("A file share by its mount point, the same on all nodes.", valueName: "path"))
+    @Flag(help: "Allow tests to write to all empty shared disks.") var allEmptyDisks = false
+    @Option(
+        name: .customLong("share"), help: ArgumentHelp("Test the file share that is mounted at this path on all nodes.", valueName: "path"))
     var shares: [String] = []
-    @Flag(help: "Ask nothing.") var yes = false
-    @Flag(help: "List the tests and end.") var list = false
-    @Option(help: ArgumentHelp("The nodes of this lab, see `apus lab`.", valueName: "prefix")) var lab: String?
+    @Flag(help: "Run without prompts.") var yes = false
+    @Flag(help: "List the tests and exit.") var list = false
+    @Option(help: ArgumentHelp("Test the nodes of this lab. See `apus lab`.", valueName: "prefix")) var lab: String?
     @OptionGroup var connection: ConnectionOptions
 
     static func parseTests(_ text: String) throws -> [String] {
@@ -64,7 +70,7 @@ struct ValidateCommand: AsyncParsableCommand {
             throw ArgumentParser.ValidationError(error.description)
         }
         if lab != nil, connection.node != nil || connection.socket != nil {
-            throw ArgumentParser.ValidationError("--lab says which nodes are asked; leave out --node and --socket.")
+            throw ArgumentParser.ValidationError("--lab cannot be combined with --node or --socket.")
         }
     }
 
@@ -120,8 +126,8 @@ struct ValidateCommand: AsyncParsableCommand {
         if connection.json {
             if let run { try Console.print(json: run) } else { try Console.print(json: status) }
         } else {
-            let place = offer.cluster == nil ? "on \(offer.node)" : "on every member; on \(offer.node)"
-            let summary = ValidationText.summary(status, run, report: status.report.map { "The report is kept \(place): \($0)" })
+            let place = offer.cluster == nil ? "on \(offer.node)" : "on every cluster node. Path on \(offer.node)"
+            let summary = ValidationText.summary(status, run, report: status.report.map { "The report is saved \(place): \($0)" })
             Console.print(isatty(STDOUT_FILENO) == 1 ? Paragraphs.wrapped(summary, to: Console.width) : summary)
             if isAsking, let run { ValidationWizard(prompt: .terminal, offer: offer).view(run, page: status.report) }
         }

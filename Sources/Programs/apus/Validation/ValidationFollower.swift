@@ -49,7 +49,7 @@ struct ValidationFollower {
                     // Whoever presses twice at once means the validation to end, not to go on without him: the node is told first.
                     if let farewell { throw farewell }
                     guard interruptions == 1 else { continue }
-                    display.say("Ending the validation; what tests left on the nodes is taken back. Ctrl-C again leaves that to the nodes.")
+                    display.say("Canceling the validation and cleaning up the nodes. Press Ctrl-C again to exit without waiting.")
                     group.addTask {
                         do throws(APIError) {
                             _ = try await client.waiting(.seconds(10)).cancelValidation(first.id)
@@ -57,18 +57,18 @@ struct ValidationFollower {
                         } catch { continuation.yield(.cancelAnswered(error)) }
                     }
                 case .cancelAnswered(let error):
-                    if let error { display.say("It was not ended: \(error.message)") }
-                    let fate = error == nil ? "which ends it and takes back what tests left" : "which may go on with it"
-                    let left = CommandFailure(message: "Left the validation to its node, \(fate).", exitCode: 2)
+                    if let error { display.say("Cannot cancel the validation: \(error.message)") }
+                    let fate = error == nil ? "The node cancels the validation and cleans up." : "The validation may still be running."
+                    let left = CommandFailure(message: "Stopped waiting. \(fate)", exitCode: 2)
                     if interruptions > 1 { throw left }
                     farewell = left
                 case .ended(let error):
                     throw CommandFailure(
-                        message: (error?.message ?? "The node service stopped telling about the validation.")
-                            + " What tests hold on the nodes they give back by themselves within a minute.", exitCode: 2)
+                        message: (error?.message ?? "The node service stopped reporting the progress of the validation.")
+                            + " The nodes release all test resources automatically within a minute.", exitCode: 2)
                 }
             }
-            throw CommandFailure(message: "The validation could not be followed.", exitCode: 2)
+            throw CommandFailure(message: "Cannot track the progress of the validation.", exitCode: 2)
         }
     }
 
@@ -121,8 +121,8 @@ struct WatchedValidation: ValidationDisplay {
 
     static func line(_ status: ValidationStatus) -> String {
         switch status.phase {
-        case .collecting: return "Asking \(status.nodes.map(\.rawValue).joined(separator: ", ")) what they are made of ..."
-        case .cleaningUp: return "Taking back what tests left on the nodes ..."
+        case .collecting: return "Collecting inventory from \(status.nodes.map(\.rawValue).joined(separator: ", ")) ..."
+        case .cleaningUp: return "Cleaning up the nodes ..."
         case .testing, .ended:
             let ended = status.tests.count { $0.state == .ended }
             let running = status.tests.filter { $0.state == .running }.map(\.title)
@@ -146,7 +146,7 @@ struct EndedTests: Sendable {
 
     mutating func new(in status: ValidationStatus) -> [String] {
         var lines = status.tests.filter { $0.state == .ended && told.insert($0.id).inserted }.map(ValidationText.line)
-        lines += status.cleanedUp.dropFirst(cleanedUp).map { "Taken back: \($0)" }
+        lines += status.cleanedUp.dropFirst(cleanedUp).map { "Cleaned up: \($0)" }
         cleanedUp = status.cleanedUp.count
         return lines
     }

@@ -9,7 +9,7 @@ enum ValidationText {
         case .warning: "WARNING"
         case .failure: "FAILURE"
         case .notApplicable: "n/a"
-        case .cancelled: "ended"
+        case .cancelled: "aborted"
         }
     }
 
@@ -28,9 +28,9 @@ enum ValidationText {
     static func summary(_ status: ValidationStatus, _ run: ValidationRun?, report: String?) -> String {
         var parts: [String] = []
         if let run { parts += [counts(run), complaints(run)].filter { !$0.isEmpty } }
-        let sentence = status.sentence ?? "There is no verdict"
+        let sentence = status.sentence ?? "Validation produced no result"
         parts.append([sentence + ".", status.reservation].compactMap { $0 }.joined(separator: " "))
-        if status.verdict == .cancelled, status.cleanedUp.isEmpty { parts.append("Nothing had to be taken back on the nodes.") }
+        if status.verdict == .cancelled, status.cleanedUp.isEmpty { parts.append("The nodes needed no cleanup.") }
         if let problem = status.problem { parts.append(problem) }
         if let report { parts.append(report) }
         return "\n" + parts.joined(separator: "\n\n")
@@ -95,7 +95,7 @@ enum ValidationText {
 
     static func catalogue() -> String {
         ValidationCategory.allCases.map { category in
-            var table = Table("TEST", "WHAT A PASS PROVES")
+            var table = Table("TEST", "VERIFIES")
             for test in ValidationCatalogue.tests where test.category == category { table.add(test.id.description, test.proves) }
             return "\(category.title): \(category.purpose)\n\n\(table.text(none: ""))"
         }.joined(separator: "\n\n")

@@ -82,7 +82,7 @@ struct ValidationWizard {
     }
 
     /// A page that asks for nothing but to be left.
-    private func leaving(_ question: String = "Enter goes on, b goes back, q ends:") -> Turn {
+    private func leaving(_ question: String = "Press Enter to continue, b to go back, or q to quit:") -> Turn {
         while true {
             let answer = prompt.ask(question)
             if let turn = Turn(answer) { return turn }
@@ -97,15 +97,15 @@ struct ValidationWizard {
         title("Before You Begin")
         prompt.say(
             """
-            The validation tests whether these nodes can carry a cluster: what they are made of, how they reach each other, what their \
-            disks obey, and how their systems are set up. It takes about a minute.
+            Validation checks whether these nodes are suitable for a cluster. It tests their hardware and software, networks, shared disks \
+            and system settings, and takes about a minute.
 
-            - Most tests only read; those that do more are listed before they begin.
-            - Nothing is written to a disk that you have not chosen.
-            - Ctrl-C ends it at any time and takes back what tests left on the nodes.
+            - Most tests are read-only. The others are listed before they start.
+            - Tests write only to the disks that you select.
+            - Press Ctrl-C at any time to cancel validation and clean up the nodes.
 
             """)
-        return leaving("Enter goes on, q ends:")
+        return leaving("Press Enter to continue, or q to quit:")
     }
 
     // MARK: Select Servers
@@ -115,29 +115,29 @@ struct ValidationWizard {
         if let cluster = offer.cluster {
             let names = request.nodes.isEmpty ? offer.nodes : request.nodes
             let more =
-                request.tokens.isEmpty ? "" : ", and \(request.tokens.count) that \(request.tokens.count == 1 ? "is" : "are") to be added"
+                request.tokens.isEmpty ? "" : ", and \(Units.count(request.tokens.count, "new node"))"
             prompt.say("Nodes of cluster \(cluster): \(names.map(\.rawValue).joined(separator: ", "))\(more).")
             return leaving()
         }
         let given =
             switch request.tokens.count {
             case 0: ""
-            case 1: " One more was given by its word."
-            case let count: " \(count) more were given by their words."
+            case 1: " You specified 1 more node by its join token."
+            case let count: " You specified \(count) more nodes by their join tokens."
             }
-        prompt.say("\(offer.node), the node that is asked, belongs to no cluster.\(given)")
-        prompt.say("For each further node: run `apus node token` there and enter the word it prints. An empty line goes on, b goes back.")
+        prompt.say("You are connected to \(offer.node), a standalone node.\(given)")
+        prompt.say("To test another node, run `apus node token` on it and enter the join token. Press Enter to continue, or b to go back.")
         while true {
-            let answer = prompt.ask("Word of node \(request.tokens.count + 2):")
+            let answer = prompt.ask("Join token of node \(request.tokens.count + 2):")
             if let turn = Turn(answer) { return turn }
             guard let word = answer, !word.isEmpty else { break }
             guard word.lowercased().hasPrefix("apus1"), !word.contains(where: \.isWhitespace) else {
-                prompt.say("This is no word of a node; it begins with apus1.")
+                prompt.say("Invalid join token. Join tokens start with \"apus1\".")
                 continue
             }
-            if request.tokens.contains(word) { prompt.say("This word was given already.") } else { request.tokens.append(word) }
+            if request.tokens.contains(word) { prompt.say("You already entered this token.") } else { request.tokens.append(word) }
         }
-        if request.tokens.isEmpty { prompt.say("Only \(offer.node) is tested; tests that compare or connect nodes do not apply.") }
+        if request.tokens.isEmpty { prompt.say("Only \(offer.node) will be tested. Tests that need several nodes are skipped.") }
         return .on
     }
 
@@ -148,7 +148,7 @@ struct ValidationWizard {
         guard request.tests.isEmpty, request.skip.isEmpty else {
             prompt.say(
                 "Tests: \(request.tests.isEmpty ? "all" : request.tests.joined(separator: ", "))"
-                    + (request.skip.isEmpty ? "." : ", without \(request.skip.joined(separator: ", "))."))
+                    + (request.skip.isEmpty ? "." : ", except \(request.skip.joined(separator: ", "))."))
             return leaving()
         }
         prompt.say("1  Run all tests (recommended)\n2  Run only tests that I select")
@@ -159,7 +159,7 @@ struct ValidationWizard {
             switch choice {
             case "", "1": return .on
             case "2": isChosen = true
-            default: prompt.say("Enter 1 or 2; b goes back, q ends.")
+            default: prompt.say("Enter 1 or 2, b to go back, or q to quit.")
             }
         }
         for category in ValidationCategory.allCases {
@@ -168,7 +168,7 @@ struct ValidationWizard {
             for test in tests { prompt.say("  \(test.id)  \(test.title)") }
         }
         while true {
-            let answer = prompt.ask("\nCategories and tests, with commas; an empty line takes all:")
+            let answer = prompt.ask("\nEnter categories or tests, separated by commas (default: all):")
             if let turn = Turn(answer) { return turn }
             let terms = Self.words(answer)
             do {
@@ -195,18 +195,18 @@ struct ValidationWizard {
     private func selectDisks(_ request: inout StartValidationRequest) -> Turn {
         title("Select Disks")
         let empty = offer.disks.filter { $0.content == .empty }.map { "LUN \($0.lun)" }
-        let names = empty.isEmpty ? "there is none" : empty.joined(separator: ", ")
+        let names = empty.isEmpty ? "none found" : empty.joined(separator: ", ")
         guard !offer.disks.isEmpty else {
-            prompt.say("\(offer.node) sees no shared disks. \(offer.diskProblem ?? "Tests of disks do not apply.")")
+            prompt.say("\(offer.node) found no shared disks. \(offer.diskProblem ?? "Disk tests are skipped.")")
             return leaving()
         }
-        prompt.say("Some tests write to a disk, \(ScratchArea.place), and put back what was there. Shared disks:")
+        prompt.say("Some tests write to a disk \(ScratchArea.place) and then restore the original data. Shared disks:")
         for disk in offer.disks { prompt.say("  - \(WrittenDisks.name(disk)), \(disk.content.sentence)") }
         prompt.say(
             """
-            1  Every disk that carries nothing (recommended): \(names)
-            2  Only disks that I name
-            3  None; the tests that need a disk do not apply
+            1  All empty disks (recommended): \(names)
+            2  Only disks that I select
+            3  No disks (skip the tests that write to a disk)
             """)
         while true {
             let choice = prompt.ask("[1]:")
@@ -218,10 +218,10 @@ struct ValidationWizard {
             case "2": break
             case "3": return .on
             default:
-                prompt.say("Enter 1, 2 or 3; b goes back, q ends.")
+                prompt.say("Enter 1, 2 or 3, b to go back, or q to quit.")
                 continue
             }
-            let answer = prompt.ask("Their LUNs or identities, with commas:")
+            let answer = prompt.ask("Enter LUN numbers or disk IDs, separated by commas:")
             if let turn = Turn(answer) { return turn }
             let words = Self.words(answer)
             guard !words.isEmpty else { continue }
@@ -229,7 +229,7 @@ struct ValidationWizard {
                 offer.disks.first { $0.id.rawValue == word || "\($0.lun)" == word || "LUN \($0.lun)" == word.uppercased() }
             }
             if let unknown = zip(words, named).first(where: { $0.1 == nil })?.0 {
-                prompt.say("\(offer.node) sees no shared disk \(unknown).")
+                prompt.say("\(offer.node) cannot find shared disk \(unknown).")
                 continue
             }
             request.disks = named.compactMap { $0?.id }
@@ -248,18 +248,18 @@ struct ValidationWizard {
         }
         let nodes = (request.nodes.isEmpty ? offer.nodes : request.nodes).map(\.rawValue).joined(separator: ", ")
         let more =
-            request.tokens.isEmpty ? "" : " and \(request.tokens.count) more, by \(request.tokens.count == 1 ? "its word" : "their words")"
+            request.tokens.isEmpty ? "" : " and \(request.tokens.count) more (by join token)"
         prompt.say("Nodes: \(nodes)\(more).")
-        prompt.say("\(tests.count) tests: \(counts.joined(separator: ", ")).")
+        prompt.say("\(Units.count(tests.count, "test")): \(counts.joined(separator: ", ")).")
         let disturbing = Disturbance.allNoticed.filter { kind in tests.contains { $0.disturbance == kind } }
         if disturbing.isEmpty {
-            prompt.say("All of them only read; nothing notices them.")
+            prompt.say("All selected tests are read-only and do not affect running workloads.")
         } else {
-            prompt.say("What others may notice:")
+            prompt.say("Possible impact:")
             for kind in disturbing { prompt.say("  - \(kind.sentence)") }
         }
         for sentence in WrittenDisks(request, offer).sentences { prompt.say(sentence) }
-        return leaving("\nEnter begins the tests, b goes back, q ends:")
+        return leaving("\nPress Enter to start the tests, b to go back, or q to quit:")
     }
 
     // MARK: View Report
@@ -271,13 +271,13 @@ struct ValidationWizard {
     ///   - open: Opens a page in the browser, or says where it is.
     func view(_ run: ValidationRun, page: String?, open: (String) throws -> Void = Browser.show) {
         title("View Report")
-        while let answer = prompt.ask("p opens the page, t shows the text here, Enter ends:")?.lowercased() {
+        while let answer = prompt.ask("Enter p to open the HTML report or t to show it as text, or press Enter to quit:")?.lowercased() {
             switch answer {
             case "p", "page", "y", "yes":
                 do { try open(try Self.localPage(of: run, page)) } catch { prompt.say(Self.sentence(of: error)) }
             case "t", "text": Console.print(Paragraphs.wrapped(visibleText(ValidationText.whole(run)), to: Console.width))
             case "", "q", "quit", "n", "no": return
-            default: prompt.say("Enter p, t or nothing.")
+            default: prompt.say("Enter p or t, or press Enter to quit.")
             }
         }
     }
@@ -297,7 +297,7 @@ struct ValidationWizard {
     }
 
     private static func sentence(of error: any Error) -> String {
-        (error as? CommandFailure)?.message ?? "The page cannot be shown: \(error.localizedDescription)"
+        (error as? CommandFailure)?.message ?? "Cannot show the report: \(error.localizedDescription)"
     }
 }
 

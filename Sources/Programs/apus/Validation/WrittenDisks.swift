@@ -16,17 +16,17 @@ struct WrittenDisks {
         chosen = wanted.filter { Self.obstacle(to: $0) == nil }
         let unknown = request.disks.filter { id in !offer.disks.contains { $0.id == id } }
         refused =
-            wanted.compactMap { disk in Self.obstacle(to: disk).map { "\(Self.name(disk)) is left alone: \($0)." } }
-            + unknown.map { "\(offer.node) sees no shared disk \($0); see: apus disk list." }
+            wanted.compactMap { disk in Self.obstacle(to: disk).map { "\(Self.name(disk)) is skipped: \($0)." } }
+            + unknown.map { "\(offer.node) cannot find shared disk \($0). See: apus disk list" }
     }
 
     private static func obstacle(to disk: SharedDiskStatus) -> String? {
-        guard disk.extents.isEmpty else { return "it holds \(disk.extents.count) disks of machines" }
+        guard disk.extents.isEmpty else { return "it contains \(Units.count(disk.extents.count, "VM disk"))" }
         guard disk.byteCount >= ScratchArea.smallestDisk else { return "it is smaller than \(Units.bytes(ScratchArea.smallestDisk))" }
         switch disk.content {
         case .empty, .clusterSharedVolume: return nil
-        case .foreign(let what): return "it carries something of others, \(what)"
-        case .damaged(let what): return "it cannot be trusted, \(what)"
+        case .foreign(let what): return "it contains other data (\(what))"
+        case .damaged(let what): return "it is damaged (\(what))"
         }
     }
 
@@ -36,8 +36,8 @@ struct WrittenDisks {
     var sentences: [String] {
         let first =
             chosen.isEmpty
-            ? "No disk is written to; tests that need one do not apply (--disk ID or --all-empty-disks)."
-            : "Tests write to these disks \(ScratchArea.place), where a volume has room for its metadata, and put back what was there:\n"
+            ? "No disk will be written to. Tests that write to a disk are skipped (use --disk ID or --all-empty-disks)."
+            : "Tests write to these disks \(ScratchArea.place) (the volume metadata area) and then restore the original data:\n"
                 + chosen.map { "  - \(Self.name($0)), \($0.content.sentence)" }.joined(separator: "\n")
         return [first] + refused
     }
