@@ -90,7 +90,7 @@ extension ValidationLab {
             _ = try await stage.start(["hypervisor/live-migration", "hypervisor/quick-migration"])
             let nodes = [try stage.node(n1), try stage.node(n2)]
             let isMoving = try await eventually(within: 60, every: 5) { nodes.allSatisfy { $0.signal(0, processesNamed: Self.qemu) > 0 } }
-            #expect(isMoving, "no guest was moved")
+            #expect(isMoving, "n1 has CPU features that are missing on n2: sse2.")
             for node in nodes { #expect(node.signal(SIGKILL, processesNamed: "apusd") > 0) }
             for node in nodes { try await node.waitForService(seconds: 90) }
             try await expectNothingLeft(stage)

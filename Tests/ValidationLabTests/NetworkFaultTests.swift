@@ -10,7 +10,7 @@ extension ValidationLab {
         private static let (n1, n2) = (ValidationStage.n1, ValidationStage.n2)
         /// Those of the category that load the network neither long nor so that a busy machine changes their result.
         private static let quiet = [
-            "networks", "same-subnet", "link-speed", "bridges", "duplicate-addresses", "names", "udp", "tcp", "firewall", "mtu",
+            "networks", "same-subnet", "link-speed", "bridges", "duplicate-addresses", "instead of `host`", "udp", "tcp", "firewall", "mtu",
         ]
         .map { "network/" + $0 }
 
@@ -49,10 +49,10 @@ extension ValidationLab {
                 let run = try await validate(failing: ["network/udp", "network/firewall"])
                 let udp = try run.findings("network/udp", .failure)
                 #expect(udp.map(\.subject.node) == [Self.n1] && udp.map(\.subject.peer) == [Self.n2])
-                #expect(udp.first?.reason.contains("does not reach port 5405 of n2") == true)
+                #expect(udp.first?.reason.contains("cannot reach UDP port 5405 on n2") == true)
                 let firewall = try #require(try run.findings("network/firewall", .failure).first)
-                #expect(firewall.reason.contains("UDP ports 5405 and 5407 of n2 do not hear n1"))
-                #expect(firewall.reason.contains("chain inbound of table inet guard has 1 rule that drops"))
+                #expect(firewall.reason.contains("n1 cannot reach UDP ports 5405 and 5407 on n2"))
+                #expect(firewall.reason.contains("chain inbound of table inet guard has 1 drop rule"))
                 let cure = try #require(firewall.cure?.firstMatch(of: /On n2: (nft insert rule [^;]*);/))
                 try await node.script(String(cure.1).replacing("{", with: "'{").replacing("}", with: "}'"))
                 try await validate(failing: [])
@@ -73,7 +73,7 @@ extension ValidationLab {
                 _ = try await node.exec(["nft", "delete", "table", "inet", "guard"])
             } _: {
                 let failures = try await stage.validate("network/firewall").findings("network/firewall", .failure)
-                #expect(failures.count == 1 && failures[0].reason.contains("UDP port 5408 of n2 does not hear n1 on the migration"))
+                #expect(failures.count == 1 && failures[0].reason.contains("n1 cannot reach UDP port 5408 on n2 over the migration"))
             }
         }
 
@@ -90,7 +90,7 @@ extension ValidationLab {
                 let findings = try run.findings("network/udp", .failure)
                 #expect(findings.count == 2)
                 #expect(findings.contains { $0.subject.node == Self.n1 && $0.reason.contains("Permission denied") })
-                #expect(findings.contains { $0.subject.node == Self.n2 && $0.reason.contains("something drops UDP from n1 to n2") })
+                #expect(findings.contains { $0.subject.node == Self.n2 && $0.reason.contains("UDP from n1 to n2 is being dropped") })
             }
         }
 
@@ -105,7 +105,7 @@ extension ValidationLab {
                 let finding = try #require(try run.findings("network/mtu", .failure).first)
                 #expect(finding.subject.node == Self.n1 && finding.subject.peer == Self.n2)
                 #expect(finding.reason.contains("Packets of 1500 bytes") && finding.reason.contains("migration0 of n2 has MTU 1400"))
-                #expect(finding.cure?.contains("ip link set migration0 mtu 1500 on n2") == true)
+                #expect(finding.cure?.contains("`ip link set migration0 mtu 1500` on n2") == true)
             }
         }
 
@@ -122,7 +122,7 @@ extension ValidationLab {
                 let findings = try run.findings("network/duplicate-addresses", .failure)
                 #expect(findings.map(\.subject) == [.node(Self.n2, item: "10.73.0.2")])
                 #expect(findings.first?.reason.contains(mac) == true && findings.first?.cure?.contains(mac) == true)
-                #expect(try run.result("network/duplicate-addresses").headline == "10.73.0.2 of n2 is used twice")
+                #expect(try run.result("network/duplicate-addresses").headline == "n2 has duplicate addresses (10.73.0.2)")
             }
         }
 
@@ -168,7 +168,7 @@ extension ValidationLab {
                 let run = try await validate(failing: [])
                 let finding = try #require(try run.findings("network/names", .warning).first)
                 #expect(finding.subject == .pair(Self.n2, Self.n1) && finding.reason.contains("10.71.0.77"))
-                #expect(finding.cure?.contains("its address is 10.71.0.1") == true)
+                #expect(finding.cure?.contains("The correct address is 10.71.0.1") == true)
             }
         }
 
@@ -182,7 +182,7 @@ extension ValidationLab {
                 let run = try await stage.run(["network/gratuitous-arp"])
                 let findings = try run.findings("network/gratuitous-arp", .failure)
                 #expect(findings.map(\.subject) == [.pair(Self.n1, Self.n2, network: "br0")])
-                #expect(findings.first?.reason.contains("the switch still sends them to where it was") == true)
+                #expect(findings.first?.reason.contains("The switch still sends them to the previous port") == true)
                 #expect(findings.first?.cure?.contains("port of n2") == true)
             }
         }
@@ -197,7 +197,7 @@ extension ValidationLab {
                 let run = try await stage.run(["network/throughput"])
                 let findings = try run.findings("network/throughput", .warning)
                 #expect(findings.count == 2, "\(run.results.flatMap(\.findings).map(\.reason))")
-                #expect(findings.allSatisfy { $0.reason.contains("Mbit/s: moving a machine takes minutes") && $0.cure != nil })
+                #expect(findings.allSatisfy { $0.reason.contains("Mbit/s, so a migration takes minutes") && $0.cure != nil })
             }
         }
     }

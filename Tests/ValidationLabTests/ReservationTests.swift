@@ -46,9 +46,9 @@ extension ValidationLab {
             let finding = try #require(try run.findings("storage/register", .failure).first)
             #expect(finding.subject == .disk(ground.disks[0]))
             #expect(finding.reason.contains("\(stranger.key)") && finding.reason.contains("reserved by \(stranger.key)"), "\(finding)")
-            #expect(finding.cure?.hasPrefix("Another validation tests this disk, or was killed.") == true, "\(finding)")
+            #expect(finding.cure?.hasPrefix("Another validation is testing this disk or was killed.") == true, "\(finding)")
             #expect(try run.result("storage/clear").verdict == .notApplicable)
-            #expect(try run.result("storage/register").headline == "disk \(ground.disks[0]) is registered or reserved by others")
+            #expect(try run.result("storage/register").headline == "disk \(ground.disks[0]) has foreign registrations or reservations")
             let look = try await ground.act(.look, stranger)
             #expect(look.keys == [stranger.key] && look.holder == stranger.key)
             // Nor may a seat be told to remove them.
@@ -56,7 +56,9 @@ extension ValidationLab {
             _ = try await ground.act(.register, another)
             for act in [ReservationAct.clear, .preempt(victim: stranger.key), .fence(victim: stranger.key), .expel(keys: [stranger.key])] {
                 let answer = try await ground.act(act, another)
-                #expect(answer.result == .failed && answer.words.contains("is left alone"), "\(act): \(answer)")
+                #expect(
+                    answer.result == .failed && answer.words.contains("does not belong to this validation and was not changed"),
+                    "\(act): \(answer)")
             }
             try await ground.finish(another)
             try await ground.finish(stranger)
@@ -127,9 +129,9 @@ extension ValidationLab {
             }
             let finding = try #require(try run.findings("storage/defence", .failure).first)
             #expect(finding.subject == .disk(ground.disks[0], node: ValidationStage.n2))
-            #expect(finding.reason.hasPrefix("n2 did not do its part."), "\(finding)")
-            #expect(finding.cure == "Look at what n2 says: journalctl -u apusd. Then run this test again.")
-            #expect(try run.result("storage/defence").headline == "n2 did not do its part of storage/defence")
+            #expect(finding.reason.hasPrefix("n2 failed to run its part of the test."), "\(finding)")
+            #expect(finding.cure == "Check the log on n2: journalctl -u apusd. Then run this test again.")
+            #expect(try run.result("storage/defence").headline == "n2 failed to run its part of storage/defence")
             try await node.waitForService(seconds: 90)
             try await ground.expectClean(within: 120)
         }
@@ -150,12 +152,13 @@ extension ValidationLab {
             let findings = try run.findings("storage/register", .failure)
             #expect(findings.map(\.subject) == [.disk(ground.disks[0])])
             #expect(
-                findings.first?.reason.hasPrefix("The storage array offers no SCSI-3 persistent reservations on this disk.") == true,
+                findings.first?.reason.hasPrefix("The storage array does not support SCSI-3 persistent reservations on this disk.") == true,
                 "\(findings)")
             #expect(
                 findings.first?.cure
-                    == "Enable SCSI-3 persistent reservations for the LUN on the array; without them it cannot be a cluster disk.")
-            #expect(try run.result("storage/register").headline == "disk \(ground.disks[0]) has no SCSI-3 persistent reservations")
+                    == "Enable SCSI-3 persistent reservations for the LUN on the array. A cluster disk requires them.")
+            #expect(
+                try run.result("storage/register").headline == "disk \(ground.disks[0]) does not support SCSI-3 persistent reservations")
             #expect(try run.result("storage/arbitration").verdict == .notApplicable)
             try await ground.expectClean(within: 30)
         }

@@ -127,7 +127,7 @@ extension ValidationLab {
                 #expect(try run.result("system/entropy").verdict == .pass)
                 let findings = try run.findings("network/throughput", .failure)
                 #expect(findings.map(\.subject.node) == [Self.n2], "\(run.results.flatMap(\.findings).map(\.reason))")
-                #expect(findings.first?.reason.contains("did not do its part") == true)
+                #expect(findings.first?.reason.contains("failed to run its part") == true)
                 #expect(findings.first?.cure?.contains("journalctl -u apusd") == true)
             }
         }

@@ -25,7 +25,7 @@ extension ValidationLab {
                 let finding = try #require(try run.findings("network/clock-offset", .failure).first)
                 #expect(finding.subject == .pair(Self.n1, Self.n2))
                 #expect(
-                    finding.reason == "The clock of n2 is 120 s ahead of that of n1.", "within half a second, measured over the network")
+                    finding.reason == "The clock of n2 is 120 s ahead of n1.", "within half a second, measured over the network")
                 #expect(finding.cure?.contains("chrony") == true)
                 #expect(try run.result("network/clock-offset").headline == "the clocks of n1 and n2 differ by 120 s")
                 #expect(try run.result("system/certificates").verdict == .pass)
@@ -57,8 +57,8 @@ extension ValidationLab {
                 let run = try await stage.run(["system/versions", "system/architecture"])
                 let findings = try run.findings("system/versions", .warning)
                 #expect(findings.map(\.subject) == [.node(Self.n2, item: "qemu")], "\(findings.map(\.reason))")
-                #expect(findings.first?.reason.hasPrefix("n2 has QEMU 99.1.3, n1 has ") == true)
-                #expect(findings.first?.cure?.contains("Update QEMU on the node with the older version, after draining it") == true)
+                #expect(findings.first?.reason.hasPrefix("The nodes differ in QEMU version: n2 has 99.1.3, but n1 has ") == true)
+                #expect(findings.first?.cure?.contains("Drain the node with the older version, then update its QEMU") == true)
                 #expect(try run.result("system/architecture").verdict == .pass)
             }
         }
@@ -78,7 +78,7 @@ extension ValidationLab {
                 let run = try await stage.run(["system/limits"])
                 let findings = try run.findings("system/limits", .warning).filter { $0.subject.item == "locked memory" }
                 #expect(findings.map(\.subject.node) == [Self.n2])
-                #expect(findings.first?.reason.contains("may lock 1 MiB of memory") == true)
+                #expect(findings.first?.reason.contains("can lock 1 MiB of memory") == true)
                 #expect(findings.first?.cure?.contains("LimitMEMLOCK=infinity") == true)
             }
         }

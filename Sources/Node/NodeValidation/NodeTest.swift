@@ -61,12 +61,12 @@ struct NodeTest: Sendable {
         var outcome = facts.answers.isEmpty ? TestOutcome() : judge(facts)
         let silent = facts.subject.nodes.filter { facts.silent[$0] != nil }
         if !silent.isEmpty, outcome.headline == nil {
-            outcome.headline = "\(silent.map(\.rawValue).joined(separator: " and ")) did not answer"
+            outcome.headline = "\(silent.map(\.rawValue).joined(separator: " and ")) did not respond"
         }
         outcome.findings += silent.map { node in
             ValidationFinding.failure(
-                .node(node), "\(node) did not tell what it is made of. \(facts.silent[node] ?? "")",
-                cure: "Make sure that the node is on and its service runs: systemctl status apusd.")
+                .node(node), "\(node) did not report its inventory. \(facts.silent[node] ?? "")",
+                cure: "Make sure that the node is powered on and that its service is running: systemctl status apusd.")
         }
         return outcome
     }

@@ -40,7 +40,10 @@ enum TestFamilies {
         guard let question = questions[request.probe] else {
             throw APIError(
                 .invalid,
-                "\(context.node) knows no probe \"\(request.probe)\"; it runs Apus \(ApusVersion.current). Run the same version on all nodes.",
+                """
+                \(context.node) runs Apus \(ApusVersion.current), which does not support the probe "\(request.probe)". Run the same \
+                version on all nodes.
+                """,
                 node: context.node)
         }
         return ProbeReply(evidence: try await question.answer(request.question, context))
@@ -51,7 +54,7 @@ extension ProbeQuestion {
     fileprivate static func answer(_ json: JSONValue, _ context: ProbeContext) async throws -> JSONValue {
         let question: Self
         do { question = try json.decoded(as: Self.self) } catch let error as DecodingError {
-            throw APIError(.invalid, "The question \"\(name)\" is not understood: \(error.sentence).", node: context.node)
+            throw APIError(.invalid, "The request for the probe \"\(name)\" is invalid: \(error.sentence).", node: context.node)
         }
         return try JSONValue(encoding: try await question.answer(context))
     }

@@ -13,7 +13,7 @@ extension ValidationService {
         let (node, peers) = (service.configuration.node, service.peers)
         let client = { @Sendable (node: NodeName, deadline: Duration) throws(APIError) -> any ValidationOperations in
             guard let client = peers.client(of: node, waiting: deadline) else {
-                throw APIError(.unreachable, "\(node) is no member of the cluster.", node: node)
+                throw APIError(.unreachable, "\(node) is not a member of the cluster.", node: node)
             }
             return client
         }
@@ -26,7 +26,7 @@ extension ValidationService {
             report: { try await client($1, .seconds(30)).validationReport($0) },
             notify: { try await client($0, .seconds(10)).fetchReports(ReportNotice(node: node)) })
         return ReportKeeper(service.configuration.reports, node: node, neighbours: neighbours) {
-            logger.warning("a report was not kept", metadata: ["reason": "\($0)"])
+            logger.warning("failed to save a validation report", metadata: ["reason": "\($0)"])
         }
     }
 }

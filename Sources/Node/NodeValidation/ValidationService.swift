@@ -80,7 +80,7 @@ public actor ValidationService: ValidationOperations, Service {
         }
         if let begun { return begun }
         for target in targets { await target.close() }
-        throw error(.busy, "\(node) validates already. Wait for its end, or cancel it.")
+        throw error(.busy, "A validation is already in progress on \(node). Wait for it to finish, or cancel it.")
     }
 
     public func followValidation(_ id: UUID) async throws(APIError) -> AsyncThrowingStream<ValidationStatus, any Error> {
@@ -98,7 +98,7 @@ public actor ValidationService: ValidationOperations, Service {
         // Members fetch a report before its run has quite ended: it ends once they have it.
         do { return try reports.folder.load(id.uuidString).run } catch {
             guard case .unknown = error else { throw self.error(.failed, error.description) }
-            guard await validations.status(id) == nil else { throw self.error(.refused, "This validation has not ended yet.") }
+            guard await validations.status(id) == nil else { throw self.error(.refused, "This validation is still in progress.") }
             throw unknown(id)
         }
     }
@@ -116,7 +116,8 @@ public actor ValidationService: ValidationOperations, Service {
 
     public nonisolated func probeFree(_ request: FreeProbeRequest) async throws(APIError) -> ProbeReply {
         guard let context = service.context else {
-            throw APIError(.refused, "\(configuration.node) has a fixed list of nodes and takes no tokens.", node: configuration.node)
+            throw APIError(
+                .refused, "\(configuration.node) has a fixed list of nodes and does not accept join tokens.", node: configuration.node)
         }
         if await !probeGuests.admits(request.secret, request.request) { try await context.joinHandler.check(secret: request.secret) }
         return try await probe(request.request)
@@ -138,7 +139,7 @@ public actor ValidationService: ValidationOperations, Service {
     // MARK: What is asked for
 
     private func unknown(_ id: UUID) -> APIError {
-        error(.notFound, "\(node) knows no validation \(id). It was ordered at another node, or its report was removed.")
+        error(.notFound, "Validation \(id) was not found on \(node). It was started on another node, or its report was deleted.")
     }
 
     private nonisolated var configuration: NodeConfiguration { service.configuration }
@@ -165,7 +166,7 @@ public actor ValidationService: ValidationOperations, Service {
             do { chosen = try TestSelection(request.tests, excluding: skip) } catch { throw self.error(.invalid, error.description) }
         }
         for share in request.shares where !share.hasPrefix("/") {
-            throw error(.invalid, "\"\(share)\" is no mount point: write its path from the root.")
+            throw error(.invalid, "\"\(share)\" is not a mount point. Specify an absolute path.")
         }
         return ValidationOrder(
             terms: chosen.terms, selection: chosen, disks: request.disks,
@@ -184,27 +185,30 @@ public actor ValidationService: ValidationOperations, Service {
         for token in request.tokens {
             let target = try ValidationTarget(token: token)
             guard target.node != node else {
-                throw error(.invalid, "One of the tokens is of \(node), the node that is asked; it needs none.")
+                throw error(
+                    .invalid, "One of the join tokens belongs to \(node), which runs the validation and needs no token. Omit that token.")
             }
             guard !others.contains(where: { $0.node == target.node }) else {
-                throw error(.invalid, "Two of the tokens are of \(target.node). Give one of each node.")
+                throw error(.invalid, "Two of the join tokens belong to \(target.node). Specify one token per node.")
             }
             others.append(target)
         }
         let all = [own] + others.sorted { $0.node < $1.node }
         guard all.count <= Self.mostValidatedNodes else {
-            throw error(.invalid, "At most \(Self.mostValidatedNodes) nodes are validated at a time.")
+            throw error(.invalid, "You can validate at most \(Self.mostValidatedNodes) nodes at a time.")
         }
         guard !request.nodes.isEmpty else { return all }
-        guard Set(request.nodes).count == request.nodes.count else { throw error(.invalid, "A node is named twice.") }
+        guard Set(request.nodes).count == request.nodes.count else {
+            throw error(.invalid, "A node is specified twice. Specify each node once.")
+        }
         var chosen: [ValidationTarget] = []
         for name in request.nodes {
             guard let target = all.first(where: { $0.node == name }) else {
                 throw error(
                     .invalid,
                     cluster == nil
-                        ? "There is no token of \(name). Run `apus node token` on \(name) and give its word with --token."
-                        : "\(name) is no member of \(service.peers.cluster).")
+                        ? "The join token of \(name) is missing. Run `apus node token` on \(name) and pass the token with --token."
+                        : "\(name) is not a member of \(service.peers.cluster).")
             }
             chosen.append(target)
         }

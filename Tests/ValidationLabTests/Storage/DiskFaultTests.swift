@@ -75,7 +75,7 @@ extension ValidationLab {
                 let failures = try run.findings("storage/identity", .failure)
                 #expect(failures.map(\.subject) == [.disk(disk)])
                 #expect(failures.first?.cure?.contains("serial number") == true)
-                #expect(try run.result("storage/identity").headline == "LUN 2 and LUN 3 have one identity")
+                #expect(try run.result("storage/identity").headline == "LUN 2 and LUN 3 have the same identity")
                 #expect(try run.result("storage/coherence").verdict == .notApplicable)
             }
         }
@@ -89,7 +89,7 @@ extension ValidationLab {
                 let result = try run.result("storage/flush")
                 let warnings = try run.findings("storage/flush", .warning)
                 #expect(warnings.map(\.subject) == [.disk(disk, node: ValidationStage.n1)], "\(result)")
-                #expect(warnings.first?.reason.contains("flushing it takes no time") == true)
+                #expect(warnings.first?.reason.contains("flushes complete instantly") == true)
                 #expect(warnings.first?.cure?.contains("battery") == true)
             }
         }

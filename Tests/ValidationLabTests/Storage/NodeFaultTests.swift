@@ -29,9 +29,9 @@ extension ValidationLab {
                 let run = try await stage.validate("system/space")
                 let failures = try run.findings("system/space", .failure)
                 #expect(failures.map(\.subject) == [.node(ValidationStage.n2, item: "/var/lib/apus")])
-                #expect(failures.first?.reason.contains("The state folder /var/lib/apus of n2 has") == true)
+                #expect(failures.first?.reason.contains("The state directory /var/lib/apus on n2 has") == true)
                 #expect(failures.first?.cure == SystemCatalogue.space.cure)
-                #expect(try run.result("system/space").headline == "file systems of n2 are full or read-only")
+                #expect(try run.result("system/space").headline == "file systems on n2 are full or read-only")
             }
         }
 
@@ -47,7 +47,7 @@ extension ValidationLab {
                 let run = try await stage.validate("system/permissions")
                 let failures = try run.findings("system/permissions", .failure)
                 #expect(failures.map(\.subject) == [.node(ValidationStage.n1, item: "/etc/apus/san-secret")])
-                #expect(failures.first?.cure?.contains("chmod 0600 /etc/apus/san-secret on n1") == true)
+                #expect(failures.first?.cure?.contains("`chmod 0600 /etc/apus/san-secret` on n1") == true)
             }
         }
     }

@@ -123,38 +123,39 @@ import Validation
     }
 
     static let faults: [Fault] = [
-        Fault("another configuration", ["configuration failure"], "another one than that of n1") { evidence, _ in
+        Fault("another configuration", ["configuration failure"], "differs from the copy on n1") { evidence, _ in
             evidence.members[n2]?.digest = "beef"
         },
         Fault("a member behind", ["configuration warning"], "up to change 39") { evidence, _ in evidence.members[n2]?.index = 39 },
         Fault("a fenced node", ["nodes failure"], "n2 is down") { evidence, _ in everywhere(&evidence) { $0.nodes[1].presence = .fenced } },
-        Fault("a lost node", ["fences failure", "nodes failure"], "nothing proves yet") { evidence, _ in
+        Fault("a lost node", ["fences failure", "nodes failure"], "so it may still write to the shared disks") { evidence, _ in
             everywhere(&evidence) { $0.nodes[1].presence = .lost }
         },
         Fault("a paused node", ["nodes warning"], "n2 is paused") { evidence, _ in everywhere(&evidence) { $0.nodes[1].service = .paused }
         },
-        Fault("a silent member", ["nodes failure"], "does not say how it is") { evidence, _ in evidence.members[n2] = nil },
+        Fault("a silent member", ["nodes failure"], "does not report its status") { evidence, _ in evidence.members[n2] = nil },
         Fault("a partition without quorum", ["quorum failure"], "n2 is in a partition without quorum") { evidence, _ in
             evidence.members[n2]?.isOpen = false
         },
         Fault("no quorum at all", ["quorum failure"], "No partition of the cluster has quorum") { evidence, _ in
             everywhere(&evidence) { $0.isOpen = false }
         },
-        Fault("the wrong model", ["quorum warning"], "ask for Node and Disk Majority") { evidence, _ in
+        Fault("the wrong model", ["quorum warning"], "the recommended model for 2 nodes is Node and Disk Majority") { evidence, _ in
             everywhere(&evidence) { $0.quorum.model = .nodeMajority }
         },
         Fault("nothing more may fail", ["quorum warning"], "One more node") { evidence, _ in
             everywhere(&evidence) { $0.quorum.mayFailAtOnce = 0 }
         },
-        Fault("another authority", ["certificates failure"], "another authority") { evidence, _ in evidence.members[n2]?.ownAuthority = "b"
+        Fault("another authority", ["certificates failure"], "a different certificate authority") { evidence, _ in
+            evidence.members[n2]?.ownAuthority = "b"
         },
         Fault("an expired certificate", ["certificates failure"], "has expired") { evidence, _ in
             everywhere(&evidence) { $0.nodes[1].certificate.notAfter = WallTime(milliseconds: now.rawValue - 1) }
         },
-        Fault("a certificate that ends soon", ["certificates warning"], "ends in 9 days") { evidence, _ in
+        Fault("a certificate that ends soon", ["certificates warning"], "expires in 9 days") { evidence, _ in
             everywhere(&evidence) { $0.nodes[1].certificate.notAfter = WallTime(milliseconds: now.rawValue + 9 * 86_400_000 + 1) }
         },
-        Fault("an old certificate is shown", ["certificates warning"], "shows certificate old") { evidence, _ in
+        Fault("an old certificate is shown", ["certificates warning"], "presents certificate old") { evidence, _ in
             evidence.members[n2]?.ownCertificate?.serial = "old"
         },
         Fault("an operation that hangs", ["fences warning"], "20 minutes ago") { evidence, _ in
@@ -166,13 +167,13 @@ import Validation
                 ]
             }
         },
-        Fault("a machine that crashed", ["roles failure"], "should run on n1 and is crashed") { evidence, _ in
+        Fault("a machine that crashed", ["roles failure"], "should be running on n1, but its state is crashed") { evidence, _ in
             evidence.members[n1]?.local[0].state = .crashed
         },
-        Fault("a machine that should be off", ["roles warning"], "should be off") { evidence, _ in
+        Fault("a machine that should be off", ["roles warning"], "should be stopped") { evidence, _ in
             everywhere(&evidence) { $0.machines[0].desired = .stopped }
         },
-        Fault("an owner that knows nothing of its machine", ["roles failure"], "knows nothing of it") { evidence, _ in
+        Fault("an owner that knows nothing of its machine", ["roles failure"], "does not list it among its VMs") { evidence, _ in
             evidence.members[n1]?.local = []
         },
         Fault("a bridge that is missing everywhere", ["policies warning", "resources failure"], "bridge br7") { evidence, _ in
@@ -181,13 +182,13 @@ import Validation
                 member.machines[0].machine.definition.interfaces = [VMInterface(name: "lan", mac: mac, bridge: "br7")]
             }
         },
-        Fault("a processor model that one node lacks", ["policies warning"], "processor model Nehalem") { _, facts in
+        Fault("a processor model that one node lacks", ["policies warning"], "CPU model Nehalem") { _, facts in
             facts.inventories[n2]?.hypervisor.cpuModels = ["qemu64"]
         },
-        Fault("no room elsewhere", ["capacity warning"], "no memory for web1") { _, facts in
+        Fault("no room elsewhere", ["capacity warning"], "do not have enough memory for web1") { _, facts in
             facts.inventories[n2]?.hardware.memory.availableBytes = 1 << 30
         },
-        Fault("room only where it cannot run", ["capacity warning"], "no memory for web1") { evidence, facts in
+        Fault("room only where it cannot run", ["capacity warning"], "do not have enough memory for web1") { evidence, facts in
             everywhere(&evidence) { member in
                 guard let mac = MACAddress("52:54:00:00:00:01") else { return }
                 member.machines[0].machine.definition.interfaces = [VMInterface(name: "lan", mac: mac, bridge: "br7")]
@@ -202,7 +203,7 @@ import Validation
             for node in [n1, n2] { facts.inventories[node]?.network.bridges.append(BridgeFacts(name: "br7")) }
             facts.inventories[n2]?.hardware.memory.availableBytes = 1 << 30
         },
-        Fault("two machines on the same blocks", ["overlaps failure"], "web1 and web2 have blocks in common") { evidence, _ in
+        Fault("two machines on the same blocks", ["overlaps failure"], "web1 and web2 have overlapping blocks") { evidence, _ in
             let (one, other) = (VMName(unchecked: "web1"), VMName(unchecked: "web2"))
             everywhere(&evidence) { $0.overlaps = [.init(first: one, second: other, volume: "csv1", sharesRecord: false)] }
         },
@@ -211,21 +212,22 @@ import Validation
             evidence.members[n2]?.overlaps = nil
             evidence.members[n1]?.overlaps = [.init(first: one, second: other, volume: "csv1", sharesRecord: true)]
         },
-        Fault("an extent that is gone", ["volumes failure"], "has no extent web1/system") { evidence, _ in
+        Fault("an extent that is gone", ["volumes failure"], "extent web1/system is in the cluster configuration but is missing") {
+            evidence, _ in
             evidence.members[n1]?.volumes[0].extents = []
         },
-        Fault("an extent elsewhere", ["volumes failure"], "lies elsewhere") { evidence, _ in
+        Fault("an extent elsewhere", ["volumes failure"], "the location of extent") { evidence, _ in
             evidence.members[n1]?.volumes[0].extents[0].extent.byteOffset = 9 << 20
         },
         Fault("an extent of no machine", ["volumes warning"], "old/system") { evidence, _ in
             evidence.members[n1]?.volumes[0].extents.append(
                 NamedExtent(name: "old/system", extent: Extent(disk: disk, byteOffset: 4 << 20, byteCount: 1 << 20)))
         },
-        Fault("a record ahead of the log", ["volumes failure"], "under epoch 9") { evidence, _ in
+        Fault("a record ahead of the log", ["volumes failure"], "with epoch 9") { evidence, _ in
             evidence.members[n1]?.volumes[0].records[0].epoch = 9
         },
         Fault("a foreign disk", ["volumes failure"], "ext4") { evidence, _ in evidence.members[n1]?.volumes[0].content = .foreign("ext4") },
-        Fault("a disk that is not seen", ["volumes failure"], "not to be seen") { evidence, _ in
+        Fault("a disk that is not seen", ["volumes failure"], "is not visible") { evidence, _ in
             evidence.members[n1]?.volumes[0].content = nil
         },
     ]
@@ -269,7 +271,7 @@ import Validation
         let outcome = MemberTests.witness(Self.n2, Self.good().members[Self.n2], reading)
         #expect(outcome.findings.map(\.verdict) == [expected])
         #expect(outcome.findings[0].subject == .node(Self.n2))
-        #expect((outcome.headline == "n2 does not reach the witness") == (expected == .failure))
+        #expect((outcome.headline == "n2 cannot reach the witness") == (expected == .failure))
     }
 
     @Test func nobodyAnswers() {

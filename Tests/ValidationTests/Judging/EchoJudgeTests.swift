@@ -18,10 +18,10 @@ struct EchoJudgeTests {
     @Test("The direction that is closed is named")
     func direction() throws {
         let there = PacketTests.reachability(.udp, [Self.evidence(sent: 8, answers: [], received: 0)])
-        #expect(there.findings[0].reason.contains("does not reach port 5405 of n2"))
+        #expect(there.findings[0].reason.contains("cannot reach UDP port 5405 on n2"))
         let back = PacketTests.reachability(.udp, [Self.evidence(sent: 8, answers: [], received: 8)])
-        #expect(back.findings[0].reason.contains("drops UDP from n2 to n1"))
-        #expect(back.headline == "UDP does not pass from n1 to n2")
+        #expect(back.findings[0].reason.contains("UDP from n2 to n1 is being dropped"))
+        #expect(back.headline == "UDP is blocked from n1 to n2")
         let open = PacketTests.reachability(.tcp, [Self.evidence(sent: 3, answers: [0.2])])
         #expect(Self.verdict(NetworkCatalogue.tcp, open) == .pass && open.headline == nil)
     }
@@ -56,15 +56,15 @@ struct EchoJudgeTests {
             .init(Self.evidence(sent: 3, answers: [], problem: "Message too long"), mtu: 9_000, receiver: "eth1", receiverMTU: 1_500)
         ])
         #expect(outcome.findings[0].reason.contains("9000") && outcome.findings[0].reason.contains("Message too long"))
-        #expect(outcome.findings[0].cure?.contains("ip link set eth1 mtu 9000 on n2") == true)
+        #expect(outcome.findings[0].cure?.contains("`ip link set eth1 mtu 9000` on n2") == true)
         #expect(outcome.headline == "large packets do not pass between n1 and n2")
     }
 
     @Test(
         "Clocks",
         arguments: [
-            (3.0, Verdict.pass, "agree"), (5_000, .warning, "n2 is 5 s ahead of that of n1"),
-            (-120_000, .failure, "n1 is 120 s ahead of that of n2"),
+            (3.0, Verdict.pass, "agree"), (5_000, .warning, "n2 is 5 s ahead of n1"),
+            (-120_000, .failure, "n1 is 120 s ahead of n2"),
         ])
     func clocks(ahead: Double, expected: Verdict, words: String) {
         let outcome = ClockTests.judge(Self.n1, Self.n2, ahead: ahead)

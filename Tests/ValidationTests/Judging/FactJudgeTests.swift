@@ -146,14 +146,14 @@ struct FactJudgeTests {
         facts.silent[n2] = "No answer within 30 s."
         let outcome = try #require(judge(test, from: facts))
         #expect(TestResult(test, outcome, milliseconds: 0).verdict == .failure)
-        #expect(outcome.headline == "n2 did not answer")
+        #expect(outcome.headline == "n2 did not respond")
     }
 
     static let faults: [Fault] = [
         Fault(InventoryCatalogue.firmware, .warning, ["n2", "9.9"]) { $0.hardware.firmware.version = "9.9" },
         Fault(InventoryCatalogue.processors, .warning, ["AuthenticAMD", "GenuineIntel"]) { $0.hardware.processors.vendor = "AuthenticAMD" },
         Fault(InventoryCatalogue.memory, .warning, ["n2", "32 GiB"]) { $0.hardware.memory.totalBytes = 32 << 30 },
-        Fault(InventoryCatalogue.memory, .failure, ["7 errors"]) { $0.hardware.memory.uncorrectedErrors = 7 },
+        Fault(InventoryCatalogue.memory, .failure, ["7 uncorrectable errors"]) { $0.hardware.memory.uncorrectedErrors = 7 },
         Fault(InventoryCatalogue.pciDevices, .warning, ["0000:00:03.0"]) { $0.hardware.pciDevices[0].driver = nil },
         Fault(InventoryCatalogue.kernel, .warning, ["n2", "6.5", "n1"]) { $0.software.kernelRelease = "6.5" },
         Fault(InventoryCatalogue.distribution, .warning, ["debian 13"]) { $0.software.distributionVersion = "13" },
@@ -185,7 +185,7 @@ struct FactJudgeTests {
         Fault(SystemCatalogue.services, .failure, ["another cluster"]) {
             $0.software.services.append(ServiceFacts(name: "corosync.service", activeState: "active", enabledState: "enabled"))
         },
-        Fault(SystemCatalogue.services, .pass, ["Nothing stands in the way"]) {
+        Fault(SystemCatalogue.services, .pass, ["No conflicting services"]) {
             $0.software.services.append(ServiceFacts(name: "corosync.service", activeState: "active", enabledState: "enabled"))
             $0.software.hasCorosyncExample = true
         },
@@ -199,7 +199,7 @@ struct FactJudgeTests {
         Fault(SystemCatalogue.users, .failure, ["apus-qemu"]) { $0.system.users[0].uid = nil },
         Fault(SystemCatalogue.users, .warning, ["991", "990"]) { $0.system.users[0].uid = 991 },
         Fault(SystemCatalogue.permissions, .failure, ["node-key.pem", "0644", "0600"]) { $0.system.files[0].mode = 0o644 },
-        Fault(SystemCatalogue.permissions, .failure, ["belongs to nobody"]) { $0.system.files[0].owner = "nobody" },
+        Fault(SystemCatalogue.permissions, .failure, ["is owned by nobody"]) { $0.system.files[0].owner = "nobody" },
         Fault(SystemCatalogue.permissions, .failure, ["missing"]) {
             $0.system.files[0].owner = nil
             $0.system.files[0].mode = nil
@@ -216,13 +216,15 @@ struct FactJudgeTests {
         Fault(SystemCatalogue.space, .failure, ["1 MiB"]) { $0.system.fileSystems[0].freeBytes = 1 << 20 },
         Fault(SystemCatalogue.space, .failure, ["read-only"]) { $0.system.fileSystems[0].isReadOnly = true },
         Fault(HypervisorCatalogue.emulation, .warning, ["emulated"]) { $0.hypervisor.acceleration = .tcg },
-        Fault(HypervisorCatalogue.machineTypes, .failure, ["no machine type"]) { $0.hypervisor.machineTypes = ["virt-9"] },
+        Fault(HypervisorCatalogue.machineTypes, .failure, ["No machine type"]) { $0.hypervisor.machineTypes = ["virt-9"] },
         Fault(HypervisorCatalogue.machineTypes, .warning, ["pc-q35-9.0"]) { $0.hypervisor.machineTypes.append("pc-q35-9.0") },
         Fault(HypervisorCatalogue.processorBaseline, .pass, ["Nehalem is the best"]) { $0.hypervisor.cpuModels = ["Nehalem", "qemu64"] },
-        Fault(HypervisorCatalogue.processorBaseline, .warning, ["n2 lacks", "avx2"]) { $0.hardware.processors.features = ["fpu", "vmx"] },
-        Fault(HypervisorCatalogue.processorBaseline, .failure, ["no processor model"]) { $0.hypervisor.cpuModels = ["486"] },
+        Fault(HypervisorCatalogue.processorBaseline, .warning, ["missing on n2", "avx2"]) {
+            $0.hardware.processors.features = ["fpu", "vmx"]
+        },
+        Fault(HypervisorCatalogue.processorBaseline, .failure, ["No CPU model"]) { $0.hypervisor.cpuModels = ["486"] },
         Fault(HypervisorCatalogue.hugepages, .warning, ["none"]) { $0.hardware.memory.hugepages = [] },
-        Fault(HypervisorCatalogue.passthrough, .warning, ["switched off"]) { $0.hypervisor.hasIOMMU = false },
+        Fault(HypervisorCatalogue.passthrough, .warning, ["disabled"]) { $0.hypervisor.hasIOMMU = false },
     ]
 
     @Test("A broken fact is found, with its words and a cure", arguments: faults)

@@ -41,9 +41,9 @@ import Validation
         var words: String {
             switch self {
             case .linkBroke: "The link broke."
-            case .brokenMemory: "memory there that it had not written"
-            case .silent: "gave no sign of life"
-            case .startedAnew: "did not go on there where it had stopped"
+            case .brokenMemory: "memory of a test VM was corrupted"
+            case .silent: "did not respond after migration"
+            case .startedAnew: "did not resume where it had stopped"
             }
         }
     }
@@ -58,7 +58,7 @@ import Validation
         #expect(finding.verdict == .failure)
         #expect(finding.reason.contains(damage.words), "\(finding.reason)")
         #expect(finding.cure != nil)
-        #expect(outcome.headline == "a guest does not move by quick migration from n1 to n2")
+        #expect(outcome.headline == "quick migration from n1 to n2 fails")
     }
 
     @Test func aLongSilenceIsTold() throws {
@@ -66,7 +66,7 @@ import Validation
         evidence.gapMilliseconds = 1_500
         let finding = try #require(GuestTests.move(.live, from: n1, to: n2, evidence).findings.first)
         #expect(finding.verdict == .warning)
-        #expect(finding.reason.contains("silent for 1.5 s"))
+        #expect(finding.reason.contains("unresponsive for 1.5 s"))
     }
 
     @Test(arguments: [Double.nan, .infinity, -1, 1e300])
@@ -82,9 +82,9 @@ import Validation
         let evidence = GuestTrialQuestion.Evidence(
             acceleration: .kvm, choice: "It ran.", succeeded: false, milliseconds: 3, reason: "Could not access KVM kernel module.")
         let outcome = GuestTests.acceleration(n2, evidence)
-        #expect(outcome.headline == "guests do not start on n2")
+        #expect(outcome.headline == "VMs do not start on n2")
         #expect(outcome.findings.map(\.verdict) == [.failure])
-        #expect(outcome.findings[0].reason == "A guest did not run on n2 with KVM: Could not access KVM kernel module.")
+        #expect(outcome.findings[0].reason == "A test VM failed to run on n2 with KVM: Could not access KVM kernel module.")
         #expect(outcome.findings[0].cure?.contains("kvm_intel") == true)
     }
 

@@ -66,11 +66,11 @@ struct NetworkJudgeTests {
     }
 
     static let faults: [Fault] = [
-        Fault(NetworkCatalogue.networks, .failure, ["No adapter of n2 bears 10.0.1.2"]) { $0.network.roles[0].adapter = nil },
+        Fault(NetworkCatalogue.networks, .failure, ["No network adapter of n2 has 10.0.1.2"]) { $0.network.roles[0].adapter = nil },
         Fault(NetworkCatalogue.networks, .failure, ["n2 has no address on the second cluster network", "n1 has one"]) {
             $0.network.roles.remove(at: 1)
         },
-        Fault(NetworkCatalogue.networks, .failure, ["eth2 of n2", "no link"]) { $0.network.adapters[2].hasCarrier = false },
+        Fault(NetworkCatalogue.networks, .failure, ["eth2 on n2", "no link"]) { $0.network.adapters[2].hasCarrier = false },
         Fault(NetworkCatalogue.sameSubnet, .failure, ["10.0.1.2 of n2 is in 10.0.1.0/25", "10.0.1.0/24"]) {
             $0.network.roles[0].subnet = "10.0.1.0/25"
         },
@@ -78,8 +78,8 @@ struct NetworkJudgeTests {
             $0.network.roles[2].address = "10.9.3.2"
             $0.network.roles[2].subnet = "10.9.3.0/24"
         },
-        Fault(NetworkCatalogue.sameSubnet, .warning, ["is on no adapter"]) { $0.network.roles[0].subnet = nil },
-        Fault(NetworkCatalogue.redundancy, .warning, ["n2 hears the other nodes by one adapter only, eth0"]) {
+        Fault(NetworkCatalogue.sameSubnet, .warning, ["is not assigned to a network adapter"]) { $0.network.roles[0].subnet = nil },
+        Fault(NetworkCatalogue.redundancy, .warning, ["n2 reaches the other nodes through only one network adapter, eth0"]) {
             $0.network.roles.remove(at: 1)
         },
         Fault(NetworkCatalogue.redundancy, .warning, ["use eth0"]) { $0.network.roles[1].adapter = "eth0" },
@@ -88,14 +88,14 @@ struct NetworkJudgeTests {
             $0.network.adapters[1].lower = "eth0"
         },
         Fault(NetworkCatalogue.redundancy, .warning, ["are in 10.0.1.0/24"]) { $0.network.roles[1].subnet = "10.0.1.0/24" },
-        Fault(NetworkCatalogue.redundancy, .warning, ["a bond of which 1 port has a link"]) {
+        Fault(NetworkCatalogue.redundancy, .warning, ["a bond in which 1 port has a link"]) {
             $0.network.roles.remove(at: 1)
             $0.network.adapters[0].kind = "bond"
             $0.network.adapters[1].upper = "eth0"
             $0.network.adapters[2].upper = "eth0"
             $0.network.adapters[2].hasCarrier = false
         },
-        Fault(NetworkCatalogue.redundancy, .pass, ["bonds eth1 and eth2"]) {
+        Fault(NetworkCatalogue.redundancy, .pass, ["is a bond of eth1 and eth2"]) {
             $0.network.roles.remove(at: 1)
             $0.network.adapters[0].kind = "bond"
             $0.network.adapters[1].upper = "eth0"
@@ -105,7 +105,7 @@ struct NetworkJudgeTests {
             $0.network.adapters[2].speedMbitPerSecond = 100
         },
         Fault(NetworkCatalogue.linkSpeed, .warning, ["half duplex"]) { $0.network.adapters[0].isFullDuplex = false },
-        Fault(NetworkCatalogue.linkSpeed, .warning, ["eth0 of n2 does not tell its speed"]) {
+        Fault(NetworkCatalogue.linkSpeed, .warning, ["eth0 of n2 does not report its link speed"]) {
             $0.network.adapters[0].speedMbitPerSecond = nil
         },
         Fault(NetworkCatalogue.linkSpeed, .pass, ["2.5 Gbit/s"]) { node in
@@ -116,20 +116,20 @@ struct NetworkJudgeTests {
             node.network.adapters[2].speedMbitPerSecond = 2_500
             node.network.roles[0].role = "storage"
         },
-        Fault(NetworkCatalogue.bridges, .failure, ["n1 has a bridge br0, n2 has none", "n2 has br1 instead"]) {
+        Fault(NetworkCatalogue.bridges, .failure, ["n1 has the bridge br0, but n2 does not", "n2 has br1 instead"]) {
             $0.network.bridges[0].name = "br1"
         },
         Fault(NetworkCatalogue.bridges, .failure, ["n2 has no bridge"]) { $0.network.bridges[0].name = "docker0" },
-        Fault(NetworkCatalogue.bridges, .warning, ["n2 has a bridge br1, n1 has none"]) {
+        Fault(NetworkCatalogue.bridges, .warning, ["n2 has the bridge br1, but n1 does not"]) {
             $0.network.bridges.append(BridgeFacts(name: "br1"))
         },
         Fault(NetworkCatalogue.bridges, .warning, ["VLANs 1, 10 to 12", "VLANs"]) { $0.network.bridges[0].vlans = [1] },
         Fault(NetworkCatalogue.bridges, .warning, ["MTU 9000", "1500"]) { $0.network.bridges[0].mtu = 9_000 },
-        Fault(NetworkCatalogue.bridges, .warning, ["br0 of n2 has spanning tree on", "30 s"]) {
+        Fault(NetworkCatalogue.bridges, .warning, ["br0 on n2 has spanning tree enabled", "30 s"]) {
             $0.network.bridges[0].portDelaySeconds = 30
         },
-        Fault(NetworkCatalogue.bridges, .warning, ["br0 of n2 has no adapter as a port", "eth3"]) { $0.network.bridges[0].ports = [] },
-        Fault(NetworkCatalogue.multicast, .warning, ["br0 of n2", "IPv6"]) { $0.network.bridges[0].sendsGroupsToAskers = true },
+        Fault(NetworkCatalogue.bridges, .warning, ["br0 on n2 has no uplink", "eth3"]) { $0.network.bridges[0].ports = [] },
+        Fault(NetworkCatalogue.multicast, .warning, ["br0 on n2", "IPv6"]) { $0.network.bridges[0].sendsGroupsToAskers = true },
     ]
 
     @Test("A broken network is found, with its words and a cure", arguments: faults)

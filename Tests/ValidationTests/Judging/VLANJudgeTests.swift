@@ -29,11 +29,11 @@ import Validation
     @Test("A port that lacks the VLAN, in one direction or in both", arguments: [false, true])
     func lacking(hears: Bool) {
         let found = failures { from, to, _ in from != "n2" && (hears || to != "n2") }
-        #expect(found.map(\.cure) == ["Add VLAN 20 to the switch port of bond0 of n2."])
+        #expect(found.map(\.cure) == ["Add VLAN 20 to the switch port of bond0 on n2."])
     }
 
     @Test func smallFrames() {
         let found = failures { from, to, isFull in !isFull || from != "n3" && to != "n3" }
-        #expect(found.last?.reason == "In the network office small frames pass between n3 and n1 and n2, and those of 9000 bytes do not.")
+        #expect(found.last?.reason == "In the network office, small frames pass between n3 and n1 and n2, but frames of 9000 bytes do not.")
     }
 }

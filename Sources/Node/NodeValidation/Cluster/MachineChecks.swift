@@ -16,7 +16,7 @@ enum MachineTests: TestFamily {
         NodeTest(ClusterCatalogue.capacity, .whole { capacity(try await $0.members(), $0.facts) }),
     ]
 
-    private static let noMachines = TestOutcome.notApplicable("The cluster has no machines yet.")
+    private static let noMachines = TestOutcome.notApplicable("The cluster has no VMs yet.")
 
     // MARK: Roles
 
@@ -25,37 +25,39 @@ enum MachineTests: TestFamily {
         guard !best.machines.isEmpty else { return noMachines }
         let findings = best.machines.map { line -> ValidationFinding in
             let subject = FindingSubject.node(line.owner, item: line.name.rawValue)
-            let look = "See apus vm show \(line.name) and apus events."
+            let look = "Check `apus vm show \(line.name)` and `apus events`."
             guard let owner = evidence.members[line.owner] else {
                 return .failure(
-                    subject, "\(line.owner) owns \(line.name) and does not answer.",
-                    cure: "Start \(line.owner). What it ran is started elsewhere once it is proven off.")
+                    subject, "\(line.owner) owns \(line.name) and does not respond.",
+                    cure: "Start \(line.owner). Its VMs restart on other nodes once it is confirmed to be off.")
             }
             guard let found = owner.local.first(where: { $0.name == line.name }) else {
-                return .failure(subject, "\(line.owner) owns \(line.name) and knows nothing of it.", cure: look)
+                return .failure(subject, "\(line.owner) owns \(line.name) but does not list it among its VMs.", cure: look)
             }
             let note = found.note.map { " \($0)" } ?? ""
             switch (line.desired, found.state) {
             case (.running, .running), (.running, .migrating), (.stopped, .stopped):
                 guard let problem = line.problem else {
-                    return .pass(subject, "\(found.state.rawValue.capitalizedFirst), as it should be.")
+                    return .pass(subject, "\(found.state.rawValue.capitalizedFirst), as expected.")
                 }
                 return .warning(subject, "\(line.name): \(problem)", cure: look)
             case (.running, .starting), (.running, .incoming):
-                return .pass(subject, "It is just being started.")
+                return .pass(subject, "The VM is starting.")
             case (.running, .crashed), (.running, .lost), (.running, .stopped):
                 return .failure(
-                    subject, "\(line.name) should run on \(line.owner) and is \(found.state.rawValue).\(note)",
-                    cure: "\(look) Start it with: apus vm start \(line.name)")
+                    subject, "\(line.name) should be running on \(line.owner), but its state is \(found.state.rawValue).\(note)",
+                    cure: "\(look) To start the VM, run: apus vm start \(line.name)")
             case (.running, _):
-                return .warning(subject, "\(line.name) should run on \(line.owner) and is \(found.state.rawValue).\(note)", cure: look)
+                return .warning(
+                    subject, "\(line.name) should be running on \(line.owner), but its state is \(found.state.rawValue).\(note)", cure: look
+                )
             case (.stopped, _):
                 return .warning(
-                    subject, "\(line.name) should be off and is \(found.state.rawValue) on \(line.owner).\(note)",
-                    cure: "\(look) Turn it off with: apus vm stop \(line.name)")
+                    subject, "\(line.name) should be stopped, but its state on \(line.owner) is \(found.state.rawValue).\(note)",
+                    cure: "\(look) To stop the VM, run: apus vm stop \(line.name)")
             }
         }
-        return headed(findings, "is not as it should be", "are not as they should be")
+        return headed(findings, "is not in the expected state", "are not in the expected state")
     }
 
     /// The headline is made of the machines that fail.
@@ -79,17 +81,19 @@ enum MachineTests: TestFamily {
             let type = line.machine.definition.machineType
             if missing.isEmpty, inventory.hypervisor.deprecatedMachineTypes?.contains(type) == true {
                 return .warning(
-                    subject, "\(line.name) has the machine type \(type), which a later version of QEMU does not have any more.",
-                    cure:
-                        "Before you update QEMU: apus vm set \(line.name) machine=pc-q35-7.2, or pc-i440fx-7.2 for a guest that knows no other board."
+                    subject, "\(line.name) uses the machine type \(type), which a later version of QEMU no longer supports.",
+                    cure: """
+                        Before you update QEMU, run `apus vm set \(line.name) machine=pc-q35-7.2`. Use pc-i440fx-7.2 if the guest \
+                        supports no other chipset.
+                        """
                 )
             }
-            guard !missing.isEmpty else { return .pass(subject, "Its disks, bridges and files are on \(line.owner).") }
+            guard !missing.isEmpty else { return .pass(subject, "The disks, bridges and files of the VM are available on \(line.owner).") }
             return .failure(
-                subject, "\(line.owner) owns \(line.name) and lacks \(NodeList.text(missing)).",
-                cure: "Bring that back on \(line.owner), or move \(line.name) to a node that has it.")
+                subject, "\(line.owner) owns \(line.name) but lacks \(NodeList.text(missing)).",
+                cure: "Restore the missing resources on \(line.owner), or migrate \(line.name) to a node that has them.")
         }
-        return headed(findings, "lacks what it needs", "lack what they need")
+        return headed(findings, "lacks required resources", "lack required resources")
     }
 
     /// Disks and bridges of a machine that a node does not have.
@@ -107,7 +111,7 @@ enum MachineTests: TestFamily {
         let (definition, hypervisor) = (line.machine.definition, inventory.hypervisor)
         return lacking(line, inventory)
             + (hypervisor.machineTypes.contains(definition.machineType) ? [] : ["machine type \(definition.machineType)"])
-            + (hypervisor.cpuModels.contains(definition.cpuModel) ? [] : ["processor model \(definition.cpuModel)"])
+            + (hypervisor.cpuModels.contains(definition.cpuModel) ? [] : ["CPU model \(definition.cpuModel)"])
     }
 
     // MARK: Overlaps
@@ -117,24 +121,27 @@ enum MachineTests: TestFamily {
         guard !best.machines.isEmpty else { return noMachines }
         // All copies of the configuration are equal, so any node that looked will do.
         guard let found = best.overlaps ?? evidence.answers.lazy.compactMap(\.member.overlaps).first else {
-            return .notApplicable("The nodes run an older version of Apus, which does not look for it.")
+            return .notApplicable("The nodes run an older version of Apus that does not check for overlaps.")
         }
         guard !found.isEmpty else {
-            return TestOutcome(ValidationFinding.pass(.all, "Each of \(best.machines.count) machines has its room to itself."))
+            return TestOutcome(
+                ValidationFinding.pass(.all, "No VM overlaps another on the volumes (\(counted(best.machines.count, "VM")) checked)."))
         }
         let findings = found.map { pair -> ValidationFinding in
             let (one, other) = (pair.first, pair.second)
-            let what = pair.sharesRecord ? "the same ownership record" : "blocks in common"
+            let what = pair.sharesRecord ? "the same ownership record" : "overlapping blocks"
             return .failure(
                 FindingSubject(item: "\(one) and \(other)"),
-                "\(one) and \(other) have \(what) on volume \(pair.volume). What one of them wrote may have destroyed the data of "
-                    + "the other.",
-                cure: "Stop both: apus vm stop \(one); apus vm stop \(other). Start one, look whether its data is good, stop it, and "
-                    + "look at the other. Keep the good one. Copy from the other what can still be read, and delete it: apus vm delete NAME"
+                "\(one) and \(other) have \(what) on volume \(pair.volume). Writes by one VM may have destroyed data of the other.",
+                cure: """
+                    Stop both VMs: apus vm stop \(one); apus vm stop \(other). Start one VM, check its data and stop it, then do the \
+                    same with the other. Keep the intact VM. Copy any readable data from the damaged VM, then delete it: apus vm \
+                    delete NAME
+                    """
             )
         }
         let names = Set(found.flatMap { [$0.first, $0.second] }).sorted().map(\.rawValue)
-        return TestOutcome(findings, headline: "\(NodeList.text(names)) write over each other's data")
+        return TestOutcome(findings, headline: "\(NodeList.text(names)) overwrite each other's data")
     }
 
     // MARK: Policies
@@ -155,11 +162,11 @@ enum MachineTests: TestFamily {
                     reasons.append("\(inventory.node) lacks \(NodeList.text(missing))")
                 }
             }
-            guard able.isEmpty else { return .pass(subject, "It can also run on \(NodeList.text(able)).") }
-            let why = reasons.isEmpty ? "no other node answers" : reasons.joined(separator: "; ")
+            guard able.isEmpty else { return .pass(subject, "The VM can also run on \(NodeList.text(able)).") }
+            let why = reasons.isEmpty ? "no other node responds" : reasons.joined(separator: "; ")
             return .warning(
-                subject, "\(line.name) can run on \(line.owner) alone: \(why).",
-                cure: "Give another node what it lacks, or change the definition of \(line.name).")
+                subject, "\(line.name) can run only on \(line.owner): \(why).",
+                cure: "Add the missing resources to another node, or change the settings of \(line.name).")
         }
         return TestOutcome(findings)
     }
@@ -173,11 +180,11 @@ enum MachineTests: TestFamily {
     /// node can run is told by ``policies(_:_:)``.
     static func capacity(_ evidence: ClusterEvidence, _ facts: CollectedFacts) -> TestOutcome {
         guard let best = evidence.best else { return MemberTests.nobodyKnows }
-        guard facts.subject.nodes.count > 1 else { return .notApplicable("There is one node; nothing can go on without it.") }
+        guard facts.subject.nodes.count > 1 else { return .notApplicable("There is only one node, so VMs cannot fail over.") }
         let findings = best.nodes.map { lost -> ValidationFinding in
             let subject = FindingSubject.node(lost.name)
             let machines = best.machines.filter { $0.owner == lost.name && $0.desired == .running }
-            guard !machines.isEmpty else { return .pass(subject, "It runs nothing that would have to go elsewhere.") }
+            guard !machines.isEmpty else { return .pass(subject, "The node runs no VMs that would need to fail over.") }
             var room: [NodeName: Int] = [:]
             for node in facts.answers where node.node != lost.name {
                 room[node.node] = Int(clamping: (node.hardware.memory.availableBytes ?? 0) >> 20) - reserveMiB
@@ -196,15 +203,18 @@ enum MachineTests: TestFamily {
                 room[node] = left - needed
             }
             let total = machines.map(\.machine.definition.memoryMiB).reduce(0) { $0.addingReportingOverflow($1).partialValue }
-            let figures = [Figure("Memory of its machines", Double(total) * 1_048_576, .bytes)]
+            let figures = [Figure("VM memory", Double(total) * 1_048_576, .bytes)]
             guard homeless.isEmpty else {
                 return .warning(
                     subject,
-                    "When \(lost.name) is lost the nodes that could take over have no memory for \(NodeList.text(homeless.map(\.rawValue))).",
-                    cure: "Add memory or a node, or turn off machines that are not needed.", figures: figures)
+                    """
+                    If \(lost.name) fails, the nodes that could take over do not have enough memory for \
+                    \(NodeList.text(homeless.map(\.rawValue))).
+                    """,
+                    cure: "Add memory or a node, or stop VMs that you do not need.", figures: figures)
             }
-            let words = machines.count == 1 ? "the machine" : "the \(machines.count) machines"
-            return .pass(subject, "The others have memory for \(words) that it runs (\(total) MiB).", figures: figures)
+            let words = machines.count == 1 ? "the VM" : "the \(machines.count) VMs"
+            return .pass(subject, "The other nodes have enough memory for \(words) on this node (\(total) MiB).", figures: figures)
         }
         return TestOutcome(findings)
     }
@@ -222,8 +232,11 @@ enum MachineTests: TestFamily {
                 findings.append(
                     ValidationFinding.pass(
                         subject,
-                        "\(volume.label): \(volume.extents.count) \(volume.extents.count == 1 ? "extent" : "extents") and "
-                            + "\(volume.records.count) ownership \(volume.records.count == 1 ? "record" : "records"), as the configuration says."
+                        """
+                        \(volume.label): \(volume.extents.count) \(volume.extents.count == 1 ? "extent" : "extents") and \
+                        \(volume.records.count) ownership \(volume.records.count == 1 ? "record" : "records"), consistent with the \
+                        cluster configuration.
+                        """
                     ))
             }
             for (verdict, reason) in problems {
@@ -231,22 +244,26 @@ enum MachineTests: TestFamily {
                     ValidationFinding(
                         verdict, subject, reason: "\(node): \(reason)",
                         cure: verdict == .failure
-                            ? "Write nothing to \(volume.label). See apus disk list on each node; what the configuration says is right, unless an "
-                                + "administrator changed the disk on purpose." : "See apus disk list, and delete what no machine needs."))
+                            ? """
+                            Do not write to \(volume.label). Check `apus disk list` on each node. The cluster configuration is \
+                            correct unless an administrator changed the LUN on purpose.
+                            """
+                            : "Check `apus disk list`, and delete the extents that no VM needs."))
             }
         }
         let broken = member.volumes.filter { volume in
             findings.contains { $0.verdict == .failure && $0.subject.disk == volume.disk }
         }.map(\.label)
         return TestOutcome(
-            findings, headline: broken.isEmpty ? nil : "\(node) finds volume \(NodeList.text(broken)) other than the configuration has it")
+            findings, headline: broken.isEmpty ? nil : "volume \(NodeList.text(broken)) on \(node) does not match the cluster configuration"
+        )
     }
 
     private static func complaints(_ volume: MemberEvidence.VolumeLine, _ member: MemberEvidence) -> [(Verdict, String)] {
         switch volume.content {
-        case nil: return [(.failure, "the disk of volume \(volume.label) is not to be seen. \(volume.problems.joined(separator: " "))")]
+        case nil: return [(.failure, "the LUN of volume \(volume.label) is not visible. \(volume.problems.joined(separator: " "))")]
         case .clusterSharedVolume(let id, _) where id == volume.id: break
-        case .some(let content): return [(.failure, "the disk of volume \(volume.label) carries something else: \(content.sentence).")]
+        case .some(let content): return [(.failure, "the LUN of volume \(volume.label) has unexpected content: \(content.sentence).")]
         }
         var complaints: [(Verdict, String)] = volume.problems.map { (.failure, $0) }
         // Names are not unique: a disk can have several extents, and a deleted VM keeps its name.
@@ -258,10 +275,11 @@ enum MachineTests: TestFamily {
             for named in line.machine.namedExtents where named.extent.disk == volume.disk && !found.contains(named.extent) {
                 if let other = orphans.firstIndex(where: { $0.name == named.name }) {
                     orphans.remove(at: other)
-                    complaints.append((.failure, "extent \(named.name) lies elsewhere on \(volume.label) than the configuration says."))
+                    complaints.append(
+                        (.failure, "the location of extent \(named.name) on \(volume.label) does not match the cluster configuration."))
                 } else if line.machine.extents.values.contains(named.extent) {
                     // The table can lag behind the log for a disk that is growing or moving, so only first extents must be there.
-                    complaints.append((.failure, "\(volume.label) has no extent \(named.name), which the configuration names."))
+                    complaints.append((.failure, "extent \(named.name) is in the cluster configuration but is missing on \(volume.label)."))
                 }
             }
             guard line.machine.ownershipSlot.disk == volume.disk, let record = records[line.machine.definition.id] else { continue }
@@ -270,14 +288,16 @@ enum MachineTests: TestFamily {
                 complaints.append(
                     (
                         record.epoch > line.epoch ? .failure : .warning,
-                        "the record of \(line.name) on \(volume.label) names \(record.owner) under epoch \(record.epoch), the configuration "
-                            + "\(line.owner) under \(line.epoch)."
+                        """
+                        the ownership record of \(line.name) on \(volume.label) names \(record.owner) with epoch \(record.epoch), but \
+                        the cluster configuration names \(line.owner) with epoch \(line.epoch).
+                        """
                     ))
             }
         }
         if !orphans.isEmpty {
             complaints.append(
-                (.warning, "\(volume.label) has extents of no machine: \(orphans.prefix(5).map(\.name).joined(separator: ", "))."))
+                (.warning, "\(volume.label) has extents that belong to no VM: \(orphans.prefix(5).map(\.name).joined(separator: ", "))."))
         }
         return complaints
     }

@@ -24,8 +24,8 @@ enum MemberTests: TestFamily {
 
     static let nobodyKnows = TestOutcome(
         ValidationFinding.failure(
-            .all, "No node could say how the cluster is.",
-            cure: "Look at apus cluster status on each node, and at journalctl -u apusd."), headline: "no node knows how the cluster is")
+            .all, "No node reported the cluster status.",
+            cure: "Check `apus cluster status` and `journalctl -u apusd` on each node."), headline: "no node reported the cluster status")
 
     // MARK: Quorum
 
@@ -37,38 +37,41 @@ enum MemberTests: TestFamily {
             return TestOutcome(
                 ValidationFinding.failure(
                     .all, "No partition of the cluster has quorum: \(best.standing)",
-                    cure: "Bring back the nodes or the witness that are missing. If they are gone for good: "
-                        + "apus cluster start --force-quorum."), headline: "the cluster has no quorum")
+                    cure: """
+                        Bring the missing nodes or the witness back online. If they are permanently lost, run: apus cluster start \
+                        --force-quorum.
+                        """
+                ), headline: "the cluster has no quorum")
         }
         for (node, member) in evidence.answers where !member.isOpen {
             findings.append(
                 ValidationFinding.failure(
-                    .node(node), "\(node) is in a partition without quorum, and runs nothing: \(member.standing)",
-                    cure: "Look at the cluster network of \(node): apus cluster status on it, and network/udp."))
+                    .node(node), "\(node) is in a partition without quorum and runs no VMs: \(member.standing)",
+                    cure: "Check the cluster network of \(node): run `apus cluster status` on that node, and see the test network/udp."))
         }
         if quorum.model != quorum.recommended {
             let count = "\(best.nodes.count) \(best.nodes.count == 1 ? "node" : "nodes")"
             findings.append(
                 ValidationFinding.warning(
-                    .all, "The quorum model is \(quorum.model); \(count) ask for \(quorum.recommended).",
-                    cure: "apus cluster quorum set --model auto lets the model follow the number of nodes."))
+                    .all, "The quorum model is \(quorum.model), but the recommended model for \(count) is \(quorum.recommended).",
+                    cure: "Run `apus cluster quorum set --model auto` to select the model automatically from the number of nodes."))
         }
         findings += quorum.warnings.map { warning in
             // Each names its own cure after what is wrong; this one is for those that have none.
             ValidationFinding.warning(
                 FindingSubject(item: "settings"), warning,
-                cure: "See apus cluster quorum, which explains each vote and what may fail next.")
+                cure: "Run `apus cluster quorum` to see each vote and which failures the cluster can tolerate.")
         }
         if quorum.mayFailAtOnce == 0, best.nodes.count > 1 {
             findings.append(
                 ValidationFinding.warning(
-                    FindingSubject(item: "next loss"), quorum.tolerance,
-                    cure: "Bring back what is missing; apus cluster quorum shows every vote."))
+                    FindingSubject(item: "failure tolerance"), quorum.tolerance,
+                    cure: "Bring the missing nodes or the witness back online. `apus cluster quorum` shows every vote."))
         }
         findings.append(
             ValidationFinding.pass(
                 FindingSubject(item: "votes"),
-                "\(quorum.model): \(quorum.votesPresent) of \(quorum.votesTotal) votes are here, \(quorum.votesNeeded) needed. "
+                "\(quorum.model): \(quorum.votesPresent) of \(quorum.votesTotal) votes present, \(quorum.votesNeeded) needed. "
                     + quorum.tolerance,
                 figures: [Figure("Votes", "\(quorum.votesPresent) of \(quorum.votesTotal)"), Figure("Needed", "\(quorum.votesNeeded)")]))
         return .judged(findings, failing: { "\($0) \($0.contains(" and ") ? "have" : "has") no quorum" })
@@ -82,9 +85,12 @@ enum MemberTests: TestFamily {
         if let problem = reading.problem {
             return TestOutcome(
                 ValidationFinding.failure(
-                    .node(node), "\(node) does not reach \(name). \(problem)",
-                    cure: "Give \(node) access to it (masking on the array, zoning, mounts), or choose another witness with "
-                        + "apus cluster quorum set --witness."), headline: "\(node) does not reach the witness")
+                    .node(node), "\(node) cannot reach \(name). \(problem)",
+                    cure: """
+                        Give \(node) access to the witness (check LUN masking, zoning and mounts), or choose another witness with \
+                        `apus cluster quorum set --witness`.
+                        """
+                ), headline: "\(node) cannot reach the witness")
         }
         let figures = [Figure("Read", reading.milliseconds, .milliseconds)]
         func warning(_ reason: String, _ cure: String) -> TestOutcome {
@@ -92,24 +98,29 @@ enum MemberTests: TestFamily {
         }
         if !reading.defects.isEmpty {
             return warning(
-                "A copy of the configuration on \(name) is damaged: \(reading.defects.joined(separator: " "))",
-                "The holder writes it anew by itself within a second. If this stays, look at the disk's own log, or choose another witness."
+                "A copy of the cluster configuration on \(name) is damaged: \(reading.defects.joined(separator: " "))",
+                """
+                The node that holds the witness rewrites the copy automatically within a second. If the warning persists, check the \
+                log of the storage device, or choose another witness.
+                """
             )
         }
         switch line?.condition {
         case .lost:
             return warning(
-                "The configuration says that \(name) is lost, and \(node) can read it.",
-                "It gets its vote back within seconds; if not, look at the events: apus events.")
+                "The cluster configuration marks \(name) as lost, but \(node) can read it.",
+                "The witness regains its vote within seconds. If it does not, check the event log: apus events.")
         case .maintenance:
             return warning(
-                "\(name.capitalizedFirst) is in maintenance and has no vote.", "apus cluster quorum set --witness-maintenance off")
+                "\(name.capitalizedFirst) is in maintenance mode and has no vote.",
+                "To end maintenance mode, run: apus cluster quorum set --witness-maintenance off")
         case .present, nil: break
         }
-        let holder = line?.holder.map { " \($0) holds it." } ?? ""
+        let holder = line?.holder.map { " \($0) holds the witness." } ?? ""
         return TestOutcome(
             ValidationFinding.pass(
-                .node(node), "Reads \(name), which holds the configuration up to change \(reading.lastIndex).\(holder)", figures: figures))
+                .node(node), "The node can read \(name), which has the cluster configuration up to change \(reading.lastIndex).\(holder)",
+                figures: figures))
     }
 
     // MARK: Nodes
@@ -121,42 +132,45 @@ enum MemberTests: TestFamily {
             let subject = FindingSubject.node(name)
             if line.presence == .up, evidence.nodes.contains(name), evidence.members[name] == nil {
                 return .failure(
-                    subject, "\(name) counts as up and does not say how it is\(line.isPresent ? "" : "; the others do not see it").",
-                    cure: "Make sure that \(name) is on and its service runs: systemctl status apusd.")
+                    subject,
+                    "\(name) is marked as up but does not report its status\(line.isPresent ? "" : ", and the other nodes do not see it").",
+                    cure: "Make sure that \(name) is powered on and that its service is running: systemctl status apusd.")
             }
             switch line.presence {
             case .lost:
                 return .failure(
-                    subject, "\(name) vanished and was not fenced yet: what it ran is started nowhere until it is proven off.",
-                    cure: "Make sure that \(name) is off, then start it again, or evict it: apus node evict \(name) --force")
+                    subject,
+                    "\(name) is unreachable and has not been fenced yet. Its VMs cannot fail over until it is confirmed to be off.",
+                    cure: "Make sure that \(name) is powered off. Then start it again, or evict it: apus node evict \(name) --force")
             case .fenced:
                 return .failure(
-                    subject, "\(name) is down: it vanished, and is taken for unable to write to the disks.",
-                    cure: "Start \(name), or evict it if it does not come back: apus node evict \(name) --force")
+                    subject, "\(name) is down: it became unreachable and was fenced.",
+                    cure: "Start \(name). If the node cannot be recovered, evict it: apus node evict \(name) --force")
             case .stopped:
-                return .warning(subject, "\(name) is down: an administrator stopped it.", cure: "apus node start \(name)")
+                return .warning(
+                    subject, "\(name) is down: an administrator stopped it.", cure: "To start the node, run: apus node start \(name)")
             case .up: break
             }
             guard line.isPresent else {
                 return .failure(
-                    subject, "\(name) counts as up, but is not in the ring of the others.",
-                    cure: "Look at apus cluster status on \(name), and at network/udp.")
+                    subject, "\(name) is marked as up but is not in the Corosync membership of the other nodes.",
+                    cure: "Check `apus cluster status` on \(name), and see the test network/udp.")
             }
             if line.isQuarantined == true {
                 return .warning(
-                    subject, "\(name) was lost three times within an hour, and gets no machines until you agree.",
-                    cure: "Find out why it was lost: apus events. Then: apus node resume \(name)")
+                    subject, "\(name) is quarantined because it failed three times within an hour. It receives no VMs until you resume it.",
+                    cure: "Find the cause of the failures with `apus events`. Then run: apus node resume \(name)")
             }
             switch line.service {
             case .active: return .pass(subject, "Up, \(line.votes) \(line.votes == 1 ? "vote" : "votes").")
             case .draining: return .warning(subject, "\(name) is being drained.", cure: whileAtWork(name))
             case .paused:
-                return .warning(subject, "\(name) is paused: no machine is placed on it.", cure: whileAtWork(name))
+                return .warning(subject, "\(name) is paused: no VMs are placed on it.", cure: whileAtWork(name))
             }
         }
         return .judged(findings, failing: { "\($0) \($0.contains(" and ") ? "are" : "is") down" })
     }
-    private static func whileAtWork(_ node: NodeName) -> String { "Nothing, while work on \(node) goes on." }
+    private static func whileAtWork(_ node: NodeName) -> String { "No action is needed while \(node) is under maintenance." }
 
     // MARK: Configuration
 
@@ -195,31 +209,46 @@ enum MemberTests: TestFamily {
             guard member.index == best.index else {
                 return .warning(
                     .node(node),
-                    "\(node) has the configuration up to change \(member.index), \(NodeList.text(holders)) up to \(best.index).",
-                    cure: "Restart the node service of \(node) if it does not catch up: systemctl restart apusd.", figures: figures)
+                    """
+                    \(node) has the cluster configuration up to change \(member.index), but the latest change is \(best.index) (on \
+                    \(NodeList.text(holders))).
+                    """,
+                    cure: "If \(node) does not catch up, restart its node service: systemctl restart apusd.", figures: figures)
             }
             guard member.digest == common else {
                 differing.append(node.rawValue)
                 return .failure(
                     .node(node),
-                    "The configuration of \(node) is another one than that of \(NodeList.text(holders)), both after change \(best.index).",
-                    cure: "Stop \(node) with apus node stop \(node), evict it and add it again, so that it takes over the others' copy; "
-                        + "do all nodes run the same Apus version?", figures: figures)
+                    """
+                    The cluster configuration on \(node) differs from the copy on \(NodeList.text(holders)), although both are at \
+                    change \(best.index).
+                    """,
+                    cure: """
+                        Check that all nodes run the same Apus version. Stop \(node) with `apus node stop \(node)`, evict it and add \
+                        it again, so that it receives the configuration of the other nodes.
+                        """,
+                    figures: figures)
             }
-            return .pass(.node(node), "The same as the others, up to change \(member.index).", figures: figures)
+            return .pass(.node(node), "The cluster configuration matches the other nodes up to change \(member.index).", figures: figures)
         }
         if let witnessIndex {
             let subject = FindingSubject(item: "witness")
             // It is refreshed every second, and entries count only with it when its vote is needed.
             findings.append(
                 witnessIndex >= best.index
-                    ? ValidationFinding.pass(subject, "The witness holds the configuration up to change \(witnessIndex).")
+                    ? ValidationFinding.pass(subject, "The witness has the cluster configuration up to change \(witnessIndex).")
                     : ValidationFinding.warning(
-                        subject, "The witness holds the configuration up to change \(witnessIndex) of \(best.index).",
-                        cure: "It is refreshed every second. If it stays behind, look at the holder's log: journalctl -u apusd."))
+                        subject,
+                        "The witness has the cluster configuration up to change \(witnessIndex), but the latest change is \(best.index).",
+                        cure: """
+                            The witness is updated every second. If it stays behind, check the log of the node that holds it: \
+                            journalctl -u apusd.
+                            """
+                    ))
         }
         let names = NodeList.text(differing)
-        return TestOutcome(findings, headline: differing.isEmpty ? nil : "the configuration of \(names) differs from the others'")
+        return TestOutcome(
+            findings, headline: differing.isEmpty ? nil : "the cluster configuration on \(names) differs from the other nodes")
     }
 
     // MARK: Certificates
@@ -231,21 +260,27 @@ enum MemberTests: TestFamily {
         let findings = best.nodes.compactMap { line -> ValidationFinding? in
             let name = line.name
             let subject = FindingSubject.node(name)
-            let renew =
-                "Restart the node service of \(name), which renews it: systemctl restart apusd. If it stays: evict and add the node again."
+            let renew = """
+                Restart the node service on \(name) to renew the certificate: systemctl restart apusd. If the problem persists, evict \
+                the node and add it again.
+                """
             guard let member = evidence.members[name] else { return nil }
             if let problem = member.certificateProblem {
                 return .failure(subject, "\(name) cannot use its certificates. \(problem)", cure: renew)
             }
             if let authority = member.ownAuthority, let trusted = best.authority, authority != trusted {
                 return .failure(
-                    subject, "\(name) trusts another authority than the cluster's configuration names.",
+                    subject, "\(name) trusts a different certificate authority (CA) than the one in the cluster configuration.",
                     cure: renew)
             }
             if line.isRevoked { return .failure(subject, "The certificate of \(name) was revoked.", cure: renew) }
             if let own = member.ownCertificate, own.serial != line.certificate.serial {
                 return .warning(
-                    subject, "\(name) shows certificate \(own.serial), the configuration has \(line.certificate.serial) for it.",
+                    subject,
+                    """
+                    \(name) presents certificate \(own.serial), but the cluster configuration lists \(line.certificate.serial) for \
+                    this node.
+                    """,
                     cure: renew)
             }
             let left = line.certificate.notAfter.rawValue.subtractingReportingOverflow(now.rawValue).partialValue
@@ -253,10 +288,11 @@ enum MemberTests: TestFamily {
             let days = left / 86_400_000
             if left < soon {
                 return .warning(
-                    subject, "The certificate of \(name) ends in \(days) \(days == 1 ? "day" : "days"), although nodes renew theirs.",
+                    subject,
+                    "The certificate of \(name) expires in \(days) \(days == 1 ? "day" : "days") and has not been renewed automatically.",
                     cure: renew)
             }
-            return .pass(subject, "Of the cluster's authority, good for \(days) days.")
+            return .pass(subject, "The certificate was issued by the cluster CA and is valid for \(days) more days.")
         }
         return .judged(findings, failing: { "certificates of \($0) cannot be used" })
     }
@@ -267,10 +303,14 @@ enum MemberTests: TestFamily {
         guard let best = evidence.best else { return nobodyKnows }
         var findings: [ValidationFinding] = best.nodes.filter { $0.presence == .lost }.map { line in
             let machines = best.machines.filter { $0.owner == line.name }.count
-            let held = machines == 0 ? "" : " \(machines) \(machines == 1 ? "machine waits" : "machines wait") for it."
+            let held = machines == 0 ? "" : " \(machines) \(machines == 1 ? "VM is waiting" : "VMs are waiting") to fail over."
             return .failure(
-                .node(line.name), "\(line.name) vanished, and nothing proves yet that it cannot write to the disks any more.\(held)",
-                cure: "Make sure that \(line.name) is off; then confirm it with apus node evict \(line.name) --force, or start it again.")
+                .node(line.name), "\(line.name) is unreachable and has not been fenced, so it may still write to the shared disks.\(held)",
+                cure: """
+                    Make sure that \(line.name) is powered off. Then confirm this with `apus node evict \(line.name) --force`, or \
+                    start the node again.
+                    """
+            )
         }
         for operation in best.operations {
             let age = now.rawValue.subtractingReportingOverflow(operation.beganAt.rawValue).partialValue / 60_000
@@ -280,10 +320,13 @@ enum MemberTests: TestFamily {
             findings.append(
                 ValidationFinding.warning(
                     FindingSubject(item: what),
-                    "\(what.capitalizedFirst) was begun by \(operation.driver) \(age) minutes ago and has not ended (\(operation.step)).",
-                    cure: "See apus events; restart the node service of \(operation.driver), which finishes it or takes it back."))
+                    """
+                    The operation "\(what)" was started by \(operation.driver) \(age) minutes ago and has not finished \
+                    (\(operation.step)).
+                    """,
+                    cure: "Check `apus events`. Restart the node service on \(operation.driver) to finish the operation or roll it back."))
         }
-        if findings.isEmpty { findings.append(ValidationFinding.pass(.all, "Nothing waits to be fenced, finished or confirmed.")) }
+        if findings.isEmpty { findings.append(ValidationFinding.pass(.all, "No fencing, operation or confirmation is pending.")) }
         return .judged(findings, failing: { "\($0) \($0.contains(" and ") ? "are" : "is") not fenced" })
     }
 }
@@ -325,7 +368,7 @@ struct WitnessReadQuestion: ProbeQuestion {
 
     func answer(_ context: ProbeContext) async throws -> Evidence {
         guard let state = await context.cluster?.engine.view?.state, let cluster = state.identity?.id else {
-            throw ProbeProblem("\(context.node) is no member of a running cluster.")
+            throw ProbeProblem("\(context.node) is not a member of a running cluster.")
         }
         let began = ContinuousClock.now
         do {

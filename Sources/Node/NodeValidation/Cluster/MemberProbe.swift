@@ -24,7 +24,8 @@ struct MemberQuestion: ProbeQuestion {
 enum MemberProbe {
     static func look(_ context: ProbeContext) async throws -> MemberEvidence {
         guard let view = await context.cluster?.engine.view else {
-            throw ProbeProblem("\(context.node) is no member of a running cluster, or its engine is stopped. See: apus cluster status")
+            throw ProbeProblem(
+                "\(context.node) is not a member of a running cluster, or its cluster engine is stopped. Check: apus cluster status")
         }
         let (state, standing) = (view.state, view.standing)
         var evidence = MemberEvidence()

@@ -72,7 +72,9 @@ struct GuestPeer: PeerOperations {
 
     private func answer<Value>(_ value: Value?) throws(APIError) -> Value {
         guard let value else {
-            throw APIError(.failed, "\(target.node) answers something else. Do all nodes run the same Apus version?", node: target.node)
+            throw APIError(
+                .failed, "\(target.node) sent an unexpected response. Make sure that all nodes run the same Apus version.",
+                node: target.node)
         }
         return value
     }
@@ -107,7 +109,9 @@ struct GuestPeer: PeerOperations {
     func changeRoom(_ order: RoomOrder) async throws(APIError) -> RoomGrant { throw Self.notOffered }
     func recoverIncoming(_ migration: UUID) async throws(APIError) -> IncomingReady { throw Self.notOffered }
     func fence(_ order: FenceOrder) async throws(APIError) -> FenceReply { throw Self.notOffered }
-    private static var notOffered: APIError { APIError(.refused, "A test's guest has no disk and moves without post-copy.") }
+    private static var notOffered: APIError {
+        APIError(.refused, "This operation is not supported for a test VM, which has no disk and migrates without post-copy.")
+    }
 }
 
 /// Who may run a test's guest stands nowhere: no other node knows of it, and it has no disk that two could write to.

@@ -25,16 +25,16 @@ enum GuestTests: TestFamily {
                 evidence.acceleration == .kvm
                 ? "Enable virtualization in the firmware of \(node), and check `dmesg` for errors of kvm_intel or kvm_amd. "
                     + "`apus node list` shows the result of the node's own checks."
-                : "Install the Debian package qemu-system-x86 on \(node) anew, and look at what the kernel says: dmesg."
+                : "Reinstall the Debian package qemu-system-x86 on \(node), and check the kernel log: dmesg."
             return TestOutcome(
                 ValidationFinding.failure(
-                    .node(node), "A guest did not run on \(node) with \(name): \(clause(evidence.reason)).",
-                    cure: cure), headline: "guests do not start on \(node)")
+                    .node(node), "A test VM failed to run on \(node) with \(name): \(clause(evidence.reason)).",
+                    cure: cure), headline: "VMs do not start on \(node)")
         }
         // Whether emulation is good enough is for hypervisor/emulation to say.
         return TestOutcome(
             ValidationFinding.pass(
-                .node(node), "A guest ran with \(name) and its result was right. \(evidence.choice)",
+                .node(node), "A test VM ran with \(name) and returned the correct result. \(evidence.choice)",
                 figures: [Figure("Time", evidence.milliseconds, .milliseconds), Figure("Acceleration", name)]))
     }
 
@@ -61,25 +61,27 @@ enum GuestTests: TestFamily {
         TestOutcome(
             ValidationFinding.failure(
                 .pair(one, other),
-                "\(one) and \(other) have no machine type and processor model in common, so no guest can move between them.",
-                cure: "Bring QEMU to the same version on both; see hypervisor/machine-types and hypervisor/processor-baseline."),
-            headline: "no guest can move between \(one) and \(other)")
+                "\(one) and \(other) have no machine type and CPU model in common, so VMs cannot migrate between them.",
+                cure:
+                    "Install the same QEMU version on both nodes. See the tests hypervisor/machine-types and hypervisor/processor-baseline."
+            ),
+            headline: "VMs cannot migrate between \(one) and \(other)")
     }
 
     /// Pre-flight refused the move before anything was started.
     static func refused(_ from: NodeName, _ to: NodeName, reasons: [String]) -> TestOutcome {
         TestOutcome(
             ValidationFinding.failure(.pair(from, to), reasons.joined(separator: " ")),
-            headline: "no guest can move from \(from) to \(to)")
+            headline: "VMs cannot migrate from \(from) to \(to)")
     }
 
     /// The guest to be moved did not come up.
     static func didNotStart(_ node: NodeName, towards peer: NodeName, reason: String) -> TestOutcome {
         TestOutcome(
             ValidationFinding.failure(
-                .pair(node, peer), "The guest that was to move did not start on \(node). \(reason)",
-                cure: "See hypervisor/acceleration, and what the node service of \(node) says: journalctl -u apusd."),
-            headline: "guests do not start on \(node)")
+                .pair(node, peer), "The test VM for the migration did not start on \(node). \(reason)",
+                cure: "See the test hypervisor/acceleration, and check the log on \(node): journalctl -u apusd."),
+            headline: "VMs do not start on \(node)")
     }
 
     /// Longer than this somebody who works in the guest notices, and connections to it stall.
@@ -90,40 +92,47 @@ enum GuestTests: TestFamily {
     /// One move in one direction.
     static func move(_ kind: MigrationKind, from: NodeName, to: NodeName, _ evidence: GuestMoveEvidence) -> TestOutcome {
         let subject = FindingSubject.pair(from, to)
-        let way = kind == .live ? "live" : "by quick migration"
+        let way = kind == .live ? "live migration" : "quick migration"
         func failed(_ reason: String, cure: String? = nil) -> TestOutcome {
             TestOutcome(
                 ValidationFinding.failure(subject, reason, cure: cure, figures: figures(evidence)),
-                headline: "a guest does not move \(way) from \(from) to \(to)")
+                headline: "\(way) from \(from) to \(to) fails")
         }
         guard evidence.outcome == .completed else {
             return failed(
-                "A guest did not move \(way) from \(from) to \(to). \(evidence.message)",
-                cure:
-                    "Check that the migration network lets TCP through from \(from) to \(to), and that both run the same QEMU; then look at "
-                    + "journalctl -u apusd on both.")
+                "The \(way) of a test VM from \(from) to \(to) failed. \(evidence.message)",
+                cure: """
+                    Check that the migration network allows TCP from \(from) to \(to) and that both nodes run the same QEMU version. \
+                    Then check `journalctl -u apusd` on both nodes.
+                    """
+            )
         }
         let brokenCure =
-            "Do not move machines between \(from) and \(to). Bring kernel and QEMU to the same version on both, and test memory."
+            "Do not migrate VMs between \(from) and \(to). Install the same kernel and QEMU versions on both nodes, and test their memory."
         if evidence.hasBrokenMemory {
-            return failed("A guest that moved from \(from) to \(to) found memory there that it had not written.", cure: brokenCure)
+            return failed("The memory of a test VM was corrupted after migration from \(from) to \(to).", cure: brokenCure)
         }
         guard let ahead = evidence.signsAhead else {
-            return failed("A guest moved from \(from) to \(to) and gave no sign of life there.", cure: brokenCure)
+            return failed("A test VM did not respond after migration from \(from) to \(to).", cure: brokenCure)
         }
         guard (0...mostAhead).contains(ahead) else {
             return failed(
-                "A guest that moved from \(from) to \(to) did not go on there where it had stopped: it was at \(evidence.lastSign ?? 0) and "
-                    + "went on with \(evidence.firstSign ?? 0).", cure: brokenCure)
+                """
+                A test VM did not resume where it had stopped after migration from \(from) to \(to): its counter jumped from \
+                \(evidence.lastSign ?? 0) to \(evidence.firstSign ?? 0).
+                """,
+                cure: brokenCure)
         }
         let gap = evidence.gapMilliseconds ?? evidence.blackoutMilliseconds ?? 0
-        let sentence =
-            "Moved \(way) in \(time(evidence.totalMilliseconds)); paused for \(time(evidence.blackoutMilliseconds ?? 0)), silent for \(time(gap))."
+        let sentence = """
+            The \(way) took \(time(evidence.totalMilliseconds)). The VM was paused for \(time(evidence.blackoutMilliseconds ?? 0)) and \
+            unresponsive for \(time(gap)).
+            """
         guard gap > noticedGap else { return TestOutcome(ValidationFinding.pass(subject, sentence, figures: figures(evidence))) }
         return TestOutcome(
             ValidationFinding.warning(
-                subject, "A guest moved from \(from) to \(to), but people would notice. \(sentence)",
-                cure: "See network/latency and network/throughput of the migration network, and what else keeps both nodes busy.",
+                subject, "A test VM migrated from \(from) to \(to) with noticeable downtime. \(sentence)",
+                cure: "See the tests network/latency and network/throughput for the migration network, and check the load on both nodes.",
                 figures: figures(evidence)))
     }
 

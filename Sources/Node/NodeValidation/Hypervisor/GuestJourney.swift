@@ -22,7 +22,7 @@ struct GuestJourney {
         guard context.isMember(one) == context.isMember(other) else {
             let free = context.isMember(one) ? other : one
             return .notApplicable(
-                "\(free) has no certificates of the cluster yet, so no guest can move to it. Validate again once it is a member.")
+                "\(free) has no cluster certificates yet, so VMs cannot migrate to it. Validate again after it has joined the cluster.")
         }
         guard let machine = GuestTests.commonMachine(first, second) else { return GuestTests.nothingInCommon(one, other, kind) }
         let reasons = preflight(first, second, machine)

@@ -48,7 +48,9 @@ enum GuestMove {
     private static let mercy = Duration.seconds(5)
 
     static func run(_ question: GuestMoveQuestion, _ context: ProbeContext) async throws -> GuestMoveEvidence {
-        guard let guest = await context.guests.guest(question.guest) else { throw ProbeProblem("\(context.node) has no such guest.") }
+        guard let guest = await context.guests.guest(question.guest) else {
+            throw ProbeProblem("The test VM was not found on \(context.node).")
+        }
         let target = try await self.target(question, context)
         let peer = GuestPeer(target, run: context.run, patience: ProbePatience.answer)
         do {
@@ -64,7 +66,7 @@ enum GuestMove {
     private static func target(_ question: GuestMoveQuestion, _ context: ProbeContext) async throws -> ValidationTarget {
         if let door = question.door { return ValidationTarget(question.destination, door: door) }
         guard let member = context.peers.address(of: question.destination) else {
-            throw ProbeProblem("\(question.destination) is no member of the cluster of \(context.node).")
+            throw ProbeProblem("\(question.destination) is not a member of the cluster of \(context.node).")
         }
         return try ValidationTarget(
             member: member, port: context.configuration.apiPort, identity: context.configuration.directories.identity)

@@ -40,11 +40,11 @@ final class GuestPulse: Sendable {
 
     private static func connect(_ path: String) throws(ProbeProblem) -> Int32 {
         let descriptor = socket(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
-        guard descriptor >= 0 else { throw ProbeProblem("No socket can be made: \(String(cString: strerror(errno))).") }
+        guard descriptor >= 0 else { throw ProbeProblem("Failed to create a socket: \(String(cString: strerror(errno))).") }
         guard UnixSocket.connect(descriptor, to: path) else {
             let reason = String(cString: strerror(errno))
             close(descriptor)
-            throw ProbeProblem("The guest's serial port cannot be listened to: \(reason).")
+            throw ProbeProblem("Failed to connect to the serial port of the test VM: \(reason).")
         }
         return descriptor
     }

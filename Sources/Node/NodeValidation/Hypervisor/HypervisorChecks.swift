@@ -22,16 +22,23 @@ enum HypervisorTests: TestFamily {
                 if acceleration == .tcg {
                     return .warning(
                         .node(node.node),
-                        "Guests of \(node.node) are emulated, many times slower than on real hardware. \(node.hypervisor.accelerationEvidence ?? "")",
-                        cure: "Use \(node.node) for tests only, or enable virtualization in its firmware or on the machine below it.")
+                        """
+                        VMs on \(node.node) are emulated and run many times slower than with hardware virtualization. \
+                        \(node.hypervisor.accelerationEvidence ?? "")
+                        """,
+                        cure: """
+                            Use \(node.node) for testing only, or enable virtualization in its firmware or in the hypervisor that it \
+                            runs on.
+                            """
+                    )
                 }
                 if let below = node.hardware.processors.hypervisor {
                     return .warning(
                         .node(node.node),
-                        "\(node.node) is itself a guest (\(below)): its guests are nested, and pauses of the host stop them too.",
-                        cure: "Use real hardware for machines that matter.")
+                        "\(node.node) is itself a VM (\(below)). Its VMs use nested virtualization and pause whenever the node is paused.",
+                        cure: "Use physical hosts for production VMs.")
                 }
-                return .pass(.node(node.node), "Real hardware, \(acceleration.rawValue).")
+                return .pass(.node(node.node), "Physical host, \(acceleration.rawValue).")
             })
     }
 
@@ -42,16 +49,19 @@ enum HypervisorTests: TestFamily {
             if node.hypervisor.machineTypes.isEmpty { return node.unknown("machine types") }
             let own = node.hypervisor.machineTypes.filter { !common.contains($0) }
             guard !own.isEmpty, !common.isEmpty else {
-                return .pass(.node(node.node), "\(node.hypervisor.machineTypes.count) machine types.")
+                return .pass(.node(node.node), "\(counted(node.hypervisor.machineTypes.count, "machine type")).")
             }
             return .warning(
                 .node(node.node),
-                "\(node.node) knows \(own.count) machine types that another node does not, for instance \(own[own.count - 1]).",
-                cure: "Do not give machines these types until QEMU has the same version on all nodes.")
+                """
+                \(node.node) supports \(counted(own.count, "machine type")) that another node does not, for example \
+                \(own[own.count - 1]).
+                """,
+                cure: "Do not use these machine types until all nodes run the same QEMU version.")
         }
         if common.isEmpty {
-            findings.append(ValidationFinding.failure(.all, "There is no machine type that every node knows."))
-            return TestOutcome(findings, headline: "no machine type is known to all nodes")
+            findings.append(ValidationFinding.failure(.all, "No machine type is supported by all nodes."))
+            return TestOutcome(findings, headline: "no machine type is supported by all nodes")
         }
         let newest = ["q35", "i440fx"].compactMap { board in
             facts.answers.first?.hypervisor.machineTypes.filter { common.contains($0) && $0.hasPrefix("pc-\(board)-") }.last
@@ -59,7 +69,10 @@ enum HypervisorTests: TestFamily {
         findings.append(
             ValidationFinding.pass(
                 .all,
-                "\(common.count) machine types are known to all nodes; the newest \(newest.count == 1 ? "is" : "are") \(NodeList.text(newest))."
+                """
+                All nodes support \(counted(common.count, "machine type")). The newest \(newest.count == 1 ? "is" : "are") \
+                \(NodeList.text(newest)).
+                """
             ))
         return TestOutcome(findings)
     }
@@ -76,15 +89,15 @@ enum HypervisorTests: TestFamily {
         let lists = facts.answers.map { Set($0.hypervisor.cpuModels) }
         let common = lists.dropFirst().reduce(lists.first ?? []) { $0.intersection($1) }
         var findings: [ValidationFinding] = facts.eachNode { node in
-            if node.hypervisor.cpuModels.isEmpty { return node.unknown("processor models") }
+            if node.hypervisor.cpuModels.isEmpty { return node.unknown("CPU models") }
             guard let best = best(Set(node.hypervisor.cpuModels)) else {
-                return .pass(.node(node.node), "\(node.hypervisor.cpuModels.count) models.")
+                return .pass(.node(node.node), "\(counted(node.hypervisor.cpuModels.count, "CPU model")).")
             }
-            return .pass(.node(node.node), "\(node.hypervisor.cpuModels.count) models, the best of them \(best).")
+            return .pass(.node(node.node), "\(counted(node.hypervisor.cpuModels.count, "CPU model")). The best is \(best).")
         }
         guard let best = best(common) ?? common.min() else {
-            findings.append(ValidationFinding.failure(.all, "There is no processor model that every node can run."))
-            return TestOutcome(findings, headline: "no processor model runs on all nodes")
+            findings.append(ValidationFinding.failure(.all, "No CPU model is supported by all nodes."))
+            return TestOutcome(findings, headline: "no CPU model is supported by all nodes")
         }
         let features = facts.answers.map { Set($0.hardware.processors.features) }
         let commonFeatures = features.dropFirst().reduce(features.first ?? []) { $0.intersection($1) }
@@ -95,14 +108,18 @@ enum HypervisorTests: TestFamily {
             findings.append(
                 ValidationFinding.warning(
                     .node(node.node, item: "features"),
-                    "\(NodeList.text(lacking)) lacks processor features that \(node.node) has: \(own.prefix(8).joined(separator: ", "))"
-                        + "\(own.count > 8 ? " and \(own.count - 8) more" : "").",
-                    cure:
-                        "Give machines the model \(best), and not `host`; or enable the features in the firmware of \(NodeList.text(lacking))."
+                    """
+                    \(node.node) has CPU features that are missing on \(NodeList.text(lacking)): \
+                    \(own.prefix(8).joined(separator: ", "))\(own.count > 8 ? " and \(own.count - 8) more" : "").
+                    """,
+                    cure: """
+                        Use the CPU model \(best) instead of `host` for your VMs, or enable the features in the firmware of \
+                        \(NodeList.text(lacking)).
+                        """
                 ))
         }
         findings.append(
-            ValidationFinding.pass(.all, "\(best) is the best model that runs on all nodes.", figures: [Figure("Common model", best)]))
+            ValidationFinding.pass(.all, "\(best) is the best CPU model that all nodes support.", figures: [Figure("Common model", best)]))
         return TestOutcome(findings)
     }
 
@@ -119,7 +136,7 @@ enum HypervisorTests: TestFamily {
         let all = facts.answers.map { $0.hardware.memory.hugepages.filter { $0.total > 0 } }
         if all.allSatisfy(\.isEmpty) { return .notApplicable("No node reserves hugepages.") }
         return TestOutcome(
-            facts.compare("hugepages") { node in
+            facts.compare("hugepage reservation") { node in
                 let reserved = node.hardware.memory.hugepages.filter { $0.total > 0 }
                 return reserved.isEmpty
                     ? "none" : reserved.map { "\($0.total) of \(FigureText.bytes($0.pageBytes))" }.joined(separator: ", ")
@@ -128,9 +145,9 @@ enum HypervisorTests: TestFamily {
 
     static func passthrough(_ facts: CollectedFacts) -> TestOutcome {
         if facts.answers.allSatisfy({ $0.hypervisor.hasIOMMU == false }) {
-            return .notApplicable("No node has an IOMMU that is switched on: devices cannot be given to guests.")
+            return .notApplicable("No node has an enabled IOMMU, so devices cannot be passed through to VMs.")
         }
-        return TestOutcome(facts.compare("IOMMU") { $0.hypervisor.hasIOMMU.map { $0 ? "switched on" : "switched off" } })
+        return TestOutcome(facts.compare("IOMMU") { $0.hypervisor.hasIOMMU.map { $0 ? "enabled" : "disabled" } })
     }
 }
 

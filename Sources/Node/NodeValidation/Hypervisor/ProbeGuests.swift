@@ -70,12 +70,12 @@ actor ProbeGuests {
     private func build(
         _ guest: UUID, machineType: String, cpuModel: String, isIncoming: Bool, _ context: ProbeContext
     ) async throws -> (LocalMachine, GuestPulse, UUID) {
-        guard guests[guest] == nil else { throw ProbeProblem("\(context.node) has this guest already.") }
+        guard guests[guest] == nil else { throw ProbeProblem("The test VM already exists on \(context.node).") }
         guard guests.count < Self.mostGuests else {
-            throw ProbeProblem("\(context.node) runs \(Self.mostGuests) guests for tests already.")
+            throw ProbeProblem("\(context.node) already runs the maximum of \(Self.mostGuests) test VMs.")
         }
         guard Self.identifier(String(guest.uuidString.prefix(8))) == guest else {
-            throw ProbeProblem("This is no identifier of a test's guest.")
+            throw ProbeProblem("The ID of the test VM is invalid.")
         }
         building += 1
         defer { building -= 1 }
@@ -91,7 +91,7 @@ actor ProbeGuests {
             let local = try await LocalMachine.attach(
                 to: process, machine: machine, state: isIncoming ? .incoming : .starting, logger: context.logger)
             let pulse = try GuestPulse(socket: folder.serialSocket)
-            let held = try await context.held.hold(for: context.run, lifetime: Self.lifetime, "ended the guest of a test") { [weak self] in
+            let held = try await context.held.hold(for: context.run, lifetime: Self.lifetime, "stopped a test VM") { [weak self] in
                 try await self?.discard(guest)
             }
             return (local, pulse, held)
@@ -124,7 +124,10 @@ actor ProbeGuests {
             guard let first = signs.first else {
                 let words = local.process.lastWords()
                 throw ProbeProblem(
-                    "QEMU runs and the guest gave no sign of life within \(ProbePatience.probe.components.seconds) s.\(words.isEmpty ? "" : " QEMU says: \(words)")"
+                    """
+                    QEMU is running, but the test VM did not respond within \(ProbePatience.probe.components.seconds) \
+                    s.\(words.isEmpty ? "" : " QEMU reports: \(words)")
+                    """
                 )
             }
             return .init(milliseconds: (first.at - began) / .milliseconds(1))
@@ -198,7 +201,7 @@ actor ProbeGuests {
     }
 
     private func resume(_ migration: UUID) async throws -> Double {
-        guard let (id, arrival) = find(migration) else { throw ProbeProblem("The guest is not here.") }
+        guard let (id, arrival) = find(migration) else { throw ProbeProblem("The test VM was not found on this node.") }
         // The source is done when the last byte was acknowledged; QEMU here may need a moment more to say so.
         let end = ContinuousClock.now + ProbePatience.probe
         while ContinuousClock.now < end, try await arrival.machine.state.phase == .receiving { try await Task.sleep(for: .milliseconds(1)) }
@@ -221,7 +224,7 @@ actor ProbeGuests {
 
     /// Lets the other nodes of a run in.
     func openDoor(_ question: GuestDoorQuestion, fingerprint: [UInt8], _ context: ProbeContext) async throws -> GuestDoorQuestion.Evidence {
-        guard doors[context.run] == nil else { throw ProbeProblem("\(context.node) is open to this run already.") }
+        guard doors[context.run] == nil else { throw ProbeProblem("\(context.node) already accepts test VMs for this validation.") }
         let identity = Self.folder(runtime) + "/identity-" + context.run.uuidString.prefix(8).lowercased()
         func certificate(_ files: GuestDoorQuestion.Certificates) -> CertificateWithKey {
             CertificateWithKey(authorityPEM: files.authority, certificatePEM: files.certificate, keyPEM: files.key, expires: .distantFuture)
@@ -279,9 +282,9 @@ actor ProbeGuests {
                 } else {
                     try FileManager.default.removeItem(atPath: folder + "/" + name)
                 }
-                logger.notice("what a validation left behind is gone", metadata: ["what": "\(name)"])
+                logger.notice("removed leftovers of an earlier validation", metadata: ["what": "\(name)"])
             } catch {
-                logger.error("what a validation left behind cannot be removed", metadata: ["what": "\(name)", "reason": "\(error)"])
+                logger.error("failed to remove leftovers of an earlier validation", metadata: ["what": "\(name)", "reason": "\(error)"])
             }
         }
         // Stays while something is in it.

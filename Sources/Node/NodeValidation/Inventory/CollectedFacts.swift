@@ -73,7 +73,7 @@ extension CollectedFacts {
     /// Why tests must not write to a disk that the operator named: a sentence. nil when they may.
     func obstacle(to id: DiskID) -> String? {
         guard let disk = networkDisks.first(where: { $0.disk.id == id }) else {
-            return "No node sees a disk \(id) over a storage network. `apus disk list` shows the disks of a node."
+            return "No node sees disk \(id) over a storage network. Run `apus disk list` to see the shared disks of a node."
         }
         return obstacle(to: disk)
     }
@@ -86,20 +86,22 @@ extension CollectedFacts {
         }
         if let use = disk.use { return "\(disk.name) is in use: \(use)." }
         let blind = answers.map(\.node).filter { node in !disk.views.contains { $0.node == node && $0.facts.content != nil } }
-        guard blind.isEmpty else { return "\(NodeList.text(blind)) could not read what \(disk.name) carries." }
+        guard blind.isEmpty else { return "\(NodeList.text(blind)) could not read the content of \(disk.name)." }
         guard disk.disk.byteCount >= ScratchArea.smallestDisk else {
-            return "\(disk.name) has \(FigureText.bytes(disk.disk.byteCount)); disks below \(FigureText.bytes(ScratchArea.smallestDisk)) "
-                + "are not written to."
+            return """
+                The size of \(disk.name) is \(FigureText.bytes(disk.disk.byteCount)). Tests do not write to disks smaller than \
+                \(FigureText.bytes(ScratchArea.smallestDisk)).
+                """
         }
         switch disk.content {
         case .empty: return nil
         case .clusterSharedVolume(_, let label):
             return subject.cluster == nil
                 ? nil
-                : "\(disk.name) is the volume \(label), and cluster \(subject.cluster?.rawValue ?? "") runs."
-        case .foreign(let what): return "\(disk.name) carries something of others: \(what)."
+                : "\(disk.name) is the volume \(label), and the cluster \(subject.cluster?.rawValue ?? "") is running."
+        case .foreign(let what): return "\(disk.name) contains foreign data: \(what)."
         case .damaged(let what): return "\(disk.name) cannot be trusted: \(what)."
-        case nil: return "The nodes do not agree on what \(disk.name) carries, or could not read it."
+        case nil: return "The nodes report different content for \(disk.name), or could not read it."
         }
     }
 }

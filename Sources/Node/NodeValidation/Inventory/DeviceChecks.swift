@@ -17,7 +17,7 @@ enum DeviceTests: TestFamily {
             let used = Set(node.network.roles.compactMap(\.adapter))
             let complaints = node.network.adapters.filter { used.contains($0.name) }.compactMap { complaint($0, node.node) }
             return complaints.isEmpty
-                ? [ValidationFinding.pass(.node(node.node), "\(node.network.adapters.count) adapters.")] : complaints
+                ? [ValidationFinding.pass(.node(node.node), "\(counted(node.network.adapters.count, "network adapter")).")] : complaints
         }
         let tables = facts.answers.filter { !$0.network.adapters.isEmpty }.map { node in
             FactTable(
@@ -36,19 +36,19 @@ enum DeviceTests: TestFamily {
                     ]
                 })
         }
-        return .judged(findings, tables: tables) { "\($0) has no link on a network of the cluster" }
+        return .judged(findings, tables: tables) { "a network adapter that the cluster needs has no link on \($0)" }
     }
 
     private static func complaint(_ adapter: AdapterFacts, _ node: NodeName) -> ValidationFinding? {
         if adapter.hasCarrier == false {
             return .failure(
-                .node(node, item: adapter.name), "\(adapter.name) of \(node) has no link, and the cluster is to use it.",
-                cure: "Plug in its cable, or set it up with `ip link set \(adapter.name) up`.")
+                .node(node, item: adapter.name), "\(adapter.name) on \(node) has no link, but the cluster is configured to use it.",
+                cure: "Connect the cable, or bring the adapter up with `ip link set \(adapter.name) up`.")
         }
         if let errors = adapter.receiveErrors, errors > 0 {
             return .warning(
-                .node(node, item: adapter.name), "\(adapter.name) of \(node) has counted \(errors) errors in what it received.",
-                cure: "Check cable and transceiver; `ethtool -S \(adapter.name)` says which errors they were.")
+                .node(node, item: adapter.name), "\(adapter.name) on \(node) has \(counted(errors, "receive error")).",
+                cure: "Check the cable and the transceiver. `ethtool -S \(adapter.name)` shows the error types.")
         }
         return nil
     }
@@ -60,14 +60,14 @@ enum DeviceTests: TestFamily {
         let findings = facts.answers.flatMap { node -> [ValidationFinding] in
             let adapters = node.storage.hostBusAdapters
             if adapters.isEmpty {
-                return [ValidationFinding.warning(.node(node.node), "\(node.node) has no Fibre Channel adapter, other nodes have.")]
+                return [ValidationFinding.warning(.node(node.node), "\(node.node) has no Fibre Channel adapter, but other nodes do.")]
             }
             return adapters.map { adapter in
                 let state = adapter.portState ?? "unknown"
                 return ValidationFinding(
                     state == "Online" ? .pass : .warning, .node(node.node, item: adapter.name),
                     reason: "\(adapter.model ?? adapter.name), port \(adapter.portName ?? "unknown"), \(state).",
-                    cure: state == "Online" ? nil : "Check the cable and the zone of port \(adapter.portName ?? adapter.name).")
+                    cure: state == "Online" ? nil : "Check the cable and the zoning of port \(adapter.portName ?? adapter.name).")
             }
         }
         return TestOutcome(findings)
@@ -83,20 +83,23 @@ enum DeviceTests: TestFamily {
         }
         let findings = facts.eachNode { node in
             guard !node.storage.initiators.isEmpty else {
-                return .warning(.node(node.node), "\(node.node) has no initiator name, other nodes have.")
+                return .warning(.node(node.node), "\(node.node) has no iSCSI initiator name, but other nodes do.")
             }
             for initiator in node.storage.initiators {
                 let others = (owners[initiator.name] ?? []).filter { $0 != node.node }
                 guard others.isEmpty else {
                     return .failure(
                         .node(node.node, item: initiator.name),
-                        "\(node.node) has the initiator name \(initiator.name) (\(initiator.source)) that \(NodeList.text(others)) "
-                            + "has too: the target takes them for one host, and no reservation keeps them apart.")
+                        """
+                        \(node.node) has the same initiator name as \(NodeList.text(others)): \(initiator.name) (\(initiator.source)). \
+                        The target treats them as one host, so reservations cannot tell them apart.
+                        """
+                    )
                 }
             }
             return .pass(.node(node.node), node.storage.initiators.map { "\($0.name) (\($0.source))" }.joined(separator: ", ") + ".")
         }
-        return .judged(findings) { "\($0) have one iSCSI initiator name" }
+        return .judged(findings) { "\($0) have the same iSCSI initiator name" }
     }
 
     static func disks(_ facts: CollectedFacts) -> TestOutcome {
@@ -106,7 +109,11 @@ enum DeviceTests: TestFamily {
                 return [
                     ValidationFinding.failure(
                         .node(node.node), "\(node.node) cannot list the disks of the SAN. \(problem.reason)",
-                        cure: "Check portal, target, user and secret in node.yaml, and that the storage network reaches the portal.")
+                        cure: """
+                            Check the portal, target, user and secret in node.yaml, and make sure that the portal is reachable over \
+                            the storage network.
+                            """
+                    )
                 ]
             }
             let missing = shared.filter { disk in !node.storage.disks.contains { $0.id == disk.id } }
@@ -114,18 +121,21 @@ enum DeviceTests: TestFamily {
                 return missing.map { disk in
                     ValidationFinding.warning(
                         .disk(disk.id, node: node.node),
-                        "\(node.node) does not see \(disk.lun.map { "LUN \($0)" } ?? "disk") (\(disk.id), \(FigureText.bytes(disk.byteCount))), which other nodes see."
+                        """
+                        \(node.node) does not see \(disk.lun.map { "LUN \($0)" } ?? "disk") (\(disk.id), \
+                        \(FigureText.bytes(disk.byteCount))), which other nodes see.
+                        """
                     )
                 }
             }
-            return [ValidationFinding.pass(.node(node.node), "\(node.storage.disks.count) disks, \(shared.count) of them shared.")]
+            return [ValidationFinding.pass(.node(node.node), "\(counted(node.storage.disks.count, "disk")), \(shared.count) shared.")]
         }
         let tables = facts.answers.map { node in
             FactTable(
                 "Disks", node: node.node,
                 columns: [
                     .init("Path"), .init("LUN", isNumber: true), .init("Identity"), .init("Model"), .init("Serial"),
-                    .init("Size", isNumber: true), .init("Reached by"), .init("Carries"), .init("Used by"),
+                    .init("Size", isNumber: true), .init("Transport"), .init("Content"), .init("Used by"),
                 ],
                 rows: node.storage.disks.map { disk in
                     [

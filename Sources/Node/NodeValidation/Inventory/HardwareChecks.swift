@@ -48,13 +48,17 @@ enum HardwareTests: TestFamily {
                 processors.threads.map(String.init) ?? "", processors.microcode ?? "", processors.hypervisor ?? "",
             ]
         }
-        var findings = facts.compare("processor", fact: "processors") { $0.hardware.processors.model }
+        var findings = facts.compare("CPU model", fact: "processors") { $0.hardware.processors.model }
         let vendors = Set(facts.answers.compactMap(\.hardware.processors.vendor))
         if vendors.count > 1 {
             findings.append(
                 ValidationFinding.warning(
-                    .all, "The processors are of \(NodeList.text(vendors.sorted())): no machine moves live between them.",
-                    cure: "Use nodes with processors of one vendor, or let machines move only by quick migration after a shutdown."))
+                    .all,
+                    """
+                    The nodes have CPUs from different vendors (\(NodeList.text(vendors.sorted()))). Live migration between them is \
+                    not possible.
+                    """,
+                    cure: "Use nodes with CPUs from one vendor, or migrate VMs only by quick migration after a shutdown."))
         }
         return TestOutcome(
             findings,
@@ -63,7 +67,7 @@ enum HardwareTests: TestFamily {
                     "Processors",
                     columns: [
                         .init("Node"), .init("Model"), .init("Sockets", isNumber: true), .init("Cores", isNumber: true),
-                        .init("Threads", isNumber: true), .init("Microcode"), .init("Runs under"),
+                        .init("Threads", isNumber: true), .init("Microcode"), .init("Hypervisor"),
                     ], rows: rows)
             ])
     }
@@ -79,30 +83,31 @@ enum HardwareTests: TestFamily {
             let text = FigureText.bytes(total)
             if let errors = memory.uncorrectedErrors, errors > 0 {
                 return .failure(
-                    .node(node.node), "The memory of \(node.node) had \(errors) errors that could not be corrected.",
-                    cure: "Replace the module that `ras-mc-ctl --errors` names before the node carries machines.")
+                    .node(node.node), "The memory of \(node.node) had \(counted(errors, "uncorrectable error")).",
+                    cure: "Before you run VMs on the node, replace the memory module that `ras-mc-ctl --errors` reports.")
             }
             if let errors = memory.correctedErrors, errors > 0 {
                 return .warning(
-                    .node(node.node), "The memory of \(node.node) had \(errors) errors that were corrected.",
-                    cure: "Watch the module that `ras-mc-ctl --errors` names; one that goes on failing should be replaced.")
+                    .node(node.node), "The memory of \(node.node) had \(counted(errors, "corrected error")).",
+                    cure: "Monitor the memory module that `ras-mc-ctl --errors` reports, and replace it if the errors continue.")
             }
             if Double(total) < Double(largest) * comparable {
-                return .warning(.node(node.node), "\(node.node) has \(text), the largest node \(FigureText.bytes(largest)).")
+                return .warning(
+                    .node(node.node), "\(node.node) has \(text) of memory, but the largest node has \(FigureText.bytes(largest)).")
             }
             return .pass(.node(node.node), "\(text).", figures: [Figure("Memory", Double(total), .bytes)])
         }
-        return .judged(findings) { "\($0) has failing memory" }
+        return .judged(findings) { "memory is failing on \($0)" }
     }
 
     static func numa(_ facts: CollectedFacts) -> TestOutcome {
         let tables = facts.answers.filter { !$0.hardware.numaNodes.isEmpty }.map { node in
             FactTable(
                 "NUMA nodes", node: node.node,
-                columns: [.init("NUMA node", isNumber: true), .init("Processors"), .init("Memory", isNumber: true)],
+                columns: [.init("NUMA node", isNumber: true), .init("CPUs"), .init("Memory", isNumber: true)],
                 rows: node.hardware.numaNodes.map { ["\($0.number)", $0.processors, FigureText.bytes($0.memoryBytes)] })
         }
-        if tables.isEmpty { return .notApplicable("No node's kernel knows NUMA nodes.") }
+        if tables.isEmpty { return .notApplicable("No node reports NUMA nodes.") }
         return TestOutcome(
             facts.compare("number of NUMA nodes") { $0.hardware.numaNodes.isEmpty ? nil : String($0.hardware.numaNodes.count) },
             tables: tables)
@@ -123,12 +128,12 @@ enum HardwareTests: TestFamily {
             let idle = node.hardware.pciDevices.filter {
                 $0.driver == nil && ($0.classCode.hasPrefix("01") || $0.classCode.hasPrefix("02"))
             }
-            guard let first = idle.first else { return .pass(.node(node.node), "\(node.hardware.pciDevices.count) devices.") }
+            guard let first = idle.first else { return .pass(.node(node.node), "\(counted(node.hardware.pciDevices.count, "device")).") }
             return .warning(
                 .node(node.node),
                 "\(idle.count == 1 ? "A storage or network device has" : "\(idle.count) storage or network devices have") no driver: "
                     + idle.map { "\($0.address) (\($0.vendorID):\($0.deviceID))" }.joined(separator: ", ") + ".",
-                cure: "See `lspci -k -s \(first.address)`; install its driver or firmware package, or disable the device.")
+                cure: "Check `lspci -k -s \(first.address)`. Install the driver or firmware package for the device, or disable the device.")
         }
         return TestOutcome(findings, tables: tables)
     }
@@ -237,7 +242,7 @@ enum HardwareCollector {
         let dmi = "/sys/class/dmi/id"
         facts.isUEFI = reader.exists("/sys/firmware/efi")
         guard reader.exists(dmi) else {
-            reader.note("firmware", "The kernel shows no \(dmi): the machine has no SMBIOS tables.")
+            reader.note("firmware", "\(dmi) does not exist: the host has no SMBIOS tables.")
             return facts
         }
         facts.vendor = reader.optionalLine(dmi + "/bios_vendor")

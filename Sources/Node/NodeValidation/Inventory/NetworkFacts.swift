@@ -105,7 +105,7 @@ enum NetworkCollector {
         switch tools.addresses {
         case .success(let json):
             do { facts.adapters = try NetworkText.adapters(json).map { completed($0, reader) } } catch {
-                reader.note("network adapters", "ip says something that is not understood: \(error)")
+                reader.note("network adapters", "The output of ip could not be parsed: \(error)")
             }
         case .failure(let problem): reader.note("network adapters", problem.description)
         }
@@ -133,7 +133,7 @@ enum NetworkCollector {
                 if filters.contains(where: \.canDrop) {
                     facts.firewalls.append(filters.contains { $0.table == "firewalld" } ? "firewalld" : "nftables")
                 }
-            } catch { reader.note("packet filters", "nft says something that is not understood: \(error)") }
+            } catch { reader.note("packet filters", "The output of nft could not be parsed: \(error)") }
         }
         // iptables of old keep their tables apart from nftables; each that is in use is named here.
         if let tables = reader.optional("/proc/net/ip_tables_names"), !tables.isEmpty { facts.firewalls.append("iptables") }
@@ -156,7 +156,9 @@ enum NetworkCollector {
     private static func bridges(_ reader: inout FactReader, _ tools: ToolAnswers, _ adapters: [AdapterFacts]) -> [BridgeFacts] {
         var vlans: [String: [Int]] = [:]
         if let json = tools.vlans.text, !json.isEmpty {
-            do { vlans = try NetworkText.vlans(json) } catch { reader.note("VLANs of bridges", "bridge says something else: \(error)") }
+            do { vlans = try NetworkText.vlans(json) } catch {
+                reader.note("VLANs of bridges", "The output of bridge could not be parsed: \(error)")
+            }
         }
         return HostFacts.bridges().map { name in
             var facts = BridgeFacts(name: name)

@@ -17,7 +17,7 @@ enum SoftwareTests: TestFamily {
     ]
 
     static func kernel(_ facts: CollectedFacts) -> TestOutcome {
-        TestOutcome(facts.compare("kernel") { $0.software.kernelRelease })
+        TestOutcome(facts.compare("kernel version") { $0.software.kernelRelease })
     }
 
     static func distribution(_ facts: CollectedFacts) -> TestOutcome {
@@ -37,17 +37,17 @@ enum SoftwareTests: TestFamily {
             guard missing.isEmpty else {
                 return .failure(
                     .node(node.node), "\(node.node) lacks \(NodeList.text(missing)).",
-                    cure: "apt-get install \(missing.joined(separator: " ")) on \(node.node).")
+                    cure: "Run `apt-get install \(missing.joined(separator: " "))` on \(node.node).")
             }
             if software.packages.isEmpty { return node.unknown("packages") }
-            return .pass(.node(node.node), "QEMU, Corosync and Apus are there.")
+            return .pass(.node(node.node), "QEMU, Corosync and Apus are installed.")
         }
         let names = facts.answers.flatMap { $0.software.packages.map(\.name) }
         let rows = Set(names).sorted().map { name in
             [name] + facts.answers.map { node in node.software.packages.first { $0.name == name }?.version ?? "" }
         }
         let table = FactTable("Packages", columns: [.init("Package")] + facts.answers.map { .init($0.node.rawValue) }, rows: rows)
-        return .judged(findings, tables: rows.isEmpty ? [] : [table]) { "\($0) lacks packages that the cluster needs" }
+        return .judged(findings, tables: rows.isEmpty ? [] : [table]) { "required packages are missing on \($0)" }
     }
 
     static func services(_ facts: CollectedFacts) -> TestOutcome {
@@ -58,11 +58,11 @@ enum SoftwareTests: TestFamily {
             guard let first = failed.first else {
                 return .pass(
                     .node(node.node),
-                    "\(services.count { $0.activeState == "active" }) of the services that matter here run, none has failed.")
+                    "No relevant service has failed (\(services.count { $0.activeState == "active" }) running).")
             }
             return .warning(
                 .node(node.node), "\(NodeList.text(failed)) failed on \(node.node).",
-                cure: "systemctl status \(first) on \(node.node) says why.")
+                cure: "Run `systemctl status \(first)` on \(node.node) to see the cause.")
         }
         let tables = facts.answers.filter { !$0.software.services.isEmpty }.map { node in
             FactTable(
@@ -84,7 +84,7 @@ enum SoftwareTests: TestFamily {
             facts.eachNode { node in
                 let time = node.system.time
                 guard let service = time.service else {
-                    return .warning(.node(node.node), "No service that keeps the clock right runs on \(node.node).")
+                    return .warning(.node(node.node), "No time synchronization service is running on \(node.node).")
                 }
                 let source = time.source.map { " from \($0)" } ?? ""
                 let stratum = time.stratum.map { ", stratum \($0)" } ?? ""
@@ -97,8 +97,8 @@ enum SoftwareTests: TestFamily {
             facts.eachNode { node in
                 let reasons = node.software.pendingReboot
                 return reasons.isEmpty
-                    ? ValidationFinding.pass(.node(node.node), "No restart is pending.")
-                    : ValidationFinding.warning(.node(node.node), "\(node.node) waits for a restart because of \(NodeList.text(reasons)).")
+                    ? ValidationFinding.pass(.node(node.node), "No reboot is pending.")
+                    : ValidationFinding.warning(.node(node.node), "\(node.node) needs a reboot because of \(NodeList.text(reasons)).")
             })
     }
 }
@@ -221,6 +221,6 @@ enum SoftwareCollector {
     private static func pendingReboot(_ reader: FactReader) -> [String] {
         guard reader.exists("/run/reboot-required") else { return [] }
         let packages = (reader.optional("/run/reboot-required.pkgs") ?? "").split(separator: "\n").map(String.init)
-        return packages.isEmpty ? ["/run/reboot-required is there"] : Array(Set(packages)).sorted()
+        return packages.isEmpty ? ["the file /run/reboot-required"] : Array(Set(packages)).sorted()
     }
 }

@@ -151,7 +151,7 @@ enum StorageCollector {
         disk.pathCount = 1
         disk.content = status.content
         disk.freeByteCount = status.freeByteCount
-        if !status.extents.isEmpty { disk.usedBy = "\(status.extents.count) disks of virtual machines" }
+        if !status.extents.isEmpty { disk.usedBy = "\(counted(status.extents.count, "VM disk"))" }
         return disk
     }
 

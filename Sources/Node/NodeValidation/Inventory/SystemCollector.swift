@@ -37,7 +37,7 @@ enum SystemCollector {
         guard let text = reader.text("/proc/self/limits", for: "limits") else { return facts }
         let values = SettingText.limits(text)
         facts.wereRead = ["Max locked memory", "Max open files", "Max processes"].allSatisfy { values[$0] != nil }
-        if !facts.wereRead { reader.note("limits", "/proc/self/limits lacks some of the lines that it should have.") }
+        if !facts.wereRead { reader.note("limits", "/proc/self/limits lacks some of the expected lines.") }
         facts.lockedMemoryBytes = values["Max locked memory"] ?? nil
         facts.openFiles = values["Max open files"] ?? nil
         facts.processes = values["Max processes"] ?? nil
@@ -180,7 +180,7 @@ enum SystemCollector {
         } else if reader.exists(free) {
             certificate(free, "certificate for joining", nil, &reader, &facts)
         } else {
-            reader.note("certificates", "There is neither \(folder)/node-cert.pem nor \(free).")
+            reader.note("certificates", "Neither \(folder)/node-cert.pem nor \(free) exists.")
         }
         if let own = context.cluster?.settings.console.certificate { certificate(own, "console's certificate", nil, &reader, &facts) }
     }
@@ -190,7 +190,7 @@ enum SystemCollector {
     ) {
         do {
             guard let certificate = try NIOSSLCertificate.fromPEMFile(path).first else {
-                reader.note("certificates", "\(path) holds no certificate.")
+                reader.note("certificates", "\(path) contains no certificate.")
                 return
             }
             let der = try certificate.toDERBytes()

@@ -20,11 +20,13 @@ extension CollectedFacts {
         return values.map { inventory, value in
             let subject = FindingSubject.node(inventory.node, item: item)
             guard let value else { return inventory.unknown(what, fact: fact ?? what, subject: subject) }
-            guard let common, value != common else { return .pass(subject, "\(what.capitalizedFirst) \(value).") }
+            guard let common, value != common else { return .pass(subject, "\(what.capitalizedFirst): \(value).") }
             return ValidationFinding(
                 verdict, subject,
-                reason:
-                    "\(inventory.node) has \(what) \(value), \(NodeList.text(holders)) \(holders.count == 1 ? "has" : "have") \(common).",
+                reason: """
+                    The nodes differ in \(what): \(inventory.node) has \(value), but \(NodeList.text(holders)) \
+                    \(holders.count == 1 ? "has" : "have") \(common).
+                    """,
                 cure: cure)
         }
     }
@@ -47,9 +49,9 @@ extension NodeInventory {
         return .warning(
             subject ?? .node(node),
             reasons.isEmpty
-                ? "\(node) does not tell its \(what)." : "\(node) could not find out its \(what). \(reasons.joined(separator: " "))",
+                ? "\(node) did not report its \(what)." : "\(node) could not determine its \(what). \(reasons.joined(separator: " "))",
             // The same for all nodes, so that a report says it once.
-            cure: "Look at what the reason names on the node, then run this test again.")
+            cure: "Fix the reported problem on the node, then run this test again.")
     }
 }
 

@@ -44,22 +44,29 @@ enum AddressTests: TestFamily {
             let others = facts.answers.filter { $0.role(role) != nil }.map(\.node)
             return .failure(
                 subject,
-                "\(node.node) has no address on the \(word(role)); \(NodeList.text(others)) \(others.count == 1 ? "has" : "have") one.",
+                "\(node.node) has no address on the \(word(role)), but \(NodeList.text(others)) \(others.count == 1 ? "has" : "have") one.",
                 cure: role == "storage"
-                    ? "Write the portal of the SAN into node.yaml of \(node.node) (san.portal), as on the other nodes."
-                    : "Write addresses.\(role) into node.yaml of \(node.node), or take it out of that of the other nodes; restart apusd.")
+                    ? "Set the SAN portal (san.portal) in node.yaml on \(node.node), as on the other nodes."
+                    : "Set addresses.\(role) in node.yaml on \(node.node), or remove the setting on the other nodes. Then restart apusd.")
         }
         guard let name = entry.adapter else {
             return .failure(
-                subject, "No adapter of \(node.node) bears \(entry.address), its address on the \(word(role)).",
-                cure: "Give \(entry.address) to an adapter of \(node.node) (`ip address show` lists them), or correct addresses.\(role) in "
-                    + "its node.yaml and restart apusd.")
+                subject, "No network adapter of \(node.node) has \(entry.address), the node's address on the \(word(role)).",
+                cure: """
+                    Assign \(entry.address) to a network adapter of \(node.node) (`ip address show` lists them), or correct \
+                    addresses.\(role) in its node.yaml and restart apusd.
+                    """
+            )
         }
         let adapter = node.network.adapters.first { $0.name == name }
         if adapter?.isUp == false || adapter?.hasCarrier == false {
             return .failure(
-                subject, "\(name) of \(node.node), which bears \(entry.address), has no link.",
-                cure: "Check cable, transceiver and switch port of \(name) on \(node.node); `ip link set \(name) up` if it was taken down.")
+                subject, "\(name) on \(node.node), which has the address \(entry.address), has no link.",
+                cure: """
+                    Check the cable, transceiver and switch port of \(name) on \(node.node). If the adapter is down, run `ip link set \
+                    \(name) up`.
+                    """
+            )
         }
         return .pass(subject, "\(node.node) has \(entry.address) on \(name), in \(entry.subnet ?? "an unknown network").")
     }
@@ -103,8 +110,8 @@ enum AddressTests: TestFamily {
                 let subject = subject(node, role)
                 guard let subnet = entry.subnet, let common else {
                     return .warning(
-                        subject, "\(entry.address) of \(node.node) is on no adapter, so its network is not known.",
-                        cure: "See network/networks, which tells more about it.")
+                        subject, "\(entry.address) is not assigned to a network adapter of \(node.node), so its subnet is unknown.",
+                        cure: "See the test network/networks for details.")
                 }
                 guard subnet != common else { return .pass(subject, "\(entry.address) is in \(common).") }
                 let length = common.split(separator: "/").last.map(String.init) ?? ""
@@ -114,9 +121,11 @@ enum AddressTests: TestFamily {
                     subject,
                     "\(entry.address) of \(node.node) is in \(subnet), but the \(word(role)) of \(NodeList.text(holders)) is \(common).",
                     cure: isOnlyLength
-                        ? "Correct the prefix length on \(node.node): ip address replace \(entry.address)/\(length) dev \(device), and take "
-                            + "the one with the wrong length away; write it into the network settings too."
-                        : "Give \(node.node) an address in \(common) on \(device), and write it into its node.yaml as addresses.\(role).")
+                        ? """
+                        Correct the prefix length on \(node.node) with `ip address replace \(entry.address)/\(length) dev \
+                        \(device)`, and remove the address with the wrong length. Also update the persistent network configuration.
+                        """
+                        : "Give \(node.node) an address in \(common) on \(device), and set it as addresses.\(role) in its node.yaml.")
             }
         }
         findings += facts.answers.filter { node in !findings.contains { $0.subject.node == node.node } }.map {
@@ -124,7 +133,7 @@ enum AddressTests: TestFamily {
         }
         let apart = findings.filter { $0.verdict == .failure }
         let networks = Set(apart.compactMap(\.subject.network)).sorted()
-        return .judged(findings) { "\($0) and the others are in different subnets of the \(NodeList.text(networks))" }
+        return .judged(findings) { "\($0) and the other nodes are in different subnets of the \(NodeList.text(networks))" }
     }
 
     // MARK: Redundancy
@@ -140,16 +149,19 @@ enum AddressTests: TestFamily {
                 let otherBase = node.network.adapters.first { $0.name == other }.flatMap(\.lower) ?? other
                 if base == otherBase, !node.isBond(base) {
                     return .warning(
-                        .node(node.node), "Both cluster networks of \(node.node) use \(base): one cable cuts both.",
-                        cure: "Move \(second.address) of \(node.node) to another adapter, on another switch.")
+                        .node(node.node), "Both cluster networks of \(node.node) use \(base), so one cable failure disconnects both.",
+                        cure: "Move \(second.address) of \(node.node) to another network adapter on another switch.")
                 }
                 if let subnet = first.subnet, subnet == second.subnet {
                     return .warning(
                         .node(node.node),
-                        "Both cluster networks of \(node.node) are in \(subnet): Linux sends all of it over one of the adapters.",
-                        cure: "Give the second cluster network a subnet of its own on all nodes.")
+                        """
+                        Both cluster networks of \(node.node) are in \(subnet), so Linux sends all their traffic over one network \
+                        adapter.
+                        """,
+                        cure: "Give the second cluster network its own subnet on all nodes.")
                 }
-                return .pass(.node(node.node), "\(node.node) reaches the others by \(name) and by \(other), on two networks.")
+                return .pass(.node(node.node), "\(node.node) reaches the other nodes over two networks, through \(name) and \(other).")
             })
     }
 
@@ -159,22 +171,27 @@ enum AddressTests: TestFamily {
             let ports = node.network.adapters.filter { $0.upper == base && $0.hasCarrier == true }
             return ports.count >= 2
                 ? ValidationFinding.pass(
-                    .node(node.node), "\(base) of \(node.node) bonds \(NodeList.text(ports.map(\.name))), all with a link.")
+                    .node(node.node), "\(base) on \(node.node) is a bond of \(NodeList.text(ports.map(\.name))), all with a link.")
                 : ValidationFinding.warning(
                     .node(node.node),
-                    "\(base) of \(node.node) is a bond of which \(ports.count) \(ports.count == 1 ? "port has" : "ports have") a link.",
+                    "\(base) on \(node.node) is a bond in which \(ports.count) \(ports.count == 1 ? "port has" : "ports have") a link.",
                     cure: "Check the cables and switch ports of the bond's other adapters on \(node.node).")
         }
         let migration = node.role("migration")
         let spare = migration.flatMap { $0.subnet != nil && $0.subnet != first.subnet ? $0 : nil }
         return .warning(
             .node(node.node),
-            "\(node.node) hears the other nodes by one adapter only, \(base) in \(first.subnet ?? first.address): "
-                + "when it, its cable or its switch fails, the node is cut off.",
+            """
+            \(node.node) reaches the other nodes through only one network adapter, \(base) in \(first.subnet ?? first.address). If the \
+            adapter, its cable or its switch fails, the node is isolated.
+            """,
             // The same for all nodes, so that a report says it once.
             cure: spare.map { _ in
-                "Connect the nodes by a second network with its own switch, and name it as addresses.cluster2 in each node.yaml. Where there is none, "
-                    + "the migration network will do: write each node's address there as addresses.cluster2 too."
+                """
+                Connect the nodes with a second network that has its own switch, and set it as addresses.cluster2 in each node.yaml. \
+                If you have no second network, use the migration network: set each node's migration address as addresses.cluster2 as \
+                well.
+                """
             })
     }
 }

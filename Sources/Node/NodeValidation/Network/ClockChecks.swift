@@ -27,7 +27,7 @@ enum ClockTests: TestFamily {
             ValidationFinding(
                 verdict, .pair(one, other),
                 reason: verdict == .pass
-                    ? "The clocks agree within \(words)." : "The clock of \(early) is \(words) ahead of that of \(late).",
+                    ? "The clocks agree within \(words)." : "The clock of \(early) is \(words) ahead of \(late).",
                 figures: [Figure("Clock offset", distance, .milliseconds)]),
             headline: verdict == .failure ? "the clocks of \(one) and \(other) differ by \(words)" : nil)
     }

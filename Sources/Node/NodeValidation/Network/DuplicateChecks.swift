@@ -14,7 +14,7 @@ enum DuplicateTests: TestFamily {
                 let places = inventory.network.roles.compactMap { role in
                     role.adapter.map { DuplicateQuestion.Place(address: role.address, adapter: $0) }
                 }
-                guard !places.isEmpty else { return .notApplicable("\(node) has none of its addresses on an adapter.") }
+                guard !places.isEmpty else { return .notApplicable("None of the addresses of \(node) is assigned to a network adapter.") }
                 let unique = places.reduce(into: [DuplicateQuestion.Place]()) { if !$0.contains($1) { $0.append($1) } }
                 return judge(node, try await context.ask(DuplicateQuestion(places: unique), of: node).answers, in: context.facts)
             })
@@ -26,7 +26,8 @@ enum DuplicateTests: TestFamily {
         findings += cloned(node, facts)
         let twice = findings.filter { $0.verdict == .failure }
         return TestOutcome(
-            findings, headline: twice.isEmpty ? nil : "\(NodeList.text(twice.compactMap(\.subject.item))) of \(node) is used twice")
+            findings, headline: twice.isEmpty ? nil : "\(node) has duplicate addresses (\(NodeList.text(twice.compactMap(\.subject.item))))"
+        )
     }
 
     private static func finding(_ node: NodeName, _ answer: DuplicateQuestion.Answer, _ facts: CollectedFacts) -> ValidationFinding {
@@ -34,13 +35,13 @@ enum DuplicateTests: TestFamily {
         let subject = FindingSubject.node(node, item: address)
         if let problem = answer.problem {
             return .warning(
-                subject, "\(node) could not ask for \(address) on \(adapter). \(problem)",
-                cure: "Look at what the reason names on \(node), then run this test again.")
+                subject, "\(node) could not probe for \(address) on \(adapter). \(problem)",
+                cure: "Fix the reported problem on \(node), then run this test again.")
         }
         // Linux answers for any of its addresses on any adapter (arp_ignore, ip-sysctl), so a node may hear itself.
         let own = Set(facts.inventories[node]?.network.adapters.compactMap { $0.macAddress?.lowercased() } ?? [])
         let others = answer.claimants.filter { !own.contains($0.lowercased()) }
-        guard !others.isEmpty else { return .pass(subject, "Nobody but \(node) answers for \(address) on \(adapter).") }
+        guard !others.isEmpty else { return .pass(subject, "Only \(node) responds to \(address) on \(adapter).") }
         let known = others.compactMap { claimant -> String? in
             for other in facts.answers where other.node != node {
                 if let found = other.network.adapters.first(where: { $0.macAddress?.lowercased() == claimant.lowercased() }) {
@@ -50,12 +51,15 @@ enum DuplicateTests: TestFamily {
             return nil
         }
         let who =
-            known.isEmpty ? "a device with hardware address \(NodeList.text(others))" : NodeList.text(known) + " (\(NodeList.text(others)))"
+            known.isEmpty ? "a device with MAC address \(NodeList.text(others))" : NodeList.text(known) + " (\(NodeList.text(others)))"
         return .failure(
-            subject, "\(address) of \(node) is used twice: \(who) answers for it too, on the network of \(adapter).",
+            subject, "\(address) of \(node) is a duplicate address: \(who) also responds to it on the network of \(adapter).",
             cure: known.isEmpty
-                ? "Find the device with hardware address \(NodeList.text(others)) in the switch's address table, and give it or \(node) another address."
-                : "Take \(address) away from \(NodeList.text(known)), or give \(node) another address in its node.yaml.")
+                ? """
+                Find the device with MAC address \(NodeList.text(others)) in the address table of the switch, and give it or \
+                \(node) another IP address.
+                """
+                : "Remove \(address) from \(NodeList.text(known)), or give \(node) another address in its node.yaml.")
     }
 
     /// Adapters of two nodes with one hardware address: nodes that were copied from one image. A switch sends to either one or the other.
@@ -71,9 +75,12 @@ enum DuplicateTests: TestFamily {
                     guard let twin else { continue }
                     return .failure(
                         .node(node, item: name),
-                        "\(name) of \(node) and \(twin.name) of \(other.node) have the same hardware address \(mac).",
-                        cure:
-                            "Give one of them another one: in the settings of the machine below it, or with `ip link set \(name) address`.")
+                        "\(name) of \(node) and \(twin.name) of \(other.node) have the same MAC address \(mac).",
+                        cure: """
+                            Change the MAC address of one adapter, either in the hypervisor that the node runs on or with `ip link set \
+                            \(name) address`.
+                            """
+                    )
                 }
             }
             return nil
@@ -101,7 +108,7 @@ struct DuplicateQuestion: ProbeQuestion {
     var places: [Place]
 
     func answer(_ context: ProbeContext) async throws -> Evidence {
-        guard places.count <= Self.mostPlaces else { throw ProbeProblem("\(places.count) addresses are too many to ask for.") }
+        guard places.count <= Self.mostPlaces else { throw ProbeProblem("Too many addresses to probe (\(places.count)).") }
         return .init(answers: try await places.concurrentMap { try await Self.answer($0) })
     }
 
@@ -111,7 +118,7 @@ struct DuplicateQuestion: ProbeQuestion {
 
     private static func answer(_ place: Place) async throws -> Answer {
         guard let address = IPNetwork(place.address)?.bytes else {
-            return .init(place: place, claimants: [], problem: "\"\(place.address)\" is no address.")
+            return .init(place: place, claimants: [], problem: "\"\(place.address)\" is not an IP address.")
         }
         if address.count == 16 { return try await detected(place) }
         return try await BlockingWork.run("duplicates") { isCancelled in

@@ -33,7 +33,7 @@ struct EchoListenQuestion: ProbeQuestion {
             do {
                 let id = try await context.held.hold(
                     for: context.run, lifetime: EchoCounter.lifetime,
-                    "closed the \(transport.rawValue.uppercased()) port \(number) of \(address)"
+                    "closed \(transport.rawValue.uppercased()) port \(number) on \(address)"
                 ) {
                     try? await channel.close()
                 }
@@ -44,7 +44,7 @@ struct EchoListenQuestion: ProbeQuestion {
                 throw error
             }
         }
-        throw ProbeProblem("No port of \(address) could be opened\(last.map { ": \($0)" } ?? "").")
+        throw ProbeProblem("No port could be opened on \(address)\(last.map { ": \($0)" } ?? "").")
     }
 
     private static func open(_ transport: EchoTransport, _ address: String, _ port: Int, _ counter: EchoCounter) async throws -> any Channel
@@ -80,7 +80,7 @@ struct EchoTallyQuestion: ProbeQuestion {
     func answer(_ context: ProbeContext) async throws -> Evidence {
         let counter = EchoCounter.all.withLock { $0.removeValue(forKey: listener) }
         guard try await context.held.giveBack(listener), let counter else {
-            throw ProbeProblem("The port was closed before; the run took too long.")
+            throw ProbeProblem("The test port was already closed because the test took too long.")
         }
         return .init(received: counter.count)
     }
@@ -132,7 +132,7 @@ struct EchoSendQuestion: ProbeQuestion {
 
     func answer(_ context: ProbeContext) async throws -> Evidence {
         guard (1...1_000).contains(count), (8...65_000).contains(payloadBytes), (1...65_535).contains(port)
-        else { throw ProbeProblem("\(count) packets of \(payloadBytes) bytes are not sent.") }
+        else { throw ProbeProblem("Invalid request to send \(counted(count, "packet")) of \(counted(payloadBytes, "byte")).") }
         let target = try SocketAddress(ipAddress: to, port: port)
         let own = try SocketAddress(ipAddress: from, port: 0)
         switch transport {
@@ -180,7 +180,7 @@ struct EchoSendQuestion: ProbeQuestion {
         let channel: any Channel
         do { channel = try await bootstrap.bind(to: own).get() } catch {
             done.succeed(.init(sent: 0, answers: []))
-            throw ProbeProblem("\(from) cannot be sent from: \(error)")
+            throw ProbeProblem("Failed to send from \(from): \(error)")
         }
         let evidence = try await withTaskCancellationHandler {
             try await done.futureResult.get()

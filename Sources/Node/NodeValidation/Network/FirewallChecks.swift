@@ -26,20 +26,20 @@ enum FirewallTests: TestFamily {
         )
         guard !lost.isEmpty else {
             // An answer that is lost is the other direction's business, which has a finding of its own.
-            let all = filters.sending.isEmpty && filters.receiving.isEmpty ? "" : " The filters there let them through."
-            return .pass(subject, "\(PortText.text(way.ports)) of \(to) hear \(from).\(all)")
+            let all = filters.sending.isEmpty && filters.receiving.isEmpty ? "" : " The packet filters on the nodes allow this traffic."
+            return .pass(subject, "\(from) can reach \(PortText.text(way.ports)) on \(to).\(all)")
         }
-        let said = lost.compactMap(\.problem).first.map { " \(from) says: \($0)." } ?? ""
+        let said = lost.compactMap(\.problem).first.map { " \(from) reports: \($0)." } ?? ""
         var causes: [String] = []
         if let chain = filters.receiving.first { causes.append("on \(to), \(name(chain)) \(verb(chain))") }
         if let chain = filters.sending.first { causes.append("on \(from), \(name(chain)) \(verb(chain))") }
         let cause =
             causes.isEmpty
-            ? " Neither node has a filter of nftables that could do so."
-            : " What could do so: \(causes.joined(separator: "; "))."
+            ? " Neither node has an nftables filter that could drop the packets."
+            : " Possible cause: \(causes.joined(separator: "; "))."
         return .failure(
             subject,
-            "\(PortText.text(lost)) of \(to) do\(lost.count == 1 ? "es" : "") not hear \(from) on the \(way.network).\(said)\(cause)",
+            "\(from) cannot reach \(PortText.text(lost)) on \(to) over the \(way.network).\(said)\(cause)",
             cure: cure(way, lost, filters))
     }
 
@@ -52,8 +52,8 @@ enum FirewallTests: TestFamily {
     private static func name(_ chain: FilterChainFacts) -> String { "chain \(chain.chain) of table \(chain.family) \(chain.table)" }
     private static func verb(_ chain: FilterChainFacts) -> String {
         chain.dropsByDefault
-            ? "drops what no rule accepts"
-            : "has \(chain.droppingRules) rule\(chain.droppingRules == 1 ? "" : "s") that drop\(chain.droppingRules == 1 ? "s" : "")"
+            ? "drops all packets that no rule accepts"
+            : "has \(counted(chain.droppingRules, "drop rule"))"
     }
 
     private static func cure(
@@ -61,14 +61,17 @@ enum FirewallTests: TestFamily {
     ) -> String {
         let isSending = filters.receiving.isEmpty && !filters.sending.isEmpty
         guard let chain = isSending ? filters.sending.first : filters.receiving.first else {
-            return
-                "Look for `ip rule` and `ip route` entries on \(way.from) that prohibit it, for iptables on both nodes, and for a firewall between "
-                + "them; allow \(PortText.text(lost)) from \(way.fromAddress) to \(way.toAddress)."
+            return """
+                Check for blocking `ip rule` and `ip route` entries on \(way.from), for iptables rules on both nodes, and for a \
+                firewall between the nodes. Allow \(PortText.text(lost)) from \(way.fromAddress) to \(way.toAddress).
+                """
         }
         let node = isSending ? way.from : way.to
         if chain.table == "firewalld" {
-            return
-                "firewall-cmd --permanent --zone=trusted --add-source=\(way.fromAddress) on \(node), then firewall-cmd --reload; the same for each node."
+            return """
+                Run `firewall-cmd --permanent --zone=trusted --add-source=\(way.fromAddress)` on \(node), then `firewall-cmd \
+                --reload`. Repeat this for each node.
+                """
         }
         let isSix = way.fromAddress.contains(":")
         let match = isSending ? "\(isSix ? "ip6" : "ip") daddr \(way.toAddress)" : "\(isSix ? "ip6" : "ip") saddr \(way.fromAddress)"
@@ -79,7 +82,7 @@ enum FirewallTests: TestFamily {
                 transport == "tcp" && ports.contains { $0.isSample } ? PortText.all : ports.map { String($0.port) }.joined(separator: ", ")
             return "nft insert rule \(chain.family) \(chain.table) \(chain.chain) \(match) \(transport) dport { \(list) } accept"
         }
-        return "On \(node): \(commands.joined(separator: "; ")); and write it into /etc/nftables.conf."
+        return "On \(node), run `\(commands.joined(separator: "; "))`. Also add the rules to /etc/nftables.conf."
     }
 }
 

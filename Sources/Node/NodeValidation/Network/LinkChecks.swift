@@ -40,10 +40,10 @@ enum LinkTests: TestFamily {
             // virtio and its like carry what the machine below gives them.
             let isVirtual = adapter.driver.map { $0.hasPrefix("virtio") } ?? (adapter.kind != "physical")
             return isVirtual
-                ? ValidationFinding.notApplicable(subject, "\(name) is virtual and has no speed of its own.")
+                ? ValidationFinding.notApplicable(subject, "\(name) is virtual and has no link speed.")
                 : ValidationFinding.warning(
-                    subject, "\(name) does not tell its speed.",
-                    cure: "`ethtool \(adapter.name)` on \(node.node) tells more; without a link there is no speed.")
+                    subject, "\(name) does not report its link speed.",
+                    cure: "Check `ethtool \(adapter.name)` on \(node.node). An adapter without a link reports no speed.")
         }
         let figures = [Figure("Link speed", Double(speed) * 1e6, .bitsPerSecond)]
         func warning(_ reason: String, cure: String? = nil) -> ValidationFinding {
@@ -51,17 +51,28 @@ enum LinkTests: TestFamily {
         }
         if adapter.isFullDuplex == false {
             return warning(
-                "\(name) runs at \(text(speed)) half duplex: it cannot send and receive at the same time.",
-                cure: "Let both ends negotiate: ethtool -s \(adapter.name) autoneg on on \(node.node), and the same on its switch port.")
+                "\(name) runs at \(text(speed)) half duplex, so it cannot send and receive at the same time.",
+                cure: """
+                    Enable autonegotiation on both ends: run `ethtool -s \(adapter.name) autoneg on` on \(node.node), and enable it on \
+                    the switch port.
+                    """
+            )
         }
         if let fastest, let best = fastest.adapter.speedMbitPerSecond, best > speed {
             return warning(
-                "\(name) runs at \(text(speed)), \(fastest.adapter.name) of \(fastest.node.node) on the same network at \(text(best)).",
-                cure: "Check cable, transceiver and switch port of \(name); `ethtool \(adapter.name)` says what both ends offer.")
+                """
+                \(name) runs at \(text(speed)), but \(fastest.adapter.name) of \(fastest.node.node) on the same network runs at \
+                \(text(best)).
+                """,
+                cure: """
+                    Check the cable, transceiver and switch port of \(name). `ethtool \(adapter.name)` shows the speeds that both ends \
+                    advertise.
+                    """
+            )
         }
         if speed < slow, role == "migration" || role == "storage" {
             return warning(
-                "\(name) carries the \(AddressTests.word(role)) at \(text(speed)); 1 Gbit/s is the least that makes sense.",
+                "\(name) connects to the \(AddressTests.word(role)) at \(text(speed)), but at least 1 Gbit/s is recommended.",
                 cure: "Use an adapter with at least 1 Gbit/s for the \(AddressTests.word(role)).")
         }
         return .pass(
@@ -90,7 +101,7 @@ enum LinkTests: TestFamily {
                 findings.append(
                     ValidationFinding(
                         others.isEmpty ? .warning : .failure, .node(node.node),
-                        reason: "\(node.node) has no bridge: machines with a network cannot run there.",
+                        reason: "\(node.node) has no bridge, so VMs with a network adapter cannot run there.",
                         cure: make(others.first?.bridges.first?.name ?? "br0", on: node.node)))
             } else {
                 findings += names.map { bridge($0, of: node, bridges, nodes, isNoneCommon: common.isEmpty) }
@@ -110,44 +121,58 @@ enum LinkTests: TestFamily {
             peer.bridges.first { $0.name == name }.map { (node: peer.node.node, bridge: $0) }
         }
         guard let own = bridges.first(where: { $0.name == name }) else {
-            let has = "\(NodeList.text(peers.map(\.node))) \(peers.count == 1 ? "has" : "have") a bridge \(name), \(node.node) has none"
+            let has =
+                "\(NodeList.text(peers.map(\.node))) \(peers.count == 1 ? "has" : "have") the bridge \(name), but \(node.node) does not"
             return ValidationFinding(
                 isNoneCommon ? .failure : .warning, subject,
-                reason: "\(has): a machine on \(name) cannot move there."
+                reason: "\(has). A VM on \(name) cannot migrate there."
                     + (isNoneCommon ? " \(node.node) has \(NodeList.text(bridges.map(\.name))) instead." : ""),
                 cure: isNoneCommon && bridges.count == 1
-                    ? "Give the bridge the same name on all nodes: ip link set \(bridges[0].name) down; ip link set \(bridges[0].name) name \(name); "
-                        + "ip link set \(name) up on \(node.node), and the same in its network settings."
+                    ? """
+                    Use the same bridge name on all nodes. On \(node.node), run `ip link set \(bridges[0].name) down; ip link set \
+                    \(bridges[0].name) name \(name); ip link set \(name) up`. Also update its persistent network configuration.
+                    """
                     : make(name, on: node.node))
         }
         func differs(_ what: String, _ value: (BridgeFacts) -> String) -> ValidationFinding? {
             guard let other = peers.first(where: { value($0.bridge) != value(own) }) else { return nil }
             return .warning(
-                subject, "\(name) of \(node.node) has \(what) \(value(own)), that of \(other.node) has \(value(other.bridge)).",
+                subject, "\(name) on \(node.node) has \(what) \(value(own)), but on \(other.node) it has \(value(other.bridge)).",
                 cure: "Give \(name) the same \(what) on both nodes.")
         }
         if own.ports.isEmpty, let other = peers.first(where: { !$0.bridge.ports.isEmpty }) {
             return .warning(
                 subject,
-                "\(name) of \(node.node) has no adapter as a port, that of \(other.node) has \(NodeList.text(other.bridge.ports)): "
-                    + "a machine would lose its network when it moves to \(node.node).",
-                cure: "ip link set ADAPTER master \(name) on \(node.node), with the adapter that leads to the machines' network.")
+                """
+                \(name) on \(node.node) has no uplink, but on \(other.node) it has \(NodeList.text(other.bridge.ports)). A VM would \
+                lose its network connection when it migrates to \(node.node).
+                """,
+                cure: """
+                    Run `ip link set ADAPTER master \(name)` on \(node.node), where ADAPTER is the network adapter that connects to \
+                    the VM network.
+                    """
+            )
         }
         if let delay = own.portDelaySeconds, delay > 0 {
             return .warning(
                 subject,
-                "\(name) of \(node.node) has spanning tree on: a machine that moves there, or starts, is cut off from the network "
-                    + "for up to \(delay) s.",
-                cure: "If only one way leads from \(name) to the switch, it needs none: ip link set \(name) type bridge stp_state 0 on "
-                    + "\(node.node), and the same in its network settings. Else shorten the delay: ip link set \(name) type bridge "
-                    + "forward_delay 200")
+                """
+                \(name) on \(node.node) has spanning tree enabled. A VM that starts on or migrates to this node has no network \
+                connection for up to \(delay) s.
+                """,
+                cure: """
+                    If \(name) has only one path to the switch, disable spanning tree: run `ip link set \(name) type bridge stp_state \
+                    0` on \(node.node), and update its persistent network configuration. Otherwise, shorten the delay: ip link set \
+                    \(name) type bridge forward_delay 200
+                    """
+            )
         }
         return differs("VLANs") { $0.isVLANAware == true ? list($0.vlans) : "none" }
             ?? differs("MTU") { $0.mtu.map(String.init) ?? "unknown" }
             ?? ValidationFinding.pass(
                 subject,
-                "\(own.ports.isEmpty ? "No adapter" : NodeList.text(own.ports)) as port"
-                    + (own.isVLANAware == true ? ", VLANs \(list(own.vlans))." : "."))
+                "Ports: \(own.ports.isEmpty ? "none" : NodeList.text(own.ports))"
+                    + (own.isVLANAware == true ? ". VLANs: \(list(own.vlans))." : "."))
     }
 
     /// Once a bridge has heard a querier, it sends groups only to ports that asked for them, and a machine that has moved asks when it is asked.
@@ -160,18 +185,29 @@ enum LinkTests: TestFamily {
         guard !bridges.isEmpty else { return [.notApplicable(.node(node.node), "\(node.node) has no bridge.")] }
         return bridges.map { bridge in
             let subject = FindingSubject.node(node.node, item: bridge.name)
-            guard bridge.sendsGroupsToAskers == true else { return .pass(subject, "\(bridge.name) leaves no machine out.") }
+            guard bridge.sendsGroupsToAskers == true else {
+                return .pass(subject, "\(bridge.name) forwards multicast traffic to all VMs that need it.")
+            }
             return .warning(
                 subject,
-                "\(bridge.name) of \(node.node) sends groups only to machines that asked for them (multicast snooping), and never asks: where a "
-                    + "router does, a machine that moves there gets none for up to two minutes, and may not be found by IPv6.",
-                cure: "ip link set \(bridge.name) type bridge mcast_snooping 0 on \(node.node), and the same in its network settings.")
+                """
+                \(bridge.name) on \(node.node) has multicast snooping enabled and sends no queries. If a router sends queries, a VM \
+                that migrates to this node receives no multicast traffic for up to two minutes and may be unreachable over IPv6.
+                """,
+                cure: """
+                    Run `ip link set \(bridge.name) type bridge mcast_snooping 0` on \(node.node), and update its persistent network \
+                    configuration.
+                    """
+            )
         }
     }
 
     private static func make(_ name: String, on node: NodeName) -> String {
-        "Create it on \(node): ip link add \(name) type bridge; ip link set \(name) up; ip link set ADAPTER master \(name), with the adapter "
-            + "that leads to the machines' network; and write it into the network settings."
+        """
+        Create the bridge on \(node) with `ip link add \(name) type bridge; ip link set \(name) up; ip link set ADAPTER master \
+        \(name)`, where ADAPTER is the network adapter that connects to the VM network. Also add the bridge to the persistent network \
+        configuration.
+        """
     }
 
     /// Bridges that other software keeps for itself, alike on no two nodes: of Docker, Podman, LXC, libvirt's own network and Kubernetes.
@@ -203,7 +239,7 @@ enum LinkTests: TestFamily {
             bridges.map { bridge in
                 [
                     node.node.rawValue, bridge.name, bridge.ports.joined(separator: ", "),
-                    bridge.isVLANAware == true ? list(bridge.vlans) : "not separated", bridge.mtu.map(String.init) ?? "",
+                    bridge.isVLANAware == true ? list(bridge.vlans) : "not VLAN-aware", bridge.mtu.map(String.init) ?? "",
                 ]
             }
         }

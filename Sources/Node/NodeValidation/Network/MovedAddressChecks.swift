@@ -19,7 +19,8 @@ enum MovedAddressTests: TestFamily {
         let pairs = failed.reduce(into: [String]()) { if !$0.contains($1) { $0.append($1) } }
         return TestOutcome(
             findings,
-            headline: pairs.isEmpty ? nil : "a moved address is not found again between \(pairs.joined(separator: ", and between "))")
+            headline: pairs.isEmpty
+                ? nil : "the network does not follow a MAC address that moves between \(pairs.joined(separator: ", and between "))")
     }
 
     private static func finding(_ move: MoveEvidence) -> ValidationFinding {
@@ -27,32 +28,40 @@ enum MovedAddressTests: TestFamily {
         guard move.wasHeard else {
             return .failure(
                 subject,
-                "An address was announced on \(move.bridge) of \(move.to), and \(move.from) did not hear of it: gratuitous ARP from a "
-                    + "hardware address that is not the adapter's own is dropped on the way.",
-                cure:
-                    "Check that \(move.bridge) of both nodes leads to the same network, and that the switch ports allow several hardware addresses "
-                    + "(port security) and gratuitous ARP (dynamic ARP inspection). On a virtual host below: allow forged transmits and MAC changes."
+                """
+                \(move.from) did not receive an address announcement sent on \(move.bridge) of \(move.to). The network drops \
+                gratuitous ARP from MAC addresses other than that of the network adapter.
+                """,
+                cure: """
+                    Check that \(move.bridge) connects to the same network on both nodes, and that the switch ports allow multiple MAC \
+                    addresses (port security) and gratuitous ARP (dynamic ARP inspection). If the nodes are VMs, allow forged \
+                    transmits and MAC address changes in their hypervisor.
+                    """
             )
         }
         guard let first = move.arrived.min(), first >= 0, first < move.sent else {
             return .failure(
                 subject,
-                "After an address had moved from \(move.from) to \(move.to) and was announced there, none of \(move.sent) frames from "
-                    + "\(move.from) reached it: the switch still sends them to where it was.",
-                cure:
-                    "Let the switch learn addresses on the port of \(move.to) (no static entries, no sticky or locked port, no limit of one address)."
+                """
+                A MAC address moved from \(move.from) to \(move.to) and was announced there, but none of \(move.sent) frames from \
+                \(move.from) reached it. The switch still sends them to the previous port.
+                """,
+                cure: """
+                    Allow the switch to learn MAC addresses on the port of \(move.to): remove static entries, sticky or locked port \
+                    settings, and any limit of one address.
+                    """
             )
         }
         let delay = first * MovedAddressSendQuestion.interval
-        let figures = [Figure("Found again after", Double(delay), .milliseconds)]
+        let figures = [Figure("Relearning time", Double(delay), .milliseconds)]
         guard delay <= late else {
             return .warning(
-                subject, "After an address had moved from \(move.from) to \(move.to), frames reached it only after \(delay) ms.",
+                subject, "After a MAC address moved from \(move.from) to \(move.to), frames took \(delay) ms to reach it again.",
                 cure:
-                    "Look for port security, spanning tree or a loop protection on the switch ports that delays the learning of an address.",
+                    "Check the switch ports for port security, spanning tree or loop protection settings that delay MAC address learning.",
                 figures: figures)
         }
-        return .pass(subject, "An address that moved from \(move.from) to \(move.to) was found there at once.", figures: figures)
+        return .pass(subject, "A MAC address that moved from \(move.from) to \(move.to) was reachable immediately.", figures: figures)
     }
 }
 
@@ -79,7 +88,7 @@ extension NodePair {
                 && other.network.bridges.contains { $0.name == bridge.name && !$0.ports.isEmpty }
         }
         guard !common.isEmpty else {
-            return .notApplicable("\(one.node) and \(other.node) have no bridge in common that leads to a network.")
+            return .notApplicable("\(one.node) and \(other.node) have no common bridge with an uplink.")
         }
         var moves: [MoveEvidence] = []
         // More than a few bridges tell nothing new: they lead to the same switches.

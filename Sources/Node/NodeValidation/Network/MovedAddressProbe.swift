@@ -16,7 +16,7 @@ enum MovedAddressProbe {
         let socket = try ARPSocket(interface: question.bridge, hearsEverything: true)
         let watcher = Watcher(address: try address(question.hardwareAddress))
         let id = try await context.held.hold(
-            for: context.run, lifetime: lifetime, "stopped watching \(question.bridge) for a moved address"
+            for: context.run, lifetime: lifetime, "stopped monitoring \(question.bridge) for a moved MAC address"
         ) {
             watcher.stop()
         }
@@ -33,7 +33,7 @@ enum MovedAddressProbe {
         let watcher = watchers.withLock { $0.removeValue(forKey: question.watcher) }
         try await watcher?.catchUp(within: ProbePatience.probe)
         guard try await context.held.giveBack(question.watcher), let watcher else {
-            throw ProbeProblem("The watcher was closed before; the run took too long.")
+            throw ProbeProblem("The frame capture was already closed because the test took too long.")
         }
         if let problem = watcher.problem { throw ProbeProblem(problem) }
         return watcher.seen
@@ -42,7 +42,7 @@ enum MovedAddressProbe {
     static func send(_ question: MovedAddressSendQuestion) async throws -> MovedAddressSendQuestion.Evidence {
         let address = try address(question.hardwareAddress)
         guard (1...200).contains(question.count), numbers.contains(question.first), numbers.contains(question.first + question.count) else {
-            throw ProbeProblem("\(question.count) frames from number \(question.first) on are not sent.")
+            throw ProbeProblem("Invalid request to send \(counted(question.count, "frame")) starting at number \(question.first).")
         }
         let socket = try ARPSocket(interface: question.bridge)
         for index in 0..<question.count {
@@ -63,7 +63,7 @@ enum MovedAddressProbe {
     private static func address(_ text: String) throws -> [UInt8] {
         // Locally administered (IEEE 802, 8.2): no adapter has it by birth, so none is impersonated.
         guard let bytes = EthernetText.bytes(text), bytes[0] & 2 == 2 else {
-            throw ProbeProblem("\"\(text)\" is no locally administered Ethernet address.")
+            throw ProbeProblem("\"\(text)\" is not a locally administered MAC address.")
         }
         return bytes
     }

@@ -12,7 +12,7 @@ enum NameTests: TestFamily {
                 let hosts = others.compactMap { other in
                     other.role("cluster").map { NameQuestion.Host(name: other.node, address: $0.address) }
                 }
-                guard !hosts.isEmpty else { return .notApplicable("No other node told its address.") }
+                guard !hosts.isEmpty else { return .notApplicable("No other node reported its address.") }
                 let known = others.map { other in
                     let bare = other.network.adapters.flatMap(\.addresses).map { String($0.prefix { $0 != "/" }) }
                     return (other.node, other.network.roles.map(\.address) + bare)
@@ -35,30 +35,35 @@ enum NameTests: TestFamily {
         func warning(_ reason: String, _ cure: String) -> ValidationFinding {
             ValidationFinding.warning(subject, reason, cure: cure)
         }
-        let line = "\"\(address) \(name)\" into /etc/hosts on \(node), or into the name server"
+        let line = "\"\(address) \(name)\" to /etc/hosts on \(node) or to your DNS server"
         if let problem = answer.problem {
             return warning(
                 "\(node) could not look up \(name). \(problem)",
-                "Check the name servers in /etc/resolv.conf on \(node), or write \(line).")
+                "Check the DNS servers in /etc/resolv.conf on \(node), or add \(line).")
         }
-        guard !answer.addresses.isEmpty else { return warning("\(node) does not know the name \(name).", "Write \(line).") }
+        guard !answer.addresses.isEmpty else { return warning("\(node) cannot resolve the name \(name).", "Add \(line).") }
         let right = Set(([address] + known).compactMap { IPNetwork($0)?.bytes })
         let wrong = answer.addresses.filter { text in IPNetwork(text).map { !right.contains($0.bytes) } ?? true }
         if !wrong.isEmpty {
             return warning(
-                "\(node) finds \(name) at \(NodeList.text(wrong)), which \(wrong.count == 1 ? "is no address" : "are no addresses") of \(name).",
-                "Correct the entry of \(name) in /etc/hosts on \(node) or in the name server; its address is \(address).")
+                """
+                \(node) resolves \(name) to \(NodeList.text(wrong)), which \
+                \(wrong.count == 1 ? "is not an address" : "are not addresses") of \(name).
+                """,
+                "Correct the entry for \(name) in /etc/hosts on \(node) or on your DNS server. The correct address is \(address).")
         }
         let short = answer.names.map { $0.split(separator: ".").first.map(String.init) ?? $0 }
         guard !short.isEmpty else {
-            return warning("\(node) finds no name for \(address), the address of \(name).", "Write \(line), for the reverse zone too.")
+            return warning(
+                "The reverse lookup of \(address), the address of \(name), returns no name on \(node).",
+                "Add \(line), including the reverse zone.")
         }
         guard short.contains(where: { $0.lowercased() == name.rawValue.lowercased() }) else {
             return warning(
-                "For \(address), the address of \(name), \(node) finds the name \(NodeList.text(answer.names)).",
-                "Correct the entry of \(address) in /etc/hosts on \(node) or in the reverse zone of the name server.")
+                "The reverse lookup of \(address), the address of \(name), returns \(NodeList.text(answer.names)) on \(node).",
+                "Correct the entry for \(address) in /etc/hosts on \(node) or in the reverse zone of your DNS server.")
         }
-        return .pass(subject, "\(name) is \(NodeList.text(answer.addresses)), and \(address) is \(name).")
+        return .pass(subject, "\(name) resolves to \(NodeList.text(answer.addresses)), and \(address) resolves to \(name).")
     }
 }
 
@@ -86,7 +91,7 @@ struct NameQuestion: ProbeQuestion {
 
     /// Asked by getent(1), which can be ended when a name server does not answer.
     func answer(_ context: ProbeContext) async throws -> Evidence {
-        guard hosts.count <= Self.mostHosts else { throw ProbeProblem("\(hosts.count) names are too many to look up.") }
+        guard hosts.count <= Self.mostHosts else { throw ProbeProblem("Too many names to look up (\(hosts.count)).") }
         return .init(answers: try await hosts.concurrentMap(atMost: Self.atATime) { await Self.answer($0) })
     }
 
@@ -112,9 +117,9 @@ struct NameQuestion: ProbeQuestion {
         switch output.exitCode {
         case 0: return output.text.split(separator: "\n").map { $0.split(whereSeparator: \.isWhitespace).map(String.init) }
         case 2: return []
-        case 124, 137, nil: throw ProbeProblem("The resolver did not answer within 4 s.")
+        case 124, 137, nil: throw ProbeProblem("The resolver did not respond within 4 s.")
         case 127: throw ProbeProblem("getent is not installed.")
-        case let code?: throw ProbeProblem("getent \(words.joined(separator: " ")) ended with code \(code).")
+        case let code?: throw ProbeProblem("getent \(words.joined(separator: " ")) exited with code \(code).")
         }
     }
 }

@@ -26,30 +26,37 @@ enum PacketTests: TestFamily {
             let (from, to) = (evidence.from, evidence.to)
             if let first = Distribution(evidence.sending.answers) {
                 return .pass(
-                    subject(evidence), "\(word) port \(evidence.port) of \(to) answers \(from).",
+                    subject(evidence), "\(word) port \(evidence.port) on \(to) responds to \(from).",
                     figures: [Figure("Round trip", first, .milliseconds)])
             }
-            let said = evidence.sending.problem.map { " \(from) says: \($0)." } ?? ""
+            let said = evidence.sending.problem.map { " \(from) reports: \($0)." } ?? ""
             if transport == .udp, let received = evidence.received, received > 0 {
                 return .failure(
                     subject(evidence),
-                    "UDP of \(from) reaches \(to), but no answer comes back to \(from): something drops UDP from \(to) to \(from).\(said)",
-                    cure:
-                        "Look for a packet filter on \(from) (nft list ruleset) and between the nodes; allow UDP from \(to), ports 5405 to 5412."
+                    """
+                    UDP packets from \(from) reach \(to), but no response returns to \(from). UDP from \(to) to \(from) is being \
+                    dropped.\(said)
+                    """,
+                    cure: """
+                        Check for a packet filter on \(from) (nft list ruleset) and between the nodes. Allow UDP from \(to), ports \
+                        5405 to 5412.
+                        """
                 )
             }
             return .failure(
                 subject(evidence),
-                "\(word) of \(from) does not reach port \(evidence.port) of \(to) on the \(evidence.network).\(said)",
-                cure:
-                    "Look for a packet filter on \(to) (nft list ruleset) and between the nodes; allow \(word) port \(evidence.port) from \(from)."
+                "\(from) cannot reach \(word) port \(evidence.port) on \(to) over the \(evidence.network).\(said)",
+                cure: """
+                    Check for a packet filter on \(to) (nft list ruleset) and between the nodes. Allow \(word) port \(evidence.port) \
+                    from \(from).
+                    """
             )
         }
         let closed = zip(all, findings).filter { $0.1.verdict == .failure }.map { "\($0.0.from) to \($0.0.to)" }
         return TestOutcome(
             findings,
             headline: closed.isEmpty
-                ? nil : "\(word) does not pass from \(NodeList.text(closed.reduce(into: []) { if !$0.contains($1) { $0.append($1) } }))")
+                ? nil : "\(word) is blocked from \(NodeList.text(closed.reduce(into: []) { if !$0.contains($1) { $0.append($1) } }))")
     }
 
     static func loss(_ all: [EchoEvidence]) -> TestOutcome {
@@ -60,7 +67,7 @@ enum PacketTests: TestFamily {
             let verdict: Verdict = answered == sent ? .pass : percent > 1 ? .failure : .warning
             return ValidationFinding(
                 verdict, subject(evidence),
-                reason: "\(sent - answered) of \(sent) packets from \(evidence.from) to \(evidence.to) got no answer.",
+                reason: "\(sent - answered) of \(sent) packets from \(evidence.from) to \(evidence.to) got no response.",
                 figures: [Figure("Loss", percent, .percent)])
         }
         return outcome(findings, all) { "packets are lost between \($0)" }
@@ -76,10 +83,10 @@ enum PacketTests: TestFamily {
             let verdict: Verdict = min(spread.median, spread.minimum * 10) > tooSlow ? .failure : spread.median > slow ? .warning : .pass
             return ValidationFinding(
                 verdict, subject(evidence),
-                reason: "Half of the answers came within \(text(spread.median)), 99 of 100 within \(text(spread.p99)).",
+                reason: "The median round-trip time is \(text(spread.median)), and the 99th percentile is \(text(spread.p99)).",
                 figures: [Figure("Round trip", spread, .milliseconds), Figure("Median round trip", spread.median, .milliseconds)])
         }
-        return outcome(findings, all) { "answers are too slow between \($0)" }
+        return outcome(findings, all) { "latency is too high between \($0)" }
     }
 
     private static let (uneven, tooUneven) = (20.0, 400.0)
@@ -92,11 +99,13 @@ enum PacketTests: TestFamily {
             let verdict: Verdict = spread.p90 - spread.median > tooUneven ? .failure : jitter > uneven ? .warning : .pass
             return ValidationFinding(
                 verdict, subject(evidence),
-                reason:
-                    "The slowest of 100 answers took \(text(jitter)) longer than most; the slowest of all took \(text(spread.maximum)).",
+                reason: """
+                    The 99th percentile of the round-trip time is \(text(jitter)) above the median. The maximum is \
+                    \(text(spread.maximum)).
+                    """,
                 figures: [Figure("Jitter", jitter, .milliseconds)])
         }
-        return outcome(findings, all) { "answers come unevenly between \($0)" }
+        return outcome(findings, all) { "jitter is too high between \($0)" }
     }
 
     /// What large packets of one direction met: the MTU of the sender's adapter, and the receiver's with its name.
@@ -118,19 +127,25 @@ enum PacketTests: TestFamily {
             let (evidence, mtu) = (size.echo, size.mtu)
             guard evidence.sending.answers.isEmpty else {
                 return .pass(
-                    subject(evidence), "Packets of \(mtu) bytes pass whole.", figures: [Figure("Packet size", Double(mtu), .bytes)])
+                    subject(evidence), "Packets of \(mtu) bytes pass without fragmentation.",
+                    figures: [Figure("Packet size", Double(mtu), .bytes)])
             }
-            let said = evidence.sending.problem.map { " \(evidence.from) says: \($0)." } ?? ""
+            let said = evidence.sending.problem.map { " \(evidence.from) reports: \($0)." } ?? ""
             let other = size.receiverMTU.flatMap { $0 == mtu ? nil : $0 }
             let difference = other.map { " \(size.receiver) of \(evidence.to) has MTU \($0)." } ?? ""
             return .failure(
                 subject(evidence),
-                "Packets of \(mtu) bytes, as large as the adapter of \(evidence.from) claims, do not pass from \(evidence.from) to "
-                    + "\(evidence.to) and back.\(difference)\(said)",
+                """
+                Packets of \(mtu) bytes, the MTU of the network adapter of \(evidence.from), do not pass from \(evidence.from) to \
+                \(evidence.to) and back.\(difference)\(said)
+                """,
                 cure: other == nil
                     ? "Allow packets of \(mtu) bytes on the switch ports of the \(evidence.network), or lower the MTU on both nodes."
-                    : "Set the same MTU on both nodes: ip link set \(size.receiver) mtu \(mtu) on \(evidence.to), and in its network settings; "
-                        + "the switch ports must take it too.")
+                    : """
+                    Set the same MTU on both nodes: run `ip link set \(size.receiver) mtu \(mtu)` on \(evidence.to), and update \
+                    its persistent network configuration. The switch ports must also allow this MTU.
+                    """
+            )
         }
         return outcome(findings, all.map(\.echo)) { "large packets do not pass between \($0)" }
     }
@@ -138,7 +153,7 @@ enum PacketTests: TestFamily {
     private static func nothing(_ evidence: EchoEvidence) -> ValidationFinding {
         ValidationFinding.failure(
             subject(evidence),
-            "No packet from \(evidence.from) to \(evidence.to) was answered.\(evidence.sending.problem.map { " \($0)." } ?? "")")
+            "No packet from \(evidence.from) to \(evidence.to) got a response.\(evidence.sending.problem.map { " \($0)." } ?? "")")
     }
 
     private static func outcome(_ findings: [ValidationFinding], _ all: [EchoEvidence], clause: (String) -> String) -> TestOutcome {
@@ -176,7 +191,7 @@ extension NodePair {
     fileprivate func largest() async throws -> [PacketTests.PacketSizeEvidence] {
         try await both(Self.networks) { way in
             guard let adapter = way.from.network.adapters.first(where: { $0.name == way.role.adapter }), let mtu = adapter.mtu else {
-                throw ProbeProblem("\(way.from.node) does not tell the MTU of its adapter on the \(way.network).")
+                throw ProbeProblem("\(way.from.node) does not report the MTU of its network adapter on the \(way.network).")
             }
             // IPv4 and UDP take 28 bytes, IPv6 and UDP 48; more than a datagram holds is not asked for.
             let headers = way.role.address.contains(":") ? 48 : 28

@@ -34,27 +34,30 @@ enum ThroughputTests: TestFamily {
     static func judge(_ all: [ThroughputEvidence]) -> TestOutcome {
         let findings = all.map { evidence in finding(evidence, all.first { $0.from == evidence.to && $0.to == evidence.from }) }
         let failed = zip(all, findings).filter { $0.1.verdict == .failure }.map { "from \($0.0.from) to \($0.0.to)" }
-        return TestOutcome(findings, headline: failed.isEmpty ? nil : "hardly anything passes \(NodeList.text(failed))")
+        return TestOutcome(findings, headline: failed.isEmpty ? nil : "throughput is too low \(NodeList.text(failed))")
     }
 
     private static func finding(_ evidence: ThroughputEvidence, _ back: ThroughputEvidence?) -> ValidationFinding {
         let speed = evidence.bitsPerSecond
         let subject = FindingSubject.pair(evidence.from, evidence.to, network: evidence.network)
         let figures = [Figure("Throughput", speed, .bitsPerSecond)]
-        let carries = "One connection from \(evidence.from) to \(evidence.to) carries \(text(speed))"
-        if speed < useless || !speed.isFinite { return .failure(subject, "\(carries): no machine can be moved over it.", figures: figures) }
+        let carries = "One connection from \(evidence.from) to \(evidence.to) transfers \(text(speed))"
+        if speed < useless || !speed.isFinite {
+            return .failure(subject, "\(carries), which is too slow to migrate VMs.", figures: figures)
+        }
         if speed < slow {
-            return .warning(subject, "\(carries): moving a machine takes minutes for each GiB of its memory.", figures: figures)
+            return .warning(subject, "\(carries), so a migration takes minutes per GiB of VM memory.", figures: figures)
         }
         if let link = evidence.linkBitsPerSecond, speed < min(link, mostExpected) * share {
-            return .warning(subject, "\(carries), the link promises \(text(link)).", figures: figures)
+            return .warning(subject, "\(carries), but the link speed is \(text(link)).", figures: figures)
         }
         if let back, speed < back.bitsPerSecond / 4, speed < 1e9 {
             return .warning(
-                subject, "\(carries), the other way it is \(text(back.bitsPerSecond)).",
-                cure: "Compare speed and duplex of both ends (ethtool), and look for other traffic in that direction.", figures: figures)
+                subject, "\(carries), but the opposite direction reaches \(text(back.bitsPerSecond)).",
+                cure: "Compare the speed and duplex mode of both ends (ethtool), and check for other traffic in that direction.",
+                figures: figures)
         }
-        return .pass(subject, "\(carries)\(evidence.linkBitsPerSecond.map { " of \(text($0))" } ?? "").", figures: figures)
+        return .pass(subject, "\(carries)\(evidence.linkBitsPerSecond.map { " on a link of \(text($0))" } ?? "").", figures: figures)
     }
 
     /// `940 Mbit/s`, `9.4 Gbit/s`.

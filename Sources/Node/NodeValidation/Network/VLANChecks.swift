@@ -30,7 +30,7 @@ enum VLANTests: TestFamily {
         let nodes = answers.keys.sorted()
         var findings = nodes.flatMap { node in
             (answers[node]?.problems ?? [:]).sorted { $0.key < $1.key }.map {
-                ValidationFinding.failure(.node(node, item: $0.key), "\(node) does not reach \($0.key).", cure: $0.value)
+                ValidationFinding.failure(.node(node, item: $0.key), "\(node) is not connected to \($0.key).", cure: $0.value)
             }
         }
         for name in Set(answers.values.flatMap { $0.lanes.map(\.name) }).sorted() {
@@ -41,7 +41,7 @@ enum VLANTests: TestFamily {
             }
             let connected = ends.filter { end in ends.contains { passes(end.node, $0.node) } }
             for (node, lane) in ends {
-                let (subject, what) = (FindingSubject.node(node, item: name), lane.tag.map { "VLAN \($0)" } ?? "frames without a tag")
+                let (subject, what) = (FindingSubject.node(node, item: name), lane.tag.map { "VLAN \($0)" } ?? "untagged traffic")
                 let isAlone = !connected.contains { $0.node == node }
                 // One that nobody hears is named itself, and not each of the others for it.
                 let silent = (isAlone ? ends : connected).map(\.node).filter { $0 != node && !passes(node, $0) }
@@ -50,26 +50,31 @@ enum VLANTests: TestFamily {
                     let place =
                         !isAlone
                         ? "the links between their switches"
-                        : "the switch port of \(lane.port) of \(node)" + (connected.isEmpty ? ", or to that of the other" : "")
+                        : "the switch port of \(lane.port) on \(node)" + (connected.isEmpty ? ", or to that of the other node" : "")
                     findings.append(
                         .failure(
-                            subject, "Frames of \(name) do not pass between \(lane.port) of \(node) and \(NodeList.text(silent)).",
+                            subject, "Frames of \(name) do not pass between \(node) (\(lane.port)) and \(NodeList.text(silent)).",
                             cure: "Add \(what) to \(place)."))
                 } else if !small.isEmpty {
                     findings.append(
                         .failure(
                             subject,
-                            "In \(name) small frames pass between \(node) and \(NodeList.text(small)), and those of \(lane.mtu) bytes do not.",
-                            cure:
-                                "Give the uplinks of all nodes one MTU, and their switch ports at least that, with four bytes more for the tag."
+                            """
+                            In \(name), small frames pass between \(node) and \(NodeList.text(small)), but frames of \(lane.mtu) bytes \
+                            do not.
+                            """,
+                            cure: """
+                                Set the same MTU on the uplinks of all nodes. Their switch ports must allow at least this MTU plus \
+                                four bytes for the VLAN tag.
+                                """
                         ))
                 } else {
-                    findings.append(.pass(subject, "\(node) reaches the others in \(name), with an MTU of \(lane.mtu)."))
+                    findings.append(.pass(subject, "\(node) reaches the other nodes in \(name) with an MTU of \(lane.mtu)."))
                 }
             }
         }
         return findings.isEmpty
-            ? .notApplicable("The cluster has no network with an uplink: apus network add --help") : TestOutcome(findings)
+            ? .notApplicable("The cluster has no network with an uplink. To add one, see: apus network add --help") : TestOutcome(findings)
     }
 }
 

@@ -36,7 +36,7 @@ enum BlockingWork {
         }
         thread.name = "file share"
         thread.start()
-        let problem = ProbeProblem("\(what) did not end within \(limit.components.seconds) s; the file server does not answer.")
+        let problem = ProbeProblem("\(what) timed out after \(limit.components.seconds) s. The file server does not respond.")
         return try await within(limit, else: problem) {
             for await answer in answers { return try answer.get() }
             throw CancellationError()

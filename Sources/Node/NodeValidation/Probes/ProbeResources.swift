@@ -32,8 +32,10 @@ actor ProbeResources {
     /// - Returns: Its name, for ``giveBack(_:)``.
     /// - Throws: When there is too much already, or when the run has finished; then nothing was kept, and the caller gives it back.
     func hold(for run: UUID, lifetime: Duration, _ clause: String, giveBack: @escaping @Sendable () async throws -> Void) throws -> UUID {
-        guard !finished.contains(run) else { throw ProbeProblem("The run has finished meanwhile.") }
-        guard resources.count < Self.most else { throw ProbeProblem("Probes hold \(Self.most) things open already.") }
+        guard !finished.contains(run) else { throw ProbeProblem("The validation has already finished.") }
+        guard resources.count < Self.most else {
+            throw ProbeProblem("Tests already hold the maximum of \(Self.most) open resources on this node.")
+        }
         let id = UUID()
         let expiry = Task { [weak self] in
             do { try await Task.sleep(for: lifetime) } catch { return }
@@ -63,7 +65,7 @@ actor ProbeResources {
             } catch {
                 evidence.problems.append(
                     resource.clause.isEmpty
-                        ? "What it held for the run is not given back: \(error)" : "It has not \(resource.clause): \(error)")
+                        ? "Failed to release a test resource: \(error)" : "A cleanup step failed (\(resource.clause)): \(error)")
             }
         }
         evidence.givenBack.sort()
@@ -75,8 +77,8 @@ actor ProbeResources {
 
     private func expire(_ id: UUID) async {
         guard let resource = resources[id] else { return }
-        logger.notice("nobody asks for what a probe held; given back", metadata: ["what": "\(resource.clause)"])
-        do { try await giveBack(id) } catch { logger.warning("a probe's remains cannot be given back", metadata: ["reason": "\(error)"]) }
+        logger.notice("releasing an expired test resource", metadata: ["what": "\(resource.clause)"])
+        do { try await giveBack(id) } catch { logger.warning("failed to release a test resource", metadata: ["reason": "\(error)"]) }
     }
 }
 

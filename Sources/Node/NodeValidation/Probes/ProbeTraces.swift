@@ -54,7 +54,7 @@ actor ProbeTraces {
             guard let data = FileManager.default.contents(atPath: path) else { return nil }
             do { return try JSONDecoder().decode(Trace.self, from: data) } catch {
                 logger.error(
-                    "a trace of a validation cannot be read; something may be left",
+                    "failed to read a validation cleanup record; test data may remain",
                     metadata: ["file": "\(path)", "what": "\(Trace.remains)", "reason": "\(error)"])
                 return nil
             }
@@ -80,7 +80,7 @@ actor ProbeTraces {
         let path = path(trace)
         guard unlink(path) != 0, errno != ENOENT else { return }
         logger.warning(
-            "a trace of a validation cannot be removed", metadata: ["file": "\(path)", "reason": "\(String(cString: strerror(errno)))"])
+            "failed to delete a validation cleanup record", metadata: ["file": "\(path)", "reason": "\(String(cString: strerror(errno)))"])
     }
 
     /// Its test could not take it back.
@@ -108,13 +108,13 @@ actor ProbeTraces {
         do {
             try await trace.takeBack(storage)
             remove(trace)
-            logger.notice("cleaned up after a validation that was cut short", metadata: ["what": "\(trace.clause)"])
+            logger.notice("cleaned up after an interrupted validation", metadata: ["what": "\(trace.clause)"])
         } catch {
             if type(of: trace).isTriedOnce { left.remove(trace.id) }
             guard !complained, !Task.isCancelled else { return }
             complained = true
             logger.warning(
-                "what a validation left cannot be taken back yet", metadata: ["what": "\(type(of: trace).remains)", "reason": "\(error)"])
+                "cannot clean up after a validation yet", metadata: ["what": "\(type(of: trace).remains)", "reason": "\(error)"])
         }
     }
 }

@@ -19,8 +19,8 @@ enum ToolRun {
             let last = output.errors.split(separator: "\n").last.map { ": \($0)" } ?? ""
             switch output.exitCode {
             case 127: throw ProbeProblem("\(words[0]) is not installed.")
-            case 124, 137, nil: throw ProbeProblem("\(words[0]) had not ended after \(seconds) s and was killed.")
-            case let code?: throw ProbeProblem("\(words.prefix(2).joined(separator: " ")) ended with code \(code)\(last).")
+            case 124, 137, nil: throw ProbeProblem("\(words[0]) timed out after \(seconds) s and was killed.")
+            case let code?: throw ProbeProblem("\(words.prefix(2).joined(separator: " ")) exited with code \(code)\(last).")
             }
         }
         return output.text
@@ -35,6 +35,6 @@ enum ToolRun {
             var code: Int32?
             if case .exited(let value) = result.terminationStatus { code = value }
             return Output(text: result.standardOutput, errors: result.standardError, exitCode: code)
-        } catch { throw ProbeProblem("\(words[0]) cannot be run: \(error)") }
+        } catch { throw ProbeProblem("Failed to run \(words[0]): \(error)") }
     }
 }

@@ -31,7 +31,7 @@ struct StepContext: Sendable {
     func ask<Question: ProbeQuestion>(
         _ question: Question, of node: NodeName, within deadline: Duration = ProbePatience.answer
     ) async throws(ProbeFailure) -> Question.Evidence {
-        guard let target = targets[node] else { throw ProbeFailure(node: node, reason: "It is not among the nodes of this run.") }
+        guard let target = targets[node] else { throw ProbeFailure(node: node, reason: "The node is not part of this validation.") }
         return try await target.ask(question, run: run, within: deadline)
     }
 
@@ -72,7 +72,7 @@ struct SharedEvidence: Sendable {
     /// - Parameter key: Names what is gathered and of whom: "echo n1 n2 cluster".
     func once<Value: Sendable>(_ key: String, _ gather: @escaping @Sendable () async throws -> Value) async throws -> Value {
         guard let value = try await work.value(of: key, gather) as? Value else {
-            throw ProbeProblem("Two tests share evidence \"\(key)\" of different kinds.")
+            throw ProbeProblem("Two tests use different types for the shared result \"\(key)\".")
         }
         return value
     }

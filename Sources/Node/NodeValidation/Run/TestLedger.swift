@@ -44,7 +44,7 @@ struct TestLedger {
             if let need = plan.notApplicable[test.id] {
                 end(test, TestResult(test, .notApplicable(need.missing), milliseconds: 0))
             } else if steps == 0 {
-                end(test, TestResult(test, .notApplicable("There is nothing that it could be carried out on."), milliseconds: 0))
+                end(test, TestResult(test, .notApplicable("There is nothing to test."), milliseconds: 0))
             }
         }
     }
@@ -79,7 +79,7 @@ struct TestLedger {
                 end(test, .cancelled(test))
                 continue
             }
-            outcome.findings.append(ValidationFinding(.cancelled, reason: "The run was ended before all of this test was carried out."))
+            outcome.findings.append(ValidationFinding(.cancelled, reason: "The validation was canceled before this test finished."))
             end(test, TestResult(test, outcome, milliseconds: entry.progress.milliseconds))
         }
     }

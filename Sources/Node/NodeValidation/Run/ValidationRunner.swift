@@ -79,13 +79,14 @@ struct ValidationRunner: Sendable {
         status.sentence = verdict.sentence
         status.reservation = verdict.reservation
         do { status.report = try await save(run) } catch {
-            status.problem = "The report could not be kept: \(error)"
-            logger.error("a validation's report cannot be kept", metadata: ["reason": "\(error)"])
+            status.problem = "The report could not be saved: \(error)"
+            logger.error("failed to save a validation report", metadata: ["reason": "\(error)"])
         }
         await tell()
         for target in targets { await target.close() }
         logger.notice(
-            "validated", metadata: ["nodes": "\(status.nodes.map(\.rawValue).joined(separator: ","))", "verdict": "\(verdict.sentence)"])
+            "validation finished",
+            metadata: ["nodes": "\(status.nodes.map(\.rawValue).joined(separator: ","))", "verdict": "\(verdict.sentence)"])
         return run
     }
 
@@ -112,7 +113,7 @@ struct ValidationRunner: Sendable {
             for await (node, answer) in group {
                 switch answer {
                 case .success(let inventory) where inventory.node == node: inventories[node] = inventory
-                case .success(let inventory): silent[node] = "The node that answers there calls itself \(inventory.node)."
+                case .success(let inventory): silent[node] = "The node at this address identifies itself as \(inventory.node)."
                 case .failure(let failure): silent[node] = failure.reason
                 }
             }
@@ -161,13 +162,13 @@ struct ValidationRunner: Sendable {
         let silent = isTold ? [] : taking.filter { context.facts.silent[$0] != nil }
         var outcome = TestOutcome(
             silent.map { .silent($0, reason: context.facts.silent[$0] ?? "") },
-            headline: silent.isEmpty ? nil : "\(silent.map(\.rawValue).joined(separator: " and ")) did not answer")
+            headline: silent.isEmpty ? nil : "\(silent.map(\.rawValue).joined(separator: " and ")) did not respond")
         switch step.target {
         case .node, .pair: if !silent.isEmpty { return outcome }
         case .whole, .disk, .share: if silent.count == taking.count { return outcome }
         }
         do {
-            let problem = ProbeProblem("It had not ended after \(test.deadline.components.seconds) s and was given up.")
+            let problem = ProbeProblem("The test timed out after \(test.deadline.components.seconds) s.")
             outcome = outcome + (try await within(test.deadline, else: problem) { try await test.carryOut(step.target, context) })
         } catch {
             guard !Task.isCancelled else { return nil }
@@ -182,9 +183,9 @@ struct ValidationRunner: Sendable {
             if case .disk(let disk) = step.target { subject.disk = disk }
             return TestOutcome(
                 ValidationFinding.failure(
-                    subject, "\(failure.node) did not do its part. \(failure.reason)",
-                    cure: "Look at what \(failure.node) says: journalctl -u apusd. Then run this test again."),
-                headline: "\(failure.node) did not do its part of \(step.test)")
+                    subject, "\(failure.node) failed to run its part of the test. \(failure.reason)",
+                    cure: "Check the log on \(failure.node): journalctl -u apusd. Then run this test again."),
+                headline: "\(failure.node) failed to run its part of \(step.test)")
         }
         let subject: FindingSubject =
             switch step.target {
@@ -195,8 +196,11 @@ struct ValidationRunner: Sendable {
             case .share(let path): FindingSubject(item: path)
             }
         // It came to no result, so the test's own cure is not what helps.
-        let cure = "Look at journalctl -u apusd on the node that was asked, and whether the nodes are busy; then run this test again."
-        return TestOutcome(ValidationFinding.failure(subject, "\(error)", cure: cure), headline: "\(step.test) could not be carried out")
+        let cure = """
+            Check `journalctl -u apusd` on the node that ran the validation, and check whether the nodes are overloaded. Then run this \
+            test again.
+            """
+        return TestOutcome(ValidationFinding.failure(subject, "\(error)", cure: cure), headline: "\(step.test) could not run")
     }
 
     // MARK: The end
@@ -210,7 +214,12 @@ struct ValidationRunner: Sendable {
             switch answers[node] {
             case .success(let evidence): return evidence.givenBack.map { "\(node): \($0)." } + evidence.problems.map { "\(node): \($0)" }
             case .failure(let failure):
-                return ["\(node) could not be asked to give back what it holds for tests; it does so by itself soon. \(failure.reason)"]
+                return [
+                    """
+                    \(node) did not confirm the cleanup of its test resources. The node releases them automatically after a short \
+                    time. \(failure.reason)
+                    """
+                ]
             case nil: return []
             }
         }
@@ -221,7 +230,7 @@ extension ValidationFinding {
     /// A node that told nothing of itself is not asked again for every test.
     static func silent(_ node: NodeName, reason: String) -> Self {
         Self(
-            .failure, .node(node), reason: "\(node) did not answer. \(reason)",
-            cure: "Make sure that the node is on and its service runs: systemctl status apusd.")
+            .failure, .node(node), reason: "\(node) did not respond. \(reason)",
+            cure: "Make sure that the node is powered on and that its service is running: systemctl status apusd.")
     }
 }

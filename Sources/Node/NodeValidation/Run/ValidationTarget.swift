@@ -77,7 +77,7 @@ struct ValidationTarget: Sendable {
             group.addTask { await silence(run).map { .failure($0) } }
             defer { group.cancelAll() }
             for await result in group { if let result { return result } }
-            return .failure(ProbeFailure(node: node, reason: "The question was given up."))
+            return .failure(ProbeFailure(node: node, reason: "The request was canceled."))
         }
         return try result.get()
     }
@@ -92,7 +92,8 @@ struct ValidationTarget: Sendable {
                     // A node that refuses the question is there; it does not know this one, or not from whoever asks.
                     guard error.isSilence else { continue }
                     return ProbeFailure(
-                        node: node, reason: "It hangs, or was lost: it does not even tell the time. \(error.reason)", isSilence: true)
+                        node: node, reason: "The node hangs or is unreachable: it does not respond to a liveness check. \(error.reason)",
+                        isSilence: true)
                 }
             } catch { return nil }
         }
@@ -116,7 +117,8 @@ struct ValidationTarget: Sendable {
             throw ProbeFailure(node: node, reason: error.message, isSilence: error.code == .timeout || error.code == .unreachable)
         } catch let error as DecodingError {
             throw ProbeFailure(
-                node: node, reason: "It answered something else than expected: \(error.sentence). Do all nodes run the same Apus version?")
+                node: node,
+                reason: "The node sent an unexpected response: \(error.sentence). Make sure that all nodes run the same Apus version.")
         } catch { throw ProbeFailure(node: node, reason: "\(error)") }
     }
 

@@ -54,25 +54,30 @@ enum CoherenceTests: TestFamily {
             guard !own.isEmpty else { return nil }
             let subject = FindingSubject.disk(disk, node: reader)
             guard let wrong = own.first(where: { $0.read != .whole($0.wrote) }) else {
-                return .pass(subject, "\(reader) read \(own.count) writes of other nodes as soon as they were answered.")
+                return .pass(subject, "\(reader) read \(counted(own.count, "write")) of other nodes as soon as each was acknowledged.")
             }
             stale.append(reader)
             let count = own.count { $0.read != .whole($0.wrote) }
             let what =
                 switch wrong.read {
-                case .whole(let old): "write \(old) in place of \(wrong.wrote)"
+                case .whole(let old): "write \(old) instead of write \(wrong.wrote)"
                 case .mixed: "parts of two writes"
-                case .other: "nothing of it"
+                case .other: "none of the written data"
                 }
             return .failure(
                 subject,
-                "\(count) of \(own.count) times \(reader) did not read what another node had just written: after a write of "
-                    + "\(wrong.writer) it read \(what).",
-                cure: "Something between \(reader) and the array, or two controllers of the array, keep copies of their own: switch that "
-                    + "cache off. If the nodes do not see the same disk at all, storage/identity tells.")
+                """
+                In \(count) of \(own.count) reads, \(reader) did not get the data that another node had just written. After a write by \
+                \(wrong.writer), it read \(what).
+                """,
+                cure: """
+                    A cache between \(reader) and the array, or separate caches in two array controllers, return stale data. Disable \
+                    that cache. The test storage/identity shows whether the nodes see the same disk.
+                    """
+            )
         }
         guard !findings.isEmpty else { return TestOutcome() }
-        return TestOutcome(findings, headline: stale.isEmpty ? nil : "\(NodeList.text(stale)) read old data from \(disk)")
+        return TestOutcome(findings, headline: stale.isEmpty ? nil : "\(NodeList.text(stale)) read stale data from \(disk)")
     }
 
     // MARK: atomicity
@@ -110,33 +115,39 @@ enum CoherenceTests: TestFamily {
                 Figure("Writes", Double(writes), .count), Figure("Reads", Double(evidence.reads), .count),
                 Figure("Writes seen", Double(evidence.seen), .count),
             ]
-            let text = "\(writer) wrote one block \(writes) times while \(reader) read it \(evidence.reads) times"
+            let text = "\(writer) wrote one block \(counted(writes, "time")) while \(reader) read it \(counted(evidence.reads, "time"))"
             if evidence.mixedTwice > 0 {
                 clauses.append("\(disk) mixes two writes of one block")
                 return .failure(
-                    subject, "\(text): \(evidence.mixedTwice) times it held parts of two writes, and still did when read again.",
+                    subject,
+                    """
+                    \(text). In \(counted(evidence.mixedTwice, "read")), the block contained parts of two writes, and still did when \
+                    read again.
+                    """,
                     figures: figures)
             }
             if evidence.backwards > 0 {
-                clauses.append("\(reader) reads old data from \(disk)")
+                clauses.append("\(reader) reads stale data from \(disk)")
                 return .failure(
-                    subject, "\(text): \(evidence.backwards) times an older write came back after a newer one.",
+                    subject, "\(text). In \(counted(evidence.backwards, "read")), an older write was returned after a newer one.",
                     cure: StorageCatalogue.coherence.cure, figures: figures)
             }
             if writes == 0 || evidence.seen < 2 {
                 return .warning(
-                    subject, "\(text), which is too few to tell anything.",
-                    cure: "Run this test again when the disk has less to do; see storage/latency.", figures: figures)
+                    subject, "\(text), which is too few for a result.",
+                    cure: "Run this test again when the disk is less busy. See the test storage/latency.", figures: figures)
             }
             if evidence.mixedOnce > 0 {
                 let often = evidence.mixedOnce == 1 ? "once" : "\(evidence.mixedOnce) times"
                 return .warning(
                     subject,
-                    "\(text): \(often) it saw a write half done, whole when read again. Apus reads again when a checksum does "
-                        + "not fit, so nothing is lost by it.",
-                    cure: "Ask the array's maker whether reads and writes of one block exclude each other.", figures: figures)
+                    """
+                    \(text). A partial write was seen \(often), and the block was complete when read again. Apus rereads a block if \
+                    its checksum does not match, so no data is lost.
+                    """,
+                    cure: "Ask the array vendor whether reads and writes of a single block are atomic.", figures: figures)
             }
-            return .pass(subject, "\(text) and saw \(evidence.seen) of the writes, each whole.", figures: figures)
+            return .pass(subject, "\(text) and saw \(evidence.seen) of the writes, all complete.", figures: figures)
         }
         return TestOutcome(findings, headline: clauses.first)
     }

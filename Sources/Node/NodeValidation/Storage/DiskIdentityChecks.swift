@@ -38,10 +38,12 @@ enum DiskIdentityTests: TestFamily {
             findings.append(
                 ValidationFinding.failure(
                     .disk(id),
-                    "\(names) claim the same identity \(id), as \(NodeList.text(views.map(\.node))) "
-                        + "\(views.count == 1 ? "sees" : "see") it: what is written to one could be read from the other.",
-                    cure: "Give each LUN a serial number and a designator of its own on the array; a copied LUN needs new ones."))
-            add("\(names) have one identity")
+                    """
+                    \(NodeList.text(views.map(\.node))) \(views.count == 1 ? "sees" : "see") \(names) with the same identity \(id). \
+                    Data written to one LUN could be read from the other.
+                    """,
+                    cure: "Give each LUN a unique serial number and designator on the array. A cloned LUN needs new ones."))
+            add("\(names) have the same identity")
         }
 
         for (node, evidence) in answers {
@@ -49,9 +51,12 @@ enum DiskIdentityTests: TestFamily {
                 findings.append(
                     ValidationFinding.warning(
                         .node(node, item: "LUN \(name.lun)"),
-                        "LUN \(name.lun) says nothing on \(node) by which it could be known again; it is not used.",
-                        cure: "Give it a serial number on the array (VPD page 80h), better a designator with the "
-                            + "maker's number (page 83h)."))
+                        "LUN \(name.lun) reports no unique identity on \(node), so Apus does not use it.",
+                        cure: """
+                            On the array, give the LUN a serial number (VPD page 80h) or, preferably, a designator with the vendor's \
+                            ID (page 83h).
+                            """
+                    ))
             }
             let again = Dictionary(evidence.again.map { ($0.lun, $0) }, uniquingKeysWith: { first, _ in first })
             for name in evidence.first {
@@ -59,9 +64,11 @@ enum DiskIdentityTests: TestFamily {
                 findings.append(
                     ValidationFinding.failure(
                         .disk(id, node: node),
-                        "LUN \(name.lun) named itself \(id) (serial \(name.serial)) at first and "
-                            + "\(second.id?.rawValue ?? "nothing") (serial \(second.serial)) over a new session of \(node).",
-                        cure: "The array changes a LUN's identity between sessions; its maker must repair that."))
+                        """
+                        LUN \(name.lun) first reported the identity \(id) (serial \(name.serial)), then \
+                        \(second.id?.rawValue ?? "no identity") (serial \(second.serial)) in a new session from \(node).
+                        """,
+                        cure: "The array changes the identity of a LUN between sessions. Ask the array vendor for a fix."))
                 add("the identity of LUN \(name.lun) changes")
             }
         }
@@ -79,9 +86,12 @@ enum DiskIdentityTests: TestFamily {
                 findings.append(
                     ValidationFinding.failure(
                         .disk(id, node: node),
-                        "\(id) has serial \(name.serial) and \(FigureText.bytes(name.byteCount)) on \(node), serial "
-                            + "\(other.name.serial) and \(FigureText.bytes(other.name.byteCount)) on \(other.node): these are two disks.",
-                        cure: "Give each LUN a serial number and a designator of its own on the array."))
+                        """
+                        \(id) has serial \(name.serial) and \(FigureText.bytes(name.byteCount)) on \(node), but serial \
+                        \(other.name.serial) and \(FigureText.bytes(other.name.byteCount)) on \(other.node). These are two different \
+                        disks.
+                        """,
+                        cure: "Give each LUN a unique serial number and designator on the array."))
                 add("nodes see two disks as \(id)")
             }
         }
@@ -93,9 +103,14 @@ enum DiskIdentityTests: TestFamily {
             guard let id = name.id, !told.contains(id), passed.insert(id).inserted else { continue }
             findings.append(
                 ValidationFinding.pass(
-                    .disk(id), "LUN \(name.lun), serial \(name.serial.isEmpty ? "none" : name.serial): the same on every node, twice."))
+                    .disk(id),
+                    """
+                    LUN \(name.lun), serial \(name.serial.isEmpty ? "none" : name.serial): the identity is the same on every node and \
+                    in a new session.
+                    """
+                ))
         }
-        guard !findings.isEmpty else { return .notApplicable("The nodes see no disks over sessions of their own.") }
+        guard !findings.isEmpty else { return .notApplicable("The nodes see no disks through their own storage sessions.") }
         return TestOutcome(findings, headline: clauses.isEmpty ? nil : clauses.joined(separator: ", "))
     }
 }

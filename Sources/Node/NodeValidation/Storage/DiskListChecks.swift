@@ -17,17 +17,21 @@ enum DiskListTests: TestFamily {
             if let problem = node.unreadable.first(where: { $0.what == "disks of the SAN" }) {
                 return .failure(
                     .node(node.node), "\(node.node) cannot list the disks of the SAN. \(problem.reason)",
-                    cure: "Check portal, target, user and secret in /etc/apus/node.yaml of \(node.node), and that it reaches the portal.")
+                    cure: """
+                        Check the portal, target, user and secret in /etc/apus/node.yaml on \(node.node), and make sure that the node \
+                        can reach the portal.
+                        """
+                )
             }
             let shared = node.storage.disks.count { $0.transport != "local" }
-            guard !node.storage.disks.isEmpty else { return .warning(.node(node.node), "\(node.node) sees no disk at all.") }
-            return .pass(.node(node.node), "\(node.storage.disks.count) disks, \(shared) of them over a storage network.")
+            guard !node.storage.disks.isEmpty else { return .warning(.node(node.node), "\(node.node) sees no disks.") }
+            return .pass(.node(node.node), "\(counted(node.storage.disks.count, "disk")), \(shared) over a storage network.")
         }
         let tables = facts.answers.filter { !$0.storage.disks.isEmpty }.map { node in
             FactTable(
-                "What the disks carry", node: node.node,
+                "Disk content", node: node.node,
                 columns: [
-                    .init("Disk"), .init("Identity"), .init("Size", isNumber: true), .init("Carries"), .init("Free", isNumber: true),
+                    .init("Disk"), .init("Identity"), .init("Size", isNumber: true), .init("Content"), .init("Free", isNumber: true),
                     .init("Used by"),
                 ],
                 rows: node.storage.disks.map { disk in
@@ -50,8 +54,7 @@ enum DiskListTests: TestFamily {
             return TestOutcome(
                 ValidationFinding.warning(
                     .all, "The nodes have no shared disk.",
-                    cure: "Give every node access to the same LUNs on the array; without them there is neither a disk "
-                        + "witness nor a volume."))
+                    cure: "Give every node access to the same LUNs on the array. A disk witness and volumes require shared LUNs."))
         }
         var findings: [ValidationFinding] = []
         var clauses: [String] = []
@@ -64,8 +67,11 @@ enum DiskListTests: TestFamily {
                     ValidationFinding.failure(
                         .disk(disk.disk.id, node: node),
                         "\(node) does not see \(text), which \(NodeList.text(seeing)) \(seeing.count == 1 ? "sees" : "see").",
-                        cure: "Give \(node) access to \(disk.name) on the array (its initiator name is in inventory/iscsi-initiators), "
-                            + "or take the LUN from the others.")
+                        cure: """
+                            Give \(node) access to \(disk.name) on the array (the test inventory/iscsi-initiators shows its initiator \
+                            name), or unmap the LUN from the other nodes.
+                            """
+                    )
                 }
                 clauses.append("\(NodeList.text(missing)) \(missing.count == 1 ? "does" : "do") not see \(disk.name)")
                 continue
@@ -76,8 +82,11 @@ enum DiskListTests: TestFamily {
                     return .failure(
                         .disk(disk.disk.id, node: node),
                         "\(node) sees \(disk.disk.id) as \(numbers.map { "LUN \($0)" }.joined(separator: " and ")).",
-                        cure: "If they are two disks, give each an identity of its own on the array; if it is one, "
-                            + "offer it under one number.")
+                        cure: """
+                            If these are two disks, give each a unique identity on the array. If they are one disk, map it under a \
+                            single LUN number.
+                            """
+                    )
                 }
                 let paths = disk.views.filter { $0.node == node }.map { $0.facts.pathCount ?? 1 }.reduce(0, +)
                 return .pass(.disk(disk.disk.id, node: node), "\(node) sees \(text), \(paths) \(paths == 1 ? "path" : "paths").")
@@ -93,7 +102,7 @@ enum DiskListTests: TestFamily {
         var findings = facts.networkDisks.map { disk -> ValidationFinding in
             let subject = FindingSubject.disk(disk.disk.id)
             let isNamed = named.contains(disk.disk.id)
-            let refused = isNamed ? " It was named to be written to; nothing was written to it." : ""
+            let refused = isNamed ? " You selected this disk for write tests, but nothing was written to it." : ""
             let contents = disk.views.compactMap { view in view.facts.content.map { "\(view.node): \($0.sentence)" } }
             switch disk.content {
             case .empty: return .pass(subject, "\(disk.name) is empty.")
@@ -103,23 +112,34 @@ enum DiskListTests: TestFamily {
                 if facts.subject.isOwnWitness(what) { return .pass(subject, "\(disk.name) is the witness of this cluster.") }
                 return ValidationFinding(
                     isNamed ? .failure : .warning, subject,
-                    reason: "\(disk.name) (\(FigureText.bytes(disk.disk.byteCount))) carries something of others: \(what).\(refused)",
-                    cure: "If somebody needs it, take the LUN from these nodes. If nobody does: `apus disk init \(disk.disk.id) --label "
-                        + "NAME --force` makes a volume of it, or clear it with wipefs.")
+                    reason: "\(disk.name) (\(FigureText.bytes(disk.disk.byteCount))) contains foreign data: \(what).\(refused)",
+                    cure: """
+                        If the data is still needed, unmap the LUN from these nodes. Otherwise, format it as a volume with `apus disk \
+                        init \(disk.disk.id) --label NAME --force`, or erase it with wipefs.
+                        """
+                )
             case .damaged(let what):
                 return .failure(
                     subject, "\(disk.name) cannot be trusted: \(what).\(refused)",
                     cure: what.contains("identity")
                         ? StorageCatalogue.identity.cure
-                        : "Find out who wrote to it. `apus disk list` says what is left; restore the machines on it from a backup.")
+                        : """
+                        Find out which host wrote to the disk. `apus disk list` shows its remaining content. Restore the affected \
+                        VMs from a backup.
+                        """
+                )
             case nil where !contents.isEmpty:
                 return .failure(
-                    subject, "The nodes do not agree on what \(disk.name) carries. \(contents.joined(separator: "; ")).",
-                    cure: "Either these are two disks with one identity, or something between a node and the array keeps old data.")
+                    subject, "The nodes report different content for \(disk.name). \(contents.joined(separator: "; ")).",
+                    cure: """
+                        Check whether two disks have the same identity, or whether a cache between a node and the array returns stale \
+                        data.
+                        """
+                )
             case nil:
                 return ValidationFinding(
-                    isNamed ? .failure : .warning, subject, reason: "No node could read what \(disk.name) carries.\(refused)",
-                    cure: "Give the nodes a session of their own to it: san: in /etc/apus/node.yaml.")
+                    isNamed ? .failure : .warning, subject, reason: "No node could read the content of \(disk.name).\(refused)",
+                    cure: "Give the nodes their own session to the disk: configure `san:` in /etc/apus/node.yaml.")
             }
         }
         let told = Set(findings.filter { $0.verdict != .pass }.compactMap(\.subject.disk))
@@ -127,8 +147,8 @@ enum DiskListTests: TestFamily {
             guard let obstacle = facts.obstacle(to: id) else { continue }
             findings.append(
                 ValidationFinding.warning(
-                    .disk(id), "\(id) was named to be written to, and nothing was written to it. \(obstacle)",
-                    cure: "Name disks that every node sees and that nobody uses, or leave --disk out."))
+                    .disk(id), "You selected \(id) for write tests, but nothing was written to it. \(obstacle)",
+                    cure: "Select unused disks that every node sees, or omit --disk."))
         }
         guard !findings.isEmpty else { return .notApplicable("The nodes have no shared disk.") }
         let failing = findings.filter { $0.verdict == .failure }.compactMap { finding in
@@ -136,7 +156,7 @@ enum DiskListTests: TestFamily {
         }
         return TestOutcome(
             findings,
-            headline: failing.isEmpty ? nil : "\(NodeList.text(failing)) \(failing.count == 1 ? "carries" : "carry") what is not expected")
+            headline: failing.isEmpty ? nil : "\(NodeList.text(failing)) \(failing.count == 1 ? "has" : "have") unexpected content")
     }
 }
 

@@ -46,16 +46,17 @@ enum DiskSpeedTests: TestFamily {
             let subject = FindingSubject.disk(disk, node: node)
             guard let reads, let writes else {
                 slow.append(node)
-                return .failure(subject, "\(node) finished no read or no write of \(disk) in time.")
+                return .failure(subject, "Reads or writes of \(disk) timed out on \(node).")
             }
             let figures = [
                 Figure("Read latency", reads, .milliseconds), Figure("Write latency", writes, .milliseconds),
                 Figure("Median write", writes.median, .milliseconds),
             ]
-            let text =
-                "Of \(reads.count) reads and \(writes.count) forced writes of 4 KiB by \(node) half took less than "
-                + "\(FigureText.milliseconds(reads.median)) and \(FigureText.milliseconds(writes.median)), the slowest "
-                + "\(FigureText.milliseconds(max(reads.maximum, writes.maximum)))."
+            let text = """
+                On \(node), \(reads.count) reads and \(writes.count) forced writes of 4 KiB had a median latency of \
+                \(FigureText.milliseconds(reads.median)) and \(FigureText.milliseconds(writes.median)). The maximum was \
+                \(FigureText.milliseconds(max(reads.maximum, writes.maximum))).
+                """
             let median = max(reads.median, writes.median)
             if max(reads.maximum, writes.maximum) >= tooSlow {
                 // One answer that is late may be the doing of a moment, or of a busy node; every tenth is the disk's.
@@ -63,21 +64,24 @@ enum DiskSpeedTests: TestFamily {
                 if isAlwaysSlow { slow.append(node) }
                 return ValidationFinding(
                     isAlwaysSlow ? .failure : .warning, subject,
-                    reason: text + " A node that waits a second for a disk is taken for dead"
-                        + (isAlwaysSlow ? ", and here one in ten answers takes as long." : "."),
-                    cure: "Look at the array's own latency and at errors of the storage network, and whether \(node) itself is busy; move "
-                        + "load away from this LUN.", figures: figures)
+                    reason: text + " A node that waits one second for a disk is treated as failed"
+                        + (isAlwaysSlow ? ", and one in ten requests takes that long." : "."),
+                    cure: """
+                        Check the latency of the array, errors on the storage network, and the load on \(node). Reduce the load on \
+                        this LUN.
+                        """,
+                    figures: figures)
             }
             if median > fastAnyway, median > best * timesSlower {
                 return .warning(
                     subject, text + " Another node is more than \(Int(timesSlower)) times as fast.",
-                    cure: "Compare path, link speed and errors of \(node)'s storage network with those of the faster "
-                        + "node.", figures: figures)
+                    cure: "Compare the paths, link speed and errors of the storage network of \(node) with those of the faster node.",
+                    figures: figures)
             }
             if median > slowMedian {
                 return .warning(
-                    subject, text + " Machines on this disk will be slow.",
-                    cure: "All nodes are slow, so it is the array: look at its load and cache, or use a faster LUN.", figures: figures)
+                    subject, text + " VMs on this disk will be slow.",
+                    cure: "All nodes are slow, so the array is the cause. Check its load and cache, or use a faster LUN.", figures: figures)
             }
             return .pass(subject, text, figures: figures)
         }
@@ -99,18 +103,17 @@ enum DiskSpeedTests: TestFamily {
         let findings = speeds.map { node, speed -> ValidationFinding in
             let subject = FindingSubject.disk(disk, node: node)
             let figures = [Figure("Read throughput", speed, .bytesPerSecond)]
-            let text = "\(node) reads \(FigureText.bytes(UInt64(speed))) a second."
-            guard speed > 0 else { return .failure(subject, "\(node) read nothing of \(disk) in time.", figures: figures) }
+            let text = "\(node) reads \(FigureText.bytes(UInt64(speed))) per second."
+            guard speed > 0 else { return .failure(subject, "Reads of \(disk) timed out on \(node).", figures: figures) }
             if speed < littleThroughput {
                 return .warning(
-                    subject, text + " That is less than one disk gives.",
-                    cure: "Look at link speed and errors of the storage network of \(node), and at the load of the "
-                        + "array.", figures: figures)
+                    subject, text + " That is slower than a single hard disk.",
+                    cure: "Check the link speed and errors of the storage network of \(node), and the load on the array.", figures: figures)
             }
             if speed < best / 3 {
                 return .warning(
-                    subject, text + " Another node reads more than three times as much.",
-                    cure: "Compare link speed, paths and queue depth of \(node) with those of the faster node.", figures: figures)
+                    subject, text + " Another node is more than three times as fast.",
+                    cure: "Compare the link speed, paths and queue depth of \(node) with those of the faster node.", figures: figures)
             }
             return .pass(subject, text, figures: figures)
         }
@@ -180,7 +183,7 @@ struct DiskThroughputQuestion: ProbeQuestion {
         disk.commandLimit = ProbePatience.command
         let piece = 1 << 20
         let pieces = disk.byteCount / UInt64(piece)
-        guard pieces > 0 else { throw ProbeProblem("\(self.disk) is too small to be read in pieces of 1 MiB.") }
+        guard pieces > 0 else { throw ProbeProblem("\(self.disk) is too small to be read in chunks of 1 MiB.") }
         let began = ContinuousClock.now
         let end = DiskProbes.end(milliseconds)
         let count = try await withThrowingTaskGroup(of: Int.self) { [disk] group in

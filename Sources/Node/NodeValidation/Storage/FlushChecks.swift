@@ -37,9 +37,9 @@ enum FlushTests: TestFamily {
         if let roundTrip { figures.append(Figure("Round trip", roundTrip.median, .milliseconds)) }
         let cache =
             switch evidence.hasWriteCache {
-            case true?: "says that it keeps writes in a cache"
-            case false?: "says that it keeps no writes in a cache"
-            case nil: "does not say whether it keeps writes in a cache"
+            case true?: "reports a write cache"
+            case false?: "reports no write cache"
+            case nil: "does not report whether it has a write cache"
             }
         figures.append(Figure("Write cache", evidence.hasWriteCache.map { $0 ? "on" : "off" } ?? "unknown"))
 
@@ -47,23 +47,25 @@ enum FlushTests: TestFamily {
             guard evidence.hasWriteCache != false else {
                 return TestOutcome(
                     ValidationFinding.pass(
-                        subject, "\(disk) \(cache), and knows no flush, which it then does not need. \(problem)", figures: figures))
+                        subject, "\(disk) \(cache). The disk does not support flushes and does not need them. \(problem)", figures: figures)
+                )
             }
             return TestOutcome(
                 ValidationFinding.failure(
-                    subject, "\(disk) \(cache), and refuses to flush it. \(problem)",
-                    cure: "Switch the write cache of this LUN off on the array; what stands in it is lost with "
-                        + "the power.", figures: figures), headline: "\(disk) cannot be flushed")
+                    subject, "\(disk) \(cache), and it rejects flushes. \(problem)",
+                    cure: "Disable the write cache of this LUN on the array. Cached data is lost in a power failure.", figures: figures),
+                headline: "\(disk) cannot be flushed")
         }
         guard let flush, let roundTrip else {
             return TestOutcome(
-                ValidationFinding.failure(subject, "\(disk) answered no flush in time.", figures: figures),
+                ValidationFinding.failure(subject, "Flushes of \(disk) timed out.", figures: figures),
                 headline: "\(disk) cannot be flushed")
         }
         let written = FigureText.bytes(evidence.dirtyByteCount)
-        let took =
-            "a flush after \(written) were written took \(FigureText.milliseconds(flush.median)), a command that does nothing "
-            + "\(FigureText.milliseconds(roundTrip.median))"
+        let took = """
+            a flush after writing \(written) took \(FigureText.milliseconds(flush.median)), and a no-op command took \
+            \(FigureText.milliseconds(roundTrip.median))
+            """
         // No medium takes in megabytes in the time of a command that does nothing: what was flushed was not in a volatile cache, or was not
         // flushed at all.
         // The quicker ones of each are compared: a busy machine makes some of them slow, and none quick.
@@ -72,15 +74,20 @@ enum FlushTests: TestFamily {
             return TestOutcome(
                 ValidationFinding.warning(
                     subject,
-                    "\(disk) \(cache), but flushing it takes no time: \(took). Either the cache survives a loss of power and the disk does "
-                        + "not say so, or flushes are ignored and a loss of power loses what was acknowledged.",
-                    cure: "Find out whether the array's cache has a battery. If it has none, switch the write cache off, or make flushes "
-                        + "count (on a Linux target: no tmpfs, no `sync=disabled`, no `cache=unsafe` behind the LUN).", figures: figures))
+                    """
+                    \(disk) \(cache), but flushes complete instantly: \(took). Either the cache is protected against power loss and \
+                    the disk does not report this, or flushes are ignored and a power failure loses acknowledged writes.
+                    """,
+                    cure: """
+                        Check whether the cache of the array is battery-backed. If it is not, disable the write cache, or make the \
+                        array honor flushes (on a Linux target, do not back the LUN with tmpfs, `sync=disabled` or `cache=unsafe`).
+                        """,
+                    figures: figures))
         }
         let forced =
-            evidence.forcedProblem.map { " It takes no forced writes, so each is followed by a flush. \($0)" } ?? ""
-        let protected = evidence.hasProtectedCache == true ? " and that its cache survives a loss of power" : ""
-        return TestOutcome(ValidationFinding.pass(subject, "\(disk) \(cache)\(protected); \(took).\(forced)", figures: figures))
+            evidence.forcedProblem.map { " The disk does not support forced writes (FUA), so each is followed by a flush. \($0)" } ?? ""
+        let protected = evidence.hasProtectedCache == true ? " and reports power-loss protection" : ""
+        return TestOutcome(ValidationFinding.pass(subject, "\(disk) \(cache)\(protected): \(took).\(forced)", figures: figures))
     }
 }
 
@@ -167,7 +174,7 @@ struct DiskFlushQuestion: ProbeQuestion {
     }
 
     private static func sentence(_ reply: SCSIReply) -> String {
-        "It answered \(([reply.status.description] + [reply.sense?.description].compactMap { $0 }).joined(separator: ", "))."
+        "The disk responded with \(([reply.status.description] + [reply.sense?.description].compactMap { $0 }).joined(separator: ", "))."
     }
 
     /// nil when the disk does not know the command.
@@ -182,6 +189,6 @@ struct DiskFlushQuestion: ProbeQuestion {
             let reply = try await disk.transport.execute(command, on: disk.lun, within: ProbePatience.command)
             guard reply.sense?.key == .unitAttention else { return reply }
         }
-        throw ProbeProblem("\(disk.id) answers \(command.name) with one unit attention after the other.")
+        throw ProbeProblem("\(disk.id) responds to \(command.name) with repeated unit attentions.")
     }
 }

@@ -11,7 +11,7 @@ enum HostUseTests: TestFamily {
         let findings = facts.networkDisks.flatMap { disk -> [ValidationFinding] in
             disk.views.compactMap { node, view in view.hostUse.map { finding($0, view.content, disk, node, facts.subject) } }
         }
-        guard !findings.isEmpty else { return .notApplicable("No host has block devices for shared disks, so none can look into them.") }
+        guard !findings.isEmpty else { return .notApplicable("No host has block devices for shared disks, so no host can scan them.") }
         return TestOutcome(findings)
     }
 
@@ -20,28 +20,34 @@ enum HostUseTests: TestFamily {
     ) -> ValidationFinding {
         let place = FindingSubject.disk(disk.disk.id, node: node)
         if case .foreign(let what)? = content, !subject.isOwnWitness(what) {
-            return .notApplicable(place, "\(disk.name) is none of the cluster's disks.")
+            return .notApplicable(place, "\(disk.name) is not a cluster disk.")
         }
         var problems: [String] = []
         var cures: [String] = []
         if !use.devices.isEmpty {
-            problems.append("\(node) has made devices of what \(disk.name) carries: \(use.devices.joined(separator: ", ")).")
+            problems.append("\(node) has created devices from the content of \(disk.name): \(use.devices.joined(separator: ", ")).")
             cures.append(
-                "Find out who needs them. If nobody does, stop them (vgchange -an, mdadm --stop, kpartx -d): two hosts that use them destroy what is there."
+                """
+                Check whether these devices are needed. If not, deactivate them (vgchange -an, mdadm --stop, kpartx -d). If two hosts \
+                use them, the data is destroyed.
+                """
             )
         }
         if !use.isLeftAloneByUdev {
-            problems.append("udev on \(node) looks into what guests write on \(disk.name).")
+            problems.append("udev on \(node) scans the data that guests write to \(disk.name).")
             cures.append(
-                "Install the package apus-node again, which brings the rule 62-apus.rules; then: udevadm control --reload; udevadm trigger."
+                """
+                Reinstall the package apus-node, which provides the rule 62-apus.rules. Then run: udevadm control --reload; udevadm \
+                trigger.
+                """
             )
         }
         if use.isSeenByLVM == true {
-            problems.append("LVM on \(node) looks for volumes on \(disk.name), and would take a guest's for its own.")
-            cures.append("Name the disk in global_filter of /etc/lvm/lvm.conf, as Docs/install.md shows.")
+            problems.append("LVM on \(node) scans \(disk.name) and would treat the logical volumes of a guest as its own.")
+            cures.append("Exclude the disk with global_filter in /etc/lvm/lvm.conf, as described in Docs/install.md.")
         }
         guard problems.isEmpty else { return .warning(place, problems.joined(separator: " "), cure: cures.joined(separator: " ")) }
-        return .pass(place, "\(node) leaves alone what is on \(disk.name).")
+        return .pass(place, "\(node) does not scan or use the content of \(disk.name).")
     }
 }
 

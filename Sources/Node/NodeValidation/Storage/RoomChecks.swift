@@ -17,7 +17,7 @@ enum RoomTests: TestFamily {
             let subject = FindingSubject.disk(disk.disk.id)
             if disk.content == .empty {
                 return .pass(
-                    subject, "\(disk.name) is empty and has \(FigureText.bytes(disk.disk.byteCount)).",
+                    subject, "\(disk.name) is empty and has a capacity of \(FigureText.bytes(disk.disk.byteCount)).",
                     figures: [Figure("Free", Double(disk.disk.byteCount), .bytes)])
             }
             // The least that any node saw: machines may have been made while the nodes looked.
@@ -28,25 +28,26 @@ enum RoomTests: TestFamily {
             let verdict: Verdict = part < full ? .failure : part < nearlyFull ? .warning : .pass
             return ValidationFinding(
                 verdict, subject,
-                reason: "Volume \(label) on \(disk.name) has \(FigureText.bytes(free)) of \(FigureText.bytes(disk.disk.byteCount)) left.",
+                reason: "Volume \(label) on \(disk.name) has \(FigureText.bytes(free)) of \(FigureText.bytes(disk.disk.byteCount)) free.",
                 figures: [Figure("Free", Double(free), .bytes)])
         }
         for node in facts.answers {
             for share in node.storage.shares where facts.subject.shares.contains(share.path) {
                 let subject = FindingSubject.node(node.node, item: share.path)
                 guard let free = share.freeBytes else {
-                    findings.append(node.unknown("room on \(share.path)", subject: subject))
+                    findings.append(node.unknown("free space on \(share.path)", subject: subject))
                     continue
                 }
                 // A witness on a share takes some MiB; a gibibyte tells that somebody looks after it.
                 let verdict: Verdict = free < 64 << 20 ? .failure : free < 1 << 30 ? .warning : .pass
                 findings.append(
                     ValidationFinding(
-                        verdict, subject, reason: "Share \(share.path) has \(FigureText.bytes(free)) left, as \(node.node) sees it.",
-                        cure: verdict == .pass ? nil : "Make room on \(share.source).", figures: [Figure("Free", Double(free), .bytes)]))
+                        verdict, subject, reason: "Share \(share.path) has \(FigureText.bytes(free)) free, as reported by \(node.node).",
+                        cure: verdict == .pass ? nil : "Free up space on \(share.source).", figures: [Figure("Free", Double(free), .bytes)])
+                )
             }
         }
-        guard !findings.isEmpty else { return .notApplicable("There is neither an empty shared disk, nor a volume, nor a share.") }
+        guard !findings.isEmpty else { return .notApplicable("There is no empty shared disk, volume or share.") }
         let failing = findings.filter { $0.verdict == .failure }
         return TestOutcome(
             findings, headline: failing.isEmpty ? nil : "\(failing.count == 1 ? "a volume or share is" : "volumes or shares are") full")
@@ -68,7 +69,7 @@ enum RoomTests: TestFamily {
                     false
                 }
             }
-            guard disk != nil else { return .notApplicable("The cluster has no witness on a disk.") }
+            guard disk != nil else { return .notApplicable("The cluster has no disk witness.") }
         } else if !facts.subject.nodes.count.isMultiple(of: 2) {
             let spare = disks.filter { $0.content == .empty && FormationRules.spareWitnessSizes.contains($0.disk.byteCount) }
             disk = disks.count > 1 && facts.subject.nodes.count > 1 ? spare.min { $0.disk.byteCount < $1.disk.byteCount } : nil
@@ -95,8 +96,12 @@ enum RoomTests: TestFamily {
             return TestOutcome(
                 ValidationFinding.warning(
                     .disk(disk.disk.id),
-                    "\(disk.name), the first shared disk, would become the witness and carries something: \(content.sentence).",
-                    cure: "Choose another disk with --witness disk:ID when the cluster is formed, or clear this one if nobody needs it."))
+                    "\(disk.name), the first shared disk, would become the witness but is not empty: \(content.sentence).",
+                    cure: """
+                        Choose another disk with --witness disk:ID when you create the cluster, or erase this disk if you no longer \
+                        need its data.
+                        """
+                ))
         }
         let isLarge = disk.disk.byteCount >= smallestWitness
         let text =
@@ -105,10 +110,10 @@ enum RoomTests: TestFamily {
         return TestOutcome(
             ValidationFinding(
                 isLarge ? .pass : .failure, .disk(disk.disk.id),
-                reason: isLarge ? text + "." : text + "; it takes \(FigureText.bytes(smallestWitness)).",
+                reason: isLarge ? text + "." : text + ", but a witness needs \(FigureText.bytes(smallestWitness)).",
                 cure: isLarge
                     ? nil
-                    : "Enlarge \(disk.name) to \(FigureText.bytes(64 << 20)) on the array, or choose another one with --witness disk:ID.",
+                    : "Expand \(disk.name) to \(FigureText.bytes(64 << 20)) on the array, or choose another disk with --witness disk:ID.",
                 figures: [Figure("Size", Double(disk.disk.byteCount), .bytes)]),
             headline: isLarge ? nil : "\(disk.name) is too small for a witness")
     }

@@ -7,7 +7,7 @@ import Validation
 extension StepContext {
     /// Has the scratch area of a disk borrowed for as long as the body takes. Every node may write there meanwhile.
     func withScratch<Value>(on disk: DiskID, _ body: (ScratchArea) async throws -> Value) async throws -> Value {
-        guard let keeper = answering.first else { throw ProbeProblem("No node answers.") }
+        guard let keeper = answering.first else { throw ProbeProblem("No node responds.") }
         let lease = try await ask(ScratchQuestion(disk: disk), of: keeper)
         let value: Value
         do { value = try await body(lease.area) } catch {
@@ -74,9 +74,9 @@ struct ScratchQuestion: ProbeQuestion {
     /// The node looks for itself, whatever it is asked: a disk that carries anything of others is not written to.
     private static func writableDisk(_ id: DiskID, _ context: ProbeContext) async throws -> SharedDisk {
         guard let status = try await context.storage.inventory().first(where: { $0.id == id }) else {
-            throw ProbeProblem("\(context.node) sees no shared disk \(id).")
+            throw ProbeProblem("\(context.node) does not see the shared disk \(id).")
         }
-        try ScratchArea.check(status, consequence: "it is not written to")
+        try ScratchArea.check(status, consequence: "so tests do not write to it")
         return try await context.storage.knownDisk(id)
     }
 }
@@ -103,7 +103,7 @@ struct ScratchReturnQuestion: ProbeQuestion {
 /// What a test may leave in the scratch area of a disk, written down before anybody writes there.
 struct ScratchTrace: ProbeTrace {
     static let prefix = "scratch"
-    static let remains = "blocks that begin with APUSDISK, between 10 and 14 MiB of a disk"
+    static let remains = "blocks that start with APUSDISK, between 10 and 14 MiB of a disk"
     var id: UUID
     /// Only blocks that name it are put back: whatever else stands there by then is somebody's.
     var run: UUID
@@ -157,7 +157,7 @@ struct ScratchTrace: ProbeTrace {
             try await Task.sleep(for: .milliseconds(300))
             if try await restore(on: disk) == 0 { return }
         }
-        throw ProbeProblem("Somebody goes on writing to the scratch area of \(disk.id).")
+        throw ProbeProblem("Test data is still being written to the scratch area of \(disk.id).")
     }
 }
 
@@ -170,13 +170,13 @@ extension ScratchArea {
         case .empty: break
         case .clusterSharedVolume(_, let label):
             guard status.extents.isEmpty else {
-                throw ProbeProblem("Volume \(label) on \(status.id) holds \(status.extents.count) disks of machines; \(consequence).")
+                throw ProbeProblem("Volume \(label) on \(status.id) contains \(counted(status.extents.count, "VM disk")), \(consequence).")
             }
-        case .foreign(let what): throw ProbeProblem("\(status.id) carries something of others (\(what)); \(consequence).")
-        case .damaged(let what): throw ProbeProblem("\(status.id) cannot be trusted (\(what)); \(consequence).")
+        case .foreign(let what): throw ProbeProblem("\(status.id) contains foreign data (\(what)), \(consequence).")
+        case .damaged(let what): throw ProbeProblem("\(status.id) cannot be trusted (\(what)), \(consequence).")
         }
         guard status.byteCount >= smallestDisk else {
-            throw ProbeProblem("\(status.id) is smaller than \(smallestDisk >> 20) MiB; \(consequence).")
+            throw ProbeProblem("\(status.id) is smaller than \(smallestDisk >> 20) MiB, \(consequence).")
         }
     }
 }

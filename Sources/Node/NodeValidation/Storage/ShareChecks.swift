@@ -42,23 +42,23 @@ enum ShareTests: TestFamily {
             return .failure(
                 subject(reader, share),
                 isAbsent
-                    ? "\(reader) finds nothing of what \(wrong.writer) writes to \(share)."
+                    ? "\(reader) does not see any file that \(wrong.writer) writes to \(share)."
                     : "\(reader) \(wrong.read == nil ? "did not find" : "read an older version of") a file that "
                         + "\(wrong.writer) had just closed.",
-                cure: isAbsent ? "Mount the same share at \(share) on all nodes; `findmnt \(share)` says what is mounted." : nil)
+                cure: isAbsent ? "Mount the same share at \(share) on all nodes. `findmnt \(share)` shows the current mount." : nil)
         }
         for (node, kind) in kinds where kind == nil {
             findings.append(
                 ValidationFinding.warning(
                     subject(node, share),
-                    "Nothing is mounted at \(share) on \(node) over the network: what is there is part of the node itself.",
-                    cure: "Mount the share there, and enter it in /etc/fstab with _netdev."))
+                    "No network share is mounted at \(share) on \(node). The directory is local to the node.",
+                    cure: "Mount the share at this path, and add it to /etc/fstab with _netdev."))
         }
         return TestOutcome(
             findings,
             headline: blind.isEmpty
                 ? nil
-                : "\(NodeList.text(blind)) \(blind.count == 1 ? "does" : "do") not see what others write to \(share)")
+                : "\(NodeList.text(blind)) \(blind.count == 1 ? "does" : "do") not see files that other nodes write to \(share)")
     }
 
     /// What happened while one node had a file locked and others tried to.
@@ -76,19 +76,22 @@ enum ShareTests: TestFamily {
         let findings = all.map { locking -> ValidationFinding in
             let pair = FindingSubject(node: locking.holder, peer: locking.other, item: share)
             if locking.gotMeanwhile {
-                clause = "locks on \(share) do not keep nodes apart"
+                clause = "locks on \(share) are not exclusive between nodes"
                 return .failure(
                     pair, "\(locking.other) locked a file on \(share) while \(locking.holder) had it locked.",
-                    cure: "Mount the share without nolock and local_lock (NFS) and without nobrl (SMB), NFS as 4.1 or later.")
+                    cure: "Mount the share without nolock and local_lock (NFS) and without nobrl (SMB). For NFS, use version 4.1 or later.")
             }
             if !locking.gotAfterwards {
-                clause = clause ?? "locks on \(share) outlive their holders"
+                clause = clause ?? "locks on \(share) remain after they are released"
                 return .failure(
                     pair,
-                    "\(locking.holder) had let go of its lock on \(share), and \(locking.other) still did not get it after some seconds.",
-                    cure: "Look at the lock service of the file server (NFS 3: statd and lockd); use NFS 4.1 or later.")
+                    """
+                    \(locking.holder) released its lock on \(share), but \(locking.other) still could not acquire it after several \
+                    seconds.
+                    """,
+                    cure: "Check the lock service of the file server (statd and lockd for NFS 3). Use NFS 4.1 or later.")
             }
-            return .pass(pair, "\(locking.holder) kept \(locking.other) out, and let it in afterwards.")
+            return .pass(pair, "The lock of \(locking.holder) blocked \(locking.other) until it was released.")
         }
         return TestOutcome(findings, headline: clause)
     }
@@ -106,28 +109,29 @@ enum ShareTests: TestFamily {
         let findings = answers.map { node, syncs, options -> ValidationFinding in
             guard let spread = Distribution(syncs) else {
                 slow.append(node)
-                return .failure(subject(node, share), "No fsync of \(node) on \(share) returned in time.")
+                return .failure(subject(node, share), "fsync on \(share) timed out on \(node).")
             }
             let figures = [Figure("fsync", spread, .milliseconds)]
-            let text =
-                "Of \(spread.count) calls of fsync by \(node) half took less than \(FigureText.milliseconds(spread.median)), the slowest "
-                + "\(FigureText.milliseconds(spread.maximum))."
+            let text = """
+                On \(node), \(counted(spread.count, "fsync call")) had a median latency of \(FigureText.milliseconds(spread.median)). \
+                The maximum was \(FigureText.milliseconds(spread.maximum)).
+                """
             if options.contains("async") || spread.median < instantSync {
                 return .warning(
                     subject(node, share),
-                    text + " That is too fast for anything but memory: it may be lost with the power.", figures: figures)
+                    text + " That is too fast for persistent storage, so data may be lost in a power failure.", figures: figures)
             }
             // One call that is late may be the doing of a busy node; every tenth is the server's.
             if spread.p90 >= tooSlowSync {
                 slow.append(node)
                 return .failure(
-                    subject(node, share), text + " A witness on it would be late.",
-                    cure: "Look at the load of the file server and at the network to it.", figures: figures)
+                    subject(node, share), text + " That is too slow for a witness.",
+                    cure: "Check the load on the file server and on the network path to it.", figures: figures)
             }
             let isSlow = spread.median > slowSync || spread.maximum >= tooSlowSync
             return ValidationFinding(
                 isSlow ? .warning : .pass, subject(node, share), reason: text,
-                cure: isSlow ? "Look at the load of the file server and at the network to it." : nil, figures: figures)
+                cure: isSlow ? "Check the load on the file server and on the network path to it." : nil, figures: figures)
         }
         return TestOutcome(findings, headline: slow.isEmpty ? nil : "\(share) is too slow for \(NodeList.text(slow))")
     }
@@ -138,22 +142,29 @@ enum ShareTests: TestFamily {
     ) -> TestOutcome {
         var clause: String?
         let findings = answers.map { reader, evidence -> ValidationFinding in
-            let text = "\(writer) replaced a file \(replacements) times while \(reader) read it \(evidence.reads) times"
+            let text =
+                "\(writer) replaced a file \(counted(replacements, "time")) while \(reader) read it \(counted(evidence.reads, "time"))"
             let figures = [Figure("Replacements", Double(replacements), .count), Figure("Reads", Double(evidence.reads), .count)]
             if evidence.mixed > 0 || evidence.missing > 0 {
-                clause = "files on \(share) are not replaced as a whole"
+                clause = "files on \(share) are not replaced atomically"
                 return .failure(
                     subject(reader, share),
-                    "\(text): \(evidence.mixed) times it was neither the old nor the new one, \(evidence.missing) times there was none.",
+                    """
+                    \(text). The file was neither the old nor the new version \(counted(evidence.mixed, "time")), and it was missing \
+                    \(counted(evidence.missing, "time")).
+                    """,
                     figures: figures)
             }
             if replacements == 0 || evidence.seen < 2 {
                 return .warning(
-                    subject(reader, share), "\(text), and saw \(evidence.seen) of the files: too few to tell.",
-                    cure: "If the reader sees changes late, mount the share with actimeo=0 or lookupcache=none; then run this test again.",
+                    subject(reader, share), "\(text) and saw \(evidence.seen) of the versions, which is too few for a result.",
+                    cure: """
+                        If the reading node sees changes late, mount the share with actimeo=0 or lookupcache=none. Then run this test \
+                        again.
+                        """,
                     figures: figures)
             }
-            return .pass(subject(reader, share), "\(text) and saw \(evidence.seen) of the files, each whole.", figures: figures)
+            return .pass(subject(reader, share), "\(text) and saw \(evidence.seen) of the versions, all complete.", figures: figures)
         }
         return TestOutcome(findings, headline: clause)
     }
@@ -203,7 +214,7 @@ private struct ShareWork {
             let other = nodes[(index + 1) % nodes.count]
             let question = ShareLockQuestion(file: file("lock-\(index)"))
             guard let lock = try await context.ask(question, of: holder).lock else {
-                throw ProbeProblem("\(holder) cannot lock a file that nobody else has locked.")
+                throw ProbeProblem("\(holder) cannot lock a file that is not locked by any other node.")
             }
             let early = try await context.ask(question, of: other).lock
             if let early { _ = try await context.ask(ShareUnlockQuestion(lock: early), of: other) }

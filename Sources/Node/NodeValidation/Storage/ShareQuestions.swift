@@ -23,20 +23,20 @@ struct ShareFile: Hashable, Sendable, Codable {
     fileprivate static let fewest = 5
 
     fileprivate func path(_ context: ProbeContext) throws -> String {
-        guard let path = path(run: context.run) else { throw ProbeProblem("\"\(share)\" is no mount point.") }
+        guard let path = path(run: context.run) else { throw ProbeProblem("\"\(share)\" is not a mount point.") }
         return path.file
     }
 
     /// Makes the run's folder, having written down that it is to be removed.
     fileprivate func prepare(_ context: ProbeContext) async throws -> String {
-        guard let path = path(run: context.run) else { throw ProbeProblem("\"\(share)\" is no mount point.") }
+        guard let path = path(run: context.run) else { throw ProbeProblem("\"\(share)\" is not a mount point.") }
         let share = share
         let traces = context.traces
         if await !traces.all(ShareTrace.self).contains(where: { $0.run == context.run && $0.folder == path.folder }) {
             let trace = ShareTrace(id: UUID(), run: context.run, folder: path.folder)
             try await traces.write(trace)
             do {
-                _ = try await context.held.hold(for: context.run, lifetime: .seconds(120), "removed the files of the tests from \(share)") {
+                _ = try await context.held.hold(for: context.run, lifetime: .seconds(120), "removed the test files from \(share)") {
                     guard await traces.holds(trace) else { return }
                     try await trace.removeFolder()
                     await traces.remove(trace)
@@ -46,8 +46,8 @@ struct ShareFile: Hashable, Sendable, Codable {
                 throw error
             }
         }
-        try await BlockingWork.run("Making a folder on \(share)", within: ProbePatience.probe) {
-            guard access(share, F_OK) == 0 else { throw ProbeProblem("There is no \(share) on \(context.node).") }
+        try await BlockingWork.run("Creating a directory on \(share)", within: ProbePatience.probe) {
+            guard access(share, F_OK) == 0 else { throw ProbeProblem("\(share) does not exist on \(context.node).") }
             guard mkdir(path.folder, 0o700) == 0 || errno == EEXIST else {
                 throw ProbeProblem("\(context.node) cannot write to \(share): \(String(cString: strerror(errno))).")
             }
@@ -275,7 +275,7 @@ private final class File: Sendable {
 /// A folder that a run made on a share.
 struct ShareTrace: ProbeTrace {
     static let prefix = "share"
-    static let remains = "folders .apus-validation-… on a file share"
+    static let remains = "directories named .apus-validation-… on a file share"
     /// A file server that does not answer would keep a thread for each try.
     static let isTriedOnce = true
     var id: UUID

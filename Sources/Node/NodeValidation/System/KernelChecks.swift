@@ -20,10 +20,10 @@ enum KernelTests: TestFamily {
 
     /// Settings of the kernel that end a node's growth early, as the packages have them, and what meets the end.
     private static let enoughOf: [(setting: String, least: UInt64, what: String)] = [
-        ("fs.aio-max-nr", 1_048_576, "QEMU takes 1,024 a disk, and a machine whose disk gets none does not start"),
-        ("fs.inotify.max_user_instances", 1_024, "services that watch files do not start without one"),
-        ("net.ipv4.neigh.default.gc_thresh3", 8_192, "a host that knows more neighbours loses connections"),
-        ("net.ipv6.neigh.default.gc_thresh3", 8_192, "a host that knows more neighbours loses connections"),
+        ("fs.aio-max-nr", 1_048_576, "QEMU uses 1,024 per disk, and a VM does not start if none are left"),
+        ("fs.inotify.max_user_instances", 1_024, "services that watch files do not start if no instance is left"),
+        ("net.ipv4.neigh.default.gc_thresh3", 8_192, "a host with more neighbors than this limit loses connections"),
+        ("net.ipv6.neigh.default.gc_thresh3", 8_192, "a host with more neighbors than this limit loses connections"),
     ]
 
     static func limits(_ facts: CollectedFacts) -> TestOutcome {
@@ -35,39 +35,52 @@ enum KernelTests: TestFamily {
                 findings.append(
                     ValidationFinding(
                         files < 1_024 ? .failure : .warning, .node(node.node, item: "open files"),
-                        reason: "The node service of \(node.node) may open \(files) files; a node with many machines needs \(enoughFiles).",
-                        cure: "LimitNOFILE=65536 in the unit: systemctl edit apusd, then restart it."))
+                        reason: "The node service on \(node.node) can open \(files) files, but a node with many VMs needs \(enoughFiles).",
+                        cure: "Set LimitNOFILE=65536 with `systemctl edit apusd`, then restart the service."))
             }
             if let locked = limits.lockedMemoryBytes, locked < enoughLocked {
                 findings.append(
                     ValidationFinding(
                         locked < 64 << 10 ? .failure : .warning, .node(node.node, item: "locked memory"),
-                        reason:
-                            "Machines on \(node.node) may lock \(FigureText.bytes(locked)) of memory, \(FigureText.bytes(enoughLocked)) are wanted: "
-                            + "QEMU locks the rings and buffers of its disks and of fast migrations.",
-                        cure: "LimitMEMLOCK=infinity in the unit: systemctl edit apusd, then restart it."))
+                        reason: """
+                            VMs on \(node.node) can lock \(FigureText.bytes(locked)) of memory, but \(FigureText.bytes(enoughLocked)) \
+                            is recommended. QEMU locks the rings and buffers for disk I/O and fast migrations.
+                            """,
+                        cure: "Set LimitMEMLOCK=infinity with `systemctl edit apusd`, then restart the service."))
             }
             for (setting, least, what) in enoughOf {
                 guard let value = node.system.sysctl[setting].flatMap({ UInt64($0) }), value < least else { continue }
                 findings.append(
                     ValidationFinding.warning(
-                        .node(node.node, item: setting), "\(setting) is \(value) on \(node.node), \(least) are wanted: \(what).",
-                        cure: "sysctl \(setting)=\(least) on \(node.node), and write it to /etc/sysctl.d/; the package apus-node does both."
+                        .node(node.node, item: setting), "\(setting) is \(value) on \(node.node), but \(least) is recommended: \(what).",
+                        cure: """
+                            Run `sysctl \(setting)=\(least)` on \(node.node), and add the setting to /etc/sysctl.d/. The package \
+                            apus-node does both.
+                            """
                     ))
             }
             if limits.canScheduleRealTime == false {
                 findings.append(
                     ValidationFinding.warning(
                         .node(node.node, item: "real-time scheduling"),
-                        "\(node.node) refuses real-time scheduling: under load Corosync may come too late and the node be taken for lost.",
-                        cure: "Give its control group a real-time budget (cpu.rt_runtime_us), or sysctl kernel.sched_rt_runtime_us=-1."))
+                        """
+                        \(node.node) does not allow real-time scheduling. Under load, Corosync may respond too late, and the cluster \
+                        may treat the node as failed.
+                        """,
+                        cure: """
+                            Give the control group of the service a real-time budget (cpu.rt_runtime_us), or run `sysctl \
+                            kernel.sched_rt_runtime_us=-1`.
+                            """
+                    ))
             }
             if findings.isEmpty {
-                findings.append(ValidationFinding.pass(.node(node.node), "Locked memory, open files and real-time scheduling suffice."))
+                findings.append(
+                    ValidationFinding.pass(
+                        .node(node.node), "The limits for locked memory, open files and real-time scheduling are sufficient."))
             }
             return findings
         }
-        return .judged(findings) { "limits of \($0) are too low" }
+        return .judged(findings) { "resource limits on \($0) are too low" }
     }
 
     static func memoryPolicy(_ facts: CollectedFacts) -> TestOutcome {
@@ -76,13 +89,13 @@ enum KernelTests: TestFamily {
             return policy == "2"
                 ? ValidationFinding.warning(
                     .node(node.node),
-                    "\(node.node) never overcommits memory (vm.overcommit_memory = 2): a machine may be refused although memory is free.",
-                    cure: "sysctl vm.overcommit_memory=0 on \(node.node), and write it to /etc/sysctl.d/.")
+                    "\(node.node) never overcommits memory (vm.overcommit_memory = 2). A VM may fail to start although memory is free.",
+                    cure: "Run `sysctl vm.overcommit_memory=0` on \(node.node), and add the setting to /etc/sysctl.d/.")
                 : ValidationFinding.pass(.node(node.node), "vm.overcommit_memory is \(policy).")
         }
         findings += facts.compare("vm.swappiness", item: "vm.swappiness") { $0.system.sysctl["vm.swappiness"] }
         findings += facts.compare("swap", item: "swap") { node in
-            node.hardware.memory.swapTotalBytes.map { $0 == 0 ? "switched off" : "switched on" }
+            node.hardware.memory.swapTotalBytes.map { $0 == 0 ? "disabled" : "enabled" }
         }
         return TestOutcome(findings)
     }
@@ -91,27 +104,29 @@ enum KernelTests: TestFamily {
         TestOutcome(
             facts.eachNode { node in
                 guard let watchdog = node.system.watchdogs.first else {
-                    return .warning(.node(node.node), "\(node.node) has no watchdog: if its kernel hangs, it hangs until somebody comes.")
+                    return .warning(
+                        .node(node.node), "\(node.node) has no watchdog. If its kernel hangs, you must reset the host manually.")
                 }
                 let name = watchdog.identity ?? watchdog.path
                 guard watchdog.usedBy != nil else {
                     return .warning(
-                        .node(node.node), "\(name) of \(node.node) is there, but nobody feeds it.",
-                        cure: "RuntimeWatchdogSec=10 in /etc/systemd/system.conf of \(node.node), then systemctl daemon-reexec.")
+                        .node(node.node), "\(node.node) has the watchdog \(name), but no program uses it.",
+                        cure: "Set RuntimeWatchdogSec=10 in /etc/systemd/system.conf on \(node.node), then run `systemctl daemon-reexec`.")
                 }
-                let kind = watchdog.isSoftware == true ? " (software: it does not help when the kernel itself hangs)" : ""
-                return .pass(.node(node.node), "\(name)\(kind), fed by \(watchdog.usedBy ?? "somebody").")
+                let kind = watchdog.isSoftware == true ? " (a software watchdog, which does not help if the kernel hangs)" : ""
+                return .pass(.node(node.node), "\(name)\(kind), used by \(watchdog.usedBy ?? "an unknown program").")
             })
     }
 
     static func entropy(_ facts: CollectedFacts) -> TestOutcome {
         TestOutcome(
             facts.eachNode { node in
-                guard let bits = node.system.entropyBits else { return node.unknown("randomness") }
+                guard let bits = node.system.entropyBits else { return node.unknown("entropy") }
                 // random(4): 256 once the generator is seeded; older kernels count up to 4096.
                 return bits >= 256
-                    ? ValidationFinding.pass(.node(node.node), "The generator is seeded.")
-                    : ValidationFinding.warning(.node(node.node), "\(node.node) has \(bits) bits of randomness, 256 are wanted.")
+                    ? ValidationFinding.pass(.node(node.node), "The random number generator is seeded.")
+                    : ValidationFinding.warning(
+                        .node(node.node), "\(node.node) has \(counted(bits, "bit")) of entropy, but 256 are recommended.")
             })
     }
 
@@ -123,22 +138,25 @@ enum KernelTests: TestFamily {
                 if dump.isKernelLoaded != true {
                     findings.append(
                         ValidationFinding.warning(
-                            .node(node.node, item: "kdump"), "A crash of the kernel of \(node.node) would leave no dump.",
-                            cure:
-                                "apt-get install kdump-tools on \(node.node), and reserve memory with crashkernel=256M on the kernel's command line."
+                            .node(node.node, item: "kdump"), "A kernel crash on \(node.node) would not produce a crash dump.",
+                            cure: """
+                                Run `apt-get install kdump-tools` on \(node.node), and reserve memory with crashkernel=256M on the \
+                                kernel command line.
+                                """
                         ))
                 }
                 if dump.panicTimeoutSeconds == 0 {
                     findings.append(
                         ValidationFinding.warning(
                             .node(node.node, item: "kernel.panic"),
-                            "After a crash \(node.node) would wait for somebody instead of restarting (kernel.panic = 0).",
-                            cure: "sysctl kernel.panic=10 on \(node.node), and write it to /etc/sysctl.d/."))
+                            "\(node.node) does not reboot automatically after a kernel crash (kernel.panic = 0).",
+                            cure: "Run `sysctl kernel.panic=10` on \(node.node), and add the setting to /etc/sysctl.d/."))
                 } else if dump.panicTimeoutSeconds == nil {
                     findings.append(node.unknown("kernel.panic"))
                 }
                 return findings.isEmpty
-                    ? [ValidationFinding.pass(.node(node.node), "A crash leaves a dump, and the node restarts.")] : findings
+                    ? [ValidationFinding.pass(.node(node.node), "After a kernel crash, the node writes a crash dump and reboots.")]
+                    : findings
             })
     }
 }

@@ -14,27 +14,30 @@ enum PlatformTests: TestFamily {
     static func architecture(_ facts: CollectedFacts) -> TestOutcome {
         .judged(
             facts.compare("architecture", differs: .failure) { $0.hardware.processors.architecture },
-            failing: { "\($0) has another processor architecture" })
+            failing: { "the CPU architecture of \($0) differs from the other nodes" })
     }
 
     static func versions(_ facts: CollectedFacts) -> TestOutcome {
         var findings: [ValidationFinding] = []
-        findings += facts.compare("Apus", differs: .failure, item: "apus", cure: "Install the same version of Apus on all nodes.") {
+        findings += facts.compare("Apus version", differs: .failure, item: "apus", cure: "Install the same version of Apus on all nodes.") {
             $0.software.apusVersion
         }
         findings += facts.compare(
-            "QEMU", item: "qemu",
-            cure: "Update QEMU on the node with the older version, after draining it: machines move to a newer QEMU, but not back."
+            "QEMU version", item: "qemu",
+            cure: "Drain the node with the older version, then update its QEMU. VMs can migrate to a newer QEMU version, but not back."
         ) { $0.software.qemuVersion }
         findings += facts.eachNode { node in
             guard node.software.corosyncVersion == nil else {
-                return facts.compare("Corosync", item: "corosync") { $0.software.corosyncVersion }.first { $0.subject.node == node.node }
+                return facts.compare("Corosync version", item: "corosync") { $0.software.corosyncVersion }.first {
+                    $0.subject.node == node.node
+                }
                     ?? node.unknown("Corosync")
             }
             return .failure(
-                .node(node.node, item: "corosync"), "\(node.node) has no Corosync.", cure: "apt-get install corosync on \(node.node).")
+                .node(node.node, item: "corosync"), "Corosync is not installed on \(node.node).",
+                cure: "Run `apt-get install corosync` on \(node.node).")
         }
-        return .judged(findings) { "\($0) has other versions than the other nodes, or lacks Corosync" }
+        return .judged(findings) { "software versions differ or Corosync is missing on \($0)" }
     }
 
     static func modules(_ facts: CollectedFacts) -> TestOutcome {
@@ -44,22 +47,23 @@ enum PlatformTests: TestFamily {
             let missing = ["tun", "bridge"].filter { !modules.contains($0) }
             if let first = missing.first {
                 return .failure(
-                    .node(node.node), "The kernel of \(node.node) lacks \(NodeList.text(missing)): machines there would have no network.",
-                    cure: "modprobe \(first) on \(node.node), and name it in /etc/modules-load.d/apus.conf.")
+                    .node(node.node),
+                    "The kernel of \(node.node) lacks \(NodeList.text(missing)), so VMs on this node would have no network.",
+                    cure: "Run `modprobe \(first)` on \(node.node), and add the module to /etc/modules-load.d/apus.conf.")
             }
             if !modules.contains("kvm") {
                 return .warning(
-                    .node(node.node), "The kernel of \(node.node) lacks kvm: machines there are emulated and slow.",
-                    cure: "modprobe kvm_intel or kvm_amd on \(node.node), after enabling virtualization in its firmware.")
+                    .node(node.node), "The kernel of \(node.node) lacks kvm, so VMs on this node are emulated and slow.",
+                    cure: "Enable virtualization in the firmware of \(node.node), then run `modprobe kvm_intel` or `modprobe kvm_amd`.")
             }
             if node.network.canFilter == false {
                 return .warning(
-                    .node(node.node), "nft does not work on \(node.node): machines there can send from addresses that are not theirs.",
-                    cure: "apt-get install nftables on \(node.node).")
+                    .node(node.node), "nft does not work on \(node.node), so VMs on this node can spoof their source addresses.",
+                    cure: "Run `apt-get install nftables` on \(node.node).")
             }
-            return .pass(.node(node.node), "There are \(NodeList.text(node.software.modules)).")
+            return .pass(.node(node.node), "Available modules: \(NodeList.text(node.software.modules)).")
         }
-        return .judged(findings) { "the kernel of \($0) lacks modules" }
+        return .judged(findings) { "kernel modules are missing on \($0)" }
     }
 
     /// Certificates and logs are still good with a clock that is off by a second; more means that nothing corrects it.
@@ -71,20 +75,21 @@ enum PlatformTests: TestFamily {
                 let time = node.system.time
                 if let offset = time.offsetMilliseconds, abs(offset) > mostOffset {
                     return .warning(
-                        .node(node.node), "\(time.service ?? "The time service") of \(node.node) is off by \(Int(offset)) ms.",
-                        cure: "chronyc makestep on \(node.node) corrects the clock at once.",
+                        .node(node.node), "\(time.service ?? "The time service") on \(node.node) is off by \(Int(offset)) ms.",
+                        cure: "Run `chronyc makestep` on \(node.node) to correct the clock immediately.",
                         figures: [Figure("Offset", abs(offset), .milliseconds)])
                 }
                 switch (time.isSynchronized, time.service) {
-                case (nil, _): return node.unknown("clock", fact: "clock")
+                case (nil, _): return node.unknown("clock status", fact: "clock")
                 case (true?, let service):
-                    return .pass(.node(node.node), "The clock is kept right\(service.map { " by \($0)" } ?? "").")
+                    return .pass(.node(node.node), "The clock is synchronized\(service.map { " by \($0)" } ?? "").")
                 case (false?, let service?):
                     return .warning(
-                        .node(node.node), "\(service) runs on \(node.node), but the kernel's clock is not synchronized.",
-                        cure: "`chronyc sources` or `timedatectl timesync-status` on \(node.node) says which server does not answer.")
+                        .node(node.node), "\(service) is running on \(node.node), but the system clock is not synchronized.",
+                        cure: "Run `chronyc sources` or `timedatectl timesync-status` on \(node.node) to see which server does not respond."
+                    )
                 case (false?, nil):
-                    return .warning(.node(node.node), "Nothing keeps the clock of \(node.node) right.")
+                    return .warning(.node(node.node), "No service synchronizes the clock of \(node.node).")
                 }
             })
     }

@@ -14,32 +14,36 @@ enum ServiceTests: TestFamily {
                 findings.append(
                     ValidationFinding.failure(
                         .node(node.node, item: "pacemaker.service"),
-                        "Pacemaker runs on \(node.node): it and Apus cannot both decide what runs where.",
-                        cure: "systemctl disable --now pacemaker corosync on \(node.node), or take the node out of the list."))
+                        "Pacemaker is running on \(node.node). Pacemaker and Apus cannot both manage the node.",
+                        cure: "Run `systemctl disable --now pacemaker corosync` on \(node.node), or leave the node out of the cluster."))
             }
             if facts.subject.cluster == nil, unit("corosync.service")?.activeState == "active", node.software.hasCorosyncExample != true {
                 findings.append(
                     ValidationFinding.failure(
                         .node(node.node, item: "corosync.service"),
-                        "Corosync runs on \(node.node) although it belongs to no cluster of Apus: it serves another cluster.",
-                        cure: "systemctl disable --now corosync on \(node.node), once nothing needs that cluster any more."))
+                        "Corosync is running on \(node.node), which is not in an Apus cluster. The node belongs to another cluster.",
+                        cure: "When you no longer need that cluster, run `systemctl disable --now corosync` on \(node.node)."))
             }
             if unit("unattended-upgrades.service")?.activeState == "active" {
                 findings.append(
                     ValidationFinding.warning(
                         .node(node.node, item: "unattended-upgrades.service"),
-                        "\(node.node) installs updates by itself; if all nodes do so at the same hour, all restart services at once.",
-                        cure: "Let it install on one node at a time, or not restart apusd, corosync and QEMU."))
+                        """
+                        \(node.node) installs updates automatically. If all nodes do so at the same time, they all restart their \
+                        services at once.
+                        """,
+                        cure: "Schedule the updates for one node at a time, or prevent them from restarting apusd, corosync and QEMU."))
             }
             if let state = unit("apusd.service")?.enabledState, state != "enabled" {
                 findings.append(
                     ValidationFinding.warning(
                         .node(node.node, item: "apusd.service"),
-                        "apusd is \(state) on \(node.node): it does not start at boot.", cure: "systemctl enable apusd on \(node.node)."))
+                        "apusd is \(state) on \(node.node), so it does not start at boot.",
+                        cure: "Run `systemctl enable apusd` on \(node.node)."))
             }
-            return findings.isEmpty ? [ValidationFinding.pass(.node(node.node), "Nothing stands in the way.")] : findings
+            return findings.isEmpty ? [ValidationFinding.pass(.node(node.node), "No conflicting services were found.")] : findings
         }
-        return .judged(findings) { "on \($0) another cluster's services run" }
+        return .judged(findings) { "services of another cluster are running on \($0)" }
     }
 
     static func ports(_ facts: CollectedFacts) -> TestOutcome {
@@ -59,9 +63,13 @@ enum ServiceTests: TestFamily {
                     reason:
                         "\(listener.program ?? "A program") on \(node.node) listens on \(listener.transport.uppercased()) port \(listener.port) of "
                         + "\(listener.address), which \(isCorosync ? "Corosync needs" : "incoming migrations may need").",
-                    cure: "`ss -lnp\(isCorosync ? "u" : "t") sport = :\(listener.port)` on \(node.node) says which program it is; stop it.")
+                    cure: """
+                        Run `ss -lnp\(isCorosync ? "u" : "t") sport = :\(listener.port)` on \(node.node) to identify the program, then \
+                        stop it.
+                        """
+                )
             }
         }
-        return .judged(findings) { "ports that Corosync needs are taken on \($0)" }
+        return .judged(findings) { "ports that Corosync needs are in use on \($0)" }
     }
 }

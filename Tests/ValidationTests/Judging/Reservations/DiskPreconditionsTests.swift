@@ -37,7 +37,7 @@ struct DiskPreconditionsTests {
             #expect(finding.verdict == .failure && finding.subject == .disk(Self.disk))
             #expect(finding.reason.contains("\(key)") && !finding.reason.contains("\(Self.own)"))
             #expect(finding.cure?.hasPrefix(cure) == true, "\(finding)")
-            #expect(outcome.headline == "disk t10.X is registered or reserved by others")
+            #expect(outcome.headline == "disk t10.X has foreign registrations or reservations")
             #expect(DiskPreconditions.outcome(obstacle, isFirst: false).findings.map(\.verdict) == [.notApplicable])
         }
     }
@@ -48,7 +48,7 @@ struct DiskPreconditionsTests {
         let outcome = DiskPreconditions.outcome(obstacle, isFirst: true)
         #expect(outcome.findings.map(\.verdict) == [.failure])
         #expect(outcome.findings[0].cure?.hasPrefix("Enable SCSI-3 persistent reservations") == true)
-        #expect(outcome.headline == "disk t10.X has no SCSI-3 persistent reservations")
+        #expect(outcome.headline == "disk t10.X does not support SCSI-3 persistent reservations")
         #expect(DiskPreconditions.outcome(obstacle, isFirst: false).findings.map(\.verdict) == [.notApplicable])
     }
 

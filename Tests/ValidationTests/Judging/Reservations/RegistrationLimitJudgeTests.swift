@@ -11,5 +11,5 @@ import Validation
 func registrationLimit(session: Int, verdict: Verdict) {
     let party = ReservationParty(NodeName(unchecked: "n3"), number: session, key: ReservationKey(rawValue: 1), hasOwnSession: true)
     let finding = RegistrationLimitTests.judge(DiskID("naa.1"), accepted: 5, refusal: (party, "Full."))
-    #expect(finding.verdict == verdict && finding.reason.contains("after 5"))
+    #expect(finding.verdict == verdict && finding.reason.contains("after accepting 5"))
 }

@@ -30,9 +30,9 @@ struct ReservationJudgeTests {
     func survives() {
         let bound = Self.persistence()
         #expect(bound.findings.map(\.verdict) == [.pass, .pass, .pass])
-        #expect(bound.findings[1].reason.hasPrefix("The disk binds a registration to the session"))
+        #expect(bound.findings[1].reason.hasPrefix("The disk binds registrations to the session"))
         let kept = Self.persistence { $0.writeAfterLogin = ReservationAnswer() }
-        #expect(kept.findings[1].reason == "After a new login n1 was still registered.")
+        #expect(kept.findings[1].reason == "After a new login, n1 was still registered.")
         for change: ReservationAnswer in [ReservationAnswer(canPersist: false), Self.lost] {
             let outcome = Self.persistence { $0.capabilities = change }
             #expect(outcome.findings.map(\.verdict) == [.pass, .pass, .warning])
@@ -54,7 +54,7 @@ struct ReservationJudgeTests {
             let outcome = Self.persistence(change)
             #expect(outcome.findings.map(\.verdict) == [.failure, .pass])
             #expect(outcome.findings[0].subject == .disk(Self.disk, node: Self.two.node))
-            #expect(outcome.headline == "disk t10.X loses reservations with a session")
+            #expect(outcome.headline == "disk t10.X loses reservations when a session drops")
         }
         let takeovers: [(inout PersistenceEvidence) -> Void] = [
             { $0.adoption = Self.conflict },
@@ -108,7 +108,7 @@ struct ReservationJudgeTests {
             let outcome = Self.defence(change)
             #expect(outcome.findings.map(\.verdict) == [.pass, verdict, verdict])
             #expect(outcome.findings[1].cure != nil)
-            #expect((outcome.headline == "disk t10.X does not stay with its owner") == (verdict == .failure))
+            #expect((outcome.headline == "the owner of disk t10.X cannot keep its reservation") == (verdict == .failure))
         }
     }
 
@@ -136,23 +136,23 @@ struct ReservationJudgeTests {
     func oneWinner() {
         let outcome = Self.contest([.done, .conflict, .conflict])
         #expect(outcome.findings.map(\.verdict) == [.pass, .pass, .pass])
-        #expect(outcome.findings[0].reason == "In 2 rounds with 3 challengers exactly one won each time; n1 won 2.")
+        #expect(outcome.findings[0].reason == "In 2 rounds with 3 challengers, exactly one challenger won each round. n1 won 2.")
     }
 
     @Test("Two winners, none, another holder, and a challenger that failed are failures")
     func notOneWinner() {
         let cases: [(TestOutcome, String)] = [
-            (Self.contest([.done, .done, .conflict]), "In round 1 n1 and n2 were all told that they had won."),
-            (Self.contest([.conflict, .conflict, .conflict]), "nobody won the disk of n1's second session, although 3 tried."),
+            (Self.contest([.done, .done, .conflict]), "In round 1, the disk reported a win to each of n1 and n2."),
+            (Self.contest([.conflict, .conflict, .conflict]), "none of 3 challengers won the disk from n1's second session."),
             (
                 Self.contest([.done, .conflict, .conflict], holders: [Self.one.key, Self.two.key, Self.one.key]),
-                "but n2 reads as the holder: \(Self.two.key)"
+                "but n2 reads a different reservation holder: \(Self.two.key)"
             ),
             (
                 Self.contest([.done, .conflict, .conflict], holders: [Self.one.key, nil, Self.one.key]),
-                "but n2 reads as the holder: nobody"
+                "but n2 reads a different reservation holder: none"
             ),
-            (Self.contest([.done, .failed, .conflict]), "In round 1 n2 could not take part."),
+            (Self.contest([.done, .failed, .conflict]), "In round 1, n2 could not take part."),
             (ContestTests.judge([], on: Self.disk), ""),
         ]
         for (outcome, words) in cases {
@@ -175,8 +175,9 @@ struct ReservationJudgeTests {
     func late() {
         #expect(Self.fencedWrites().findings.map(\.verdict) == [.pass])
         let late = Self.fencedWrites(landing: ReservationAnswer(landing: .init(sawWrites: true, readings: 30, changes: [12, 640.4])))
-        #expect(late.findings[0].reason == "2 writes of n1 landed after n2 had fenced it, the last one 640 ms later.")
-        #expect(late.headline == "writes of n1 to disk t10.X are not stopped by a fence as they must")
+        #expect(
+            late.findings[0].reason == "2 writes from n1 reached the disk after n2 had fenced it. The last arrived 640 ms after fencing.")
+        #expect(late.headline == "fencing does not stop writes from n1 to disk t10.X")
         for writing in [ReservationAnswer(.done, writing: .init(acknowledged: 9)), ReservationAnswer(.failed, "The session is dead.")] {
             #expect(Self.fencedWrites(writing: writing).findings.map(\.verdict) == [.failure])
         }

@@ -67,14 +67,14 @@ struct ScriptJudgeTests {
     func words() throws {
         let conflict = Self.judge(Self.cases[2], nodes: 2, .ignoresReservations)
         let finding = try #require(conflict.findings.first { $0.verdict == .failure })
-        #expect(finding.reason == "n2 could write to the disk although it is not registered and n1 holds the disk.")
+        #expect(finding.reason == "n2 was able to write to the disk although it is not registered and n1 holds the disk.")
         #expect(finding.cure?.contains("does not enforce reservations") == true)
-        #expect(conflict.headline == "disk t10.X lets nodes write that are not registered")
+        #expect(conflict.headline == "disk t10.X accepts writes from unregistered nodes")
 
         let hidden = Self.judge(Self.cases[1], nodes: 2, .hidesHolder)
         let reason = try #require(hidden.findings.first { $0.verdict == .failure }?.reason)
         let key = ModelDisk.parties(1)[0].key
-        #expect(reason == "n1 reads nobody as the holder in place of \(key); its own key is \(key).")
+        #expect(reason == "n1 reads no node as the holder instead of \(key). Its own key is \(key).")
 
         let mute = Self.judge(Self.cases[1], nodes: 2, .fails)
         #expect(mute.findings.first?.reason == "n1 could not reserve the disk. There was no answer within 4.0 seconds.")
@@ -84,7 +84,7 @@ struct ScriptJudgeTests {
     func slow() {
         let outcome = Self.judge(Self.cases[7], nodes: 2, .isSlow)
         #expect(outcome.findings.map(\.verdict) == [.warning, .warning])
-        #expect(outcome.findings.first?.reason.contains("takeover took n1 2000 ms") == true, "\(outcome.findings)")
+        #expect(outcome.findings.first?.reason.contains("takeover took 2000 ms on n1") == true, "\(outcome.findings)")
         var wording = ScriptJudge.Wording.failover
         wording.tooSlow = 1_500
         var model = ModelDisk(.isSlow)
@@ -102,7 +102,7 @@ struct ScriptJudgeTests {
         var model = ModelDisk()
         let outcome = ScriptJudge.judge(model.perform(script), on: [Self.disk], .failover(of: parties))
         #expect(outcome.findings.map(\.verdict) == [.pass, .pass])
-        #expect(outcome.findings.first?.reason.contains("had fallen silent") == true)
+        #expect(outcome.findings.first?.reason.contains("an unresponsive node") == true)
     }
 
     @Test("A node that told of fewer disks than it was asked about has failed")
@@ -111,6 +111,6 @@ struct ScriptJudgeTests {
         let entry = ReservationEntry(line: .init(party, .register), answers: [ReservationAnswer()], milliseconds: 1)
         let outcome = ScriptJudge.judge([entry], on: [Self.disk, DiskID("t10.Y")], .register)
         #expect(outcome.findings.map(\.verdict) == [.pass, .failure])
-        #expect(outcome.headline == "disk t10.Y does not take registrations")
+        #expect(outcome.headline == "disk t10.Y does not accept registrations")
     }
 }

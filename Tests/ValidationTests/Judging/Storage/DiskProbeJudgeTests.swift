@@ -34,9 +34,9 @@ struct DiskProbeJudgeTests {
     @Test("Two LUNs with one identity")
     func doubles() {
         let result = Self.names([Self.name(2, "a"), Self.name(1, "b"), Self.name(3, "a")])
-        #expect(result.verdict == .failure && result.headline == "LUN 2 and LUN 3 have one identity")
+        #expect(result.verdict == .failure && result.headline == "LUN 2 and LUN 3 have the same identity")
         #expect(result.complaints.map(\.subject) == [.disk(DiskID("a"))])
-        #expect(result.complaints[0].cure?.contains("a copied LUN needs new ones") == true)
+        #expect(result.complaints[0].cure?.contains("A cloned LUN needs new ones") == true)
     }
 
     @Test("An identity that changes, one for two disks, and none")
@@ -75,9 +75,9 @@ struct DiskProbeJudgeTests {
             ).findings
         }
         let path = findings(0.3, 40)
-        #expect(path.map(\.verdict) == [.pass, .warning] && path[1].cure?.contains("n2's storage network") == true)
+        #expect(path.map(\.verdict) == [.pass, .warning] && path[1].cure?.contains("the storage network of n2") == true)
         let array = findings(38, 40)
-        #expect(array.map(\.verdict) == [.warning, .warning] && array[0].cure?.contains("it is the array") == true)
+        #expect(array.map(\.verdict) == [.warning, .warning] && array[0].cure?.contains("the array is the cause") == true)
         #expect(array[1].figures.map(\.name) == ["Read latency", "Write latency", "Median write"])
     }
 
@@ -107,8 +107,8 @@ struct DiskProbeJudgeTests {
         ]
         let outcome = CoherenceTests.coherence(Self.disk, [Self.n1, Self.n2], rounds)
         #expect(Self.result(StorageCatalogue.coherence, outcome).verdict == expected)
-        #expect(outcome.headline == (expected == .pass ? nil : "n2 read old data from naa.6001"))
-        if expected == .failure { #expect(outcome.findings[0].reason.hasPrefix("1 of 2 times n2 did not read")) }
+        #expect(outcome.headline == (expected == .pass ? nil : "n2 read stale data from naa.6001"))
+        if expected == .failure { #expect(outcome.findings[0].reason.hasPrefix("In 1 of 2 reads, n2 did not get")) }
     }
 
     static func watch(
@@ -146,7 +146,7 @@ struct DiskProbeJudgeTests {
     @Test("A cache that is flushed in no time is suspicious, unless there is none or it is protected")
     func lyingFlush() {
         let lie = Self.flushed(cache: true, flushes: [0.21])
-        #expect(lie.verdict == .warning && lie.complaints[0].reason.contains("flushing it takes no time"))
+        #expect(lie.verdict == .warning && lie.complaints[0].reason.contains("flushes complete instantly"))
         #expect(lie.complaints[0].cure?.contains("battery") == true)
         #expect(Self.flushed(cache: nil, flushes: [0.21]).verdict == .warning)
         #expect(Self.flushed(cache: true, flushes: [6], roundTrip: 4).verdict == .warning)

@@ -24,7 +24,7 @@ struct ShareJudgeTests {
         #expect(Self.verdict(StorageCatalogue.shareVisibility, old) == .failure)
         #expect(old.findings[0].reason.contains("an older version"))
         let none = outcome(nil)
-        #expect(none.headline == "n2 does not see what others write to /srv/witness")
+        #expect(none.headline == "n2 does not see files that other nodes write to /srv/witness")
         #expect(none.findings[0].cure?.contains("findmnt /srv/witness") == true)
     }
 

@@ -54,7 +54,7 @@ enum ContestTests: TestFamily {
         for (index, round) in rounds.enumerated() {
             for attempt in round.challenges where attempt.answer.result == .failed {
                 problems.append(
-                    (attempt.party.node, "In round \(index + 1) \(attempt.party.name) could not take part. \(attempt.answer.words)"))
+                    (attempt.party.node, "In round \(index + 1), \(attempt.party.name) could not take part. \(attempt.answer.words)"))
             }
             let winners = round.challenges.filter { $0.answer.result == .done }
             guard let winner = winners.first, winners.count == 1 else {
@@ -63,25 +63,28 @@ enum ContestTests: TestFamily {
                     (
                         nil,
                         winners.isEmpty
-                            ? "In round \(index + 1) nobody won the disk of \(round.owner.name), although \(round.challenges.count) tried."
-                            : "In round \(index + 1) \(names) were all told that they had won."
+                            ? "In round \(index + 1), none of \(round.challenges.count) challengers won the disk from \(round.owner.name)."
+                            : "In round \(index + 1), the disk reported a win to each of \(names)."
                     ))
                 continue
             }
             wins[winner.party.node, default: 0] += 1
             for reading in round.readings where reading.answer.holder != winner.party.key {
-                let read = reading.answer.result == .done ? reading.answer.holder?.description ?? "nobody" : reading.answer.words
+                let read = reading.answer.result == .done ? reading.answer.holder?.description ?? "none" : reading.answer.words
                 problems.append(
                     (
                         reading.party.node,
-                        "In round \(index + 1) \(winner.party.name) won with the key \(winner.party.key), but \(reading.party.name) reads as the holder: \(read)."
+                        """
+                        In round \(index + 1), \(winner.party.name) won with the key \(winner.party.key), but \(reading.party.name) \
+                        reads a different reservation holder: \(read).
+                        """
                     ))
             }
         }
         guard problems.isEmpty, !rounds.isEmpty else {
             return TestOutcome(
                 problems.map { ValidationFinding.failure(.disk(disk, node: $0.node), $0.sentence) },
-                headline: "disk \(disk) does not have one winner when several nodes challenge its owner")
+                headline: "disk \(disk) does not have exactly one winner when several nodes challenge its owner")
         }
         let nodes = rounds.flatMap(\.challenges).map(\.party.node).reduce(into: [NodeName]()) { if !$0.contains($1) { $0.append($1) } }
         let most = rounds.map(\.challenges.count).max() ?? 0
@@ -89,7 +92,10 @@ enum ContestTests: TestFamily {
             nodes.map { node in
                 ValidationFinding.pass(
                     .disk(disk, node: node),
-                    "In \(rounds.count) rounds with \(most) challengers exactly one won each time; \(node) won \(wins[node] ?? 0).",
+                    """
+                    In \(rounds.count) rounds with \(most) challengers, exactly one challenger won each round. \(node) won \
+                    \(wins[node] ?? 0).
+                    """,
                     figures: [Figure("Rounds won", Double(wins[node] ?? 0), .count)])
             })
     }

@@ -52,7 +52,7 @@ enum DefenceTests: TestFamily {
             [holding(evidence, disk, limits)]
             + evidence.challengers.map { watching($0, evidence.owner, pause: evidence.holding.longestPause, disk, limits) }
         let fails = findings.contains { $0.verdict == .failure }
-        return TestOutcome(findings, headline: fails ? "disk \(disk) does not stay with its owner" : nil)
+        return TestOutcome(findings, headline: fails ? "the owner of disk \(disk) cannot keep its reservation" : nil)
     }
 
     private static func holding(_ evidence: DefenceEvidence, _ disk: DiskID, _ limits: Limits) -> ValidationFinding {
@@ -60,16 +60,18 @@ enum DefenceTests: TestFamily {
         let subject = FindingSubject.disk(disk, node: node)
         let answer = evidence.holding
         guard answer.result == .done, let rounds = Distribution(answer.rounds) else {
-            return .failure(subject, "\(node) did not keep the disk while others tried to take it. \(answer.words)")
+            return .failure(subject, "\(node) did not keep the disk while other nodes tried to reserve it. \(answer.words)")
         }
-        let figures = [Figure("Round of the owner", rounds, .milliseconds)]
+        let figures = [Figure("Heartbeat round", rounds, .milliseconds)]
         let slow = rounds.maximum > limits.lease / 2
         return ValidationFinding(
             slow ? .warning : .pass, subject,
-            reason:
-                "\(node) kept the disk. \(rounds.count) times it wrote its heartbeat and read the reservation, in \(text(rounds.maximum)) at most"
-                + (slow ? "; after \(text(limits.lease)) it would have lost the witness's vote." : "."),
-            cure: slow ? "Look at the load of the array and of the path of \(node) to it." : nil, figures: figures)
+            reason: """
+                \(node) kept the disk. It wrote its heartbeat and read the reservation \(counted(rounds.count, "time")), and the \
+                slowest round took \(text(rounds.maximum))
+                """
+                    + (slow ? ". After \(text(limits.lease)), it would have lost the witness vote." : "."),
+            cure: slow ? "Check the load on the array and on the path from \(node) to the array." : nil, figures: figures)
     }
 
     private static func watching(
@@ -78,7 +80,7 @@ enum DefenceTests: TestFamily {
         let node = challenger.party.node
         let subject = FindingSubject.disk(disk, node: node)
         guard challenger.answer.result == .done, let seen = challenger.answer.watching else {
-            return .failure(subject, "\(node) could not watch \(owner.node). \(challenger.answer.words)")
+            return .failure(subject, "\(node) could not monitor the heartbeat of \(owner.node). \(challenger.answer.words)")
         }
         let figures = [
             Figure("Longest silence seen", seen.longestSilence, .milliseconds), Figure("Refused", Double(seen.refusals), .count),
@@ -88,29 +90,37 @@ enum DefenceTests: TestFamily {
             return .failure(
                 subject,
                 seen.wins > 0
-                    ? "\(node) could reserve the disk \(seen.wins) times while \(owner.node) held it."
-                    : "\(node) read another holder than \(owner.node): \(strangers).",
-                cure: "The array loses reservations, or grants one to two nodes: do not use it for a cluster.", figures: figures)
+                    ? "\(node) was able to reserve the disk \(counted(seen.wins, "time")) while \(owner.node) held it."
+                    : "\(node) read a reservation holder other than \(owner.node): \(strangers).",
+                cure: "The array loses reservations or grants one reservation to two nodes. Do not use it for a cluster.", figures: figures)
         }
         // An owner that wrote late, because it or the array was busy, was silent: nobody read old data.
         let wasLate = pause.map { $0 * 1.25 > seen.longestSilence } ?? false
         guard seen.moves > 0, seen.longestSilence <= limits.silence || wasLate else {
             return .failure(
                 subject,
-                "\(node) saw no heartbeat of \(owner.node) on the disk for \(text(seen.longestSilence)), although it was written: "
-                    + "it would have taken the disk.",
-                cure: "\(node) reads old data: switch off caches between it and the array that the nodes do not share.", figures: figures)
+                """
+                \(node) saw no heartbeat of \(owner.node) on the disk for \(text(seen.longestSilence)), although the heartbeat was \
+                written. It would have taken over the disk.
+                """,
+                cure: "\(node) reads stale data. Disable any caches between this node and the array that the nodes do not share.",
+                figures: figures)
         }
         guard seen.longestSilence <= limits.lease else {
             return .warning(
                 subject,
-                "\(node) was refused \(seen.refusals) times, but once saw no heartbeat of \(owner.node) for \(text(seen.longestSilence)). "
-                    + "After \(text(limits.silence)) it would have taken the disk.",
-                cure: "Look at the load of the array and of the storage network.", figures: figures)
+                """
+                The disk rejected \(counted(seen.refusals, "reservation attempt")) by \(node), but the node once saw no heartbeat of \
+                \(owner.node) for \(text(seen.longestSilence)). After \(text(limits.silence)), it would have taken over the disk.
+                """,
+                cure: "Check the load on the array and on the storage network.", figures: figures)
         }
         return .pass(
             subject,
-            "\(node) tried to reserve the disk \(seen.refusals) times, was refused each time, and saw \(owner.node) alive all the time.",
+            """
+            \(node) tried to reserve the disk \(counted(seen.refusals, "time")), was rejected each time, and saw the heartbeat of \
+            \(owner.node) throughout.
+            """,
             figures: figures)
     }
 

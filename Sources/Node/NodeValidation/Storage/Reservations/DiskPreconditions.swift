@@ -36,38 +36,48 @@ enum DiskPreconditions {
         switch obstacle {
         case .noReservations(_, let words):
             guard isFirst else {
-                return TestOutcome(ValidationFinding.notApplicable(.disk(disk), "The disk has no SCSI-3 persistent reservations."))
+                return TestOutcome(
+                    ValidationFinding.notApplicable(.disk(disk), "The disk does not support SCSI-3 persistent reservations."))
             }
             return TestOutcome(
                 ValidationFinding.failure(
-                    .disk(disk), "The storage array offers no SCSI-3 persistent reservations on this disk. \(words)",
-                    cure: "Enable SCSI-3 persistent reservations for the LUN on the array; without them it cannot be a cluster disk."),
-                headline: "disk \(disk) has no SCSI-3 persistent reservations")
+                    .disk(disk), "The storage array does not support SCSI-3 persistent reservations on this disk. \(words)",
+                    cure: "Enable SCSI-3 persistent reservations for the LUN on the array. A cluster disk requires them."),
+                headline: "disk \(disk) does not support SCSI-3 persistent reservations")
         case .foreign(_, let keys, let holder):
             let list = keys.map(\.description).joined(separator: ", ")
             var reason =
                 keys.isEmpty
                 ? ""
-                : "\(keys.count == 1 ? "A key that is" : "\(keys.count) keys that are") not of this run \(keys.count == 1 ? "is" : "are") registered on the disk: \(list)."
+                : """
+                \(keys.count == 1 ? "A key" : "\(keys.count) keys") from outside this validation \(keys.count == 1 ? "is" : "are") \
+                registered on the disk: \(list).
+                """
             if let holder { reason += "\(reason.isEmpty ? "" : " ")The disk is reserved by \(holder)." }
-            guard isFirst else { return TestOutcome(ValidationFinding.notApplicable(.disk(disk), "The disk was left alone. \(reason)")) }
+            guard isFirst else { return TestOutcome(ValidationFinding.notApplicable(.disk(disk), "The disk was skipped. \(reason)")) }
             return TestOutcome(
                 ValidationFinding.failure(
-                    .disk(disk), reason + " The disk was left alone: nothing of others is ever removed.",
-                    cure: cure(keys + (holder.map { [$0] } ?? []))), headline: "disk \(disk) is registered or reserved by others")
+                    .disk(disk), reason + " The disk was skipped, because validation never removes foreign keys or reservations.",
+                    cure: cure(keys + (holder.map { [$0] } ?? []))), headline: "disk \(disk) has foreign registrations or reservations")
         }
     }
 
     private static func cure(_ keys: [ReservationKey]) -> String {
         if keys.allSatisfy(\.isOfValidation) {
-            return
-                "Another validation tests this disk, or was killed. Wait for its end; start apusd on the node it ran on, which removes what it left."
+            return """
+                Another validation is testing this disk or was killed. Wait for it to finish, or start apusd on the node where it ran \
+                to remove its keys.
+                """
         }
         if keys.contains(where: \.isOfCluster) {
-            return
-                "A cluster uses this disk (keys that begin with 0x4150). Name another disk, or end that cluster first: apus cluster destroy."
+            return """
+                A cluster uses this disk (its keys start with 0x4150). Select another disk, or destroy that cluster first: apus \
+                cluster destroy.
+                """
         }
-        return "Find out which hosts use the disk, and take it from them on the array. If nobody uses it any more, remove the keys there, "
-            + "or from a host with sg_persist --out --clear."
+        return """
+            Find out which hosts use the disk, and unmap it from them on the array. If the disk is no longer in use, remove the keys \
+            on the array, or from a host with `sg_persist --out --clear`.
+            """
     }
 }

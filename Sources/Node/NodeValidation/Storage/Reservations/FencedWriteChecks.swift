@@ -52,13 +52,13 @@ enum FencedWriteTests: TestFamily {
         let late = zip(all, findings).filter { $0.1.verdict == .failure }.map(\.0.writer.node)
         return TestOutcome(
             findings,
-            headline: late.isEmpty ? nil : "writes of \(NodeList.text(late)) to disk \(disk) are not stopped by a fence as they must")
+            headline: late.isEmpty ? nil : "fencing does not stop writes from \(NodeList.text(late)) to disk \(disk)")
     }
 
     private static func finding(_ evidence: FencedWritesEvidence, _ disk: DiskID) -> ValidationFinding {
         let (writer, fencer) = (evidence.writer.node, evidence.fencer.node)
         let subject = FindingSubject.disk(disk, node: writer)
-        let cure = "The array lets writes of a fenced node through: update its firmware, or do not use it for a cluster."
+        let cure = "The array accepts writes from a fenced node. Update its firmware, or do not use it for a cluster."
         guard evidence.landing.result == .done, let landing = evidence.landing.landing else {
             return .failure(subject, "\(fencer) could not fence \(writer). \(evidence.landing.words)")
         }
@@ -68,25 +68,32 @@ enum FencedWriteTests: TestFamily {
         if let last = landing.changes.max() {
             return .failure(
                 subject,
-                "\(landing.changes.count) writes of \(writer) landed after \(fencer) had fenced it, the last one \(Int(last.rounded())) ms later.",
+                """
+                \(counted(landing.changes.count, "write")) from \(writer) reached the disk after \(fencer) had fenced it. The last \
+                arrived \(Int(last.rounded())) ms after fencing.
+                """,
                 cure: cure, figures: figures)
         }
         guard evidence.writing.isRefusal else {
             return .failure(
                 subject,
                 evidence.writing.result == .done
-                    ? "\(writer) could go on writing after \(fencer) had fenced it."
-                    : "\(writer) stopped writing, but it was no reservation that kept it from that. \(evidence.writing.words)",
+                    ? "\(writer) was still able to write after \(fencer) had fenced it."
+                    : "\(writer) stopped writing, but not because of a reservation. \(evidence.writing.words)",
                 cure: cure, figures: figures)
         }
         let count = evidence.writing.writing?.acknowledged ?? 0
         guard landing.sawWrites, count > 0, landing.readings > 1 else {
             return .warning(
-                subject, "\(fencer) saw no write of \(writer) before it fenced it: what was under way then is not known.",
+                subject, "\(fencer) saw no writes from \(writer) before fencing it, so in-flight writes were not tested.",
                 cure: "Run this test again when the array is less busy.", figures: figures)
         }
         return .pass(
-            subject, "\(writer) had written \(count) blocks when \(fencer) fenced it; none landed afterwards, and \(writer) was refused.",
+            subject,
+            """
+            \(writer) had written \(counted(count, "block")) when \(fencer) fenced it. No write reached the disk afterward, and the \
+            disk rejected \(writer).
+            """,
             figures: figures)
     }
 }

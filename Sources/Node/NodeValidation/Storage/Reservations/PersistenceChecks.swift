@@ -44,7 +44,7 @@ enum PersistenceTests: TestFamily {
         if findings[0].verdict != .failure { findings.append(login(evidence, disk)) }
         if tellsPower { findings.append(power(evidence.capabilities, disk)) }
         let fails = findings.contains { $0.verdict == .failure }
-        return TestOutcome(findings, headline: fails ? "disk \(disk) loses reservations with a session" : nil)
+        return TestOutcome(findings, headline: fails ? "disk \(disk) loses reservations when a session drops" : nil)
     }
 
     /// Of a node whose session others need, too.
@@ -55,7 +55,11 @@ enum PersistenceTests: TestFamily {
             [
                 .notApplicable(
                     .disk(disk, node: party.node),
-                    "A new login was not tried: \(party.node) reaches the disk by its kernel, and has one session for all that runs there.")
+                    """
+                    A new login was not tested: \(party.node) accesses the disk through its kernel, and all workloads on the node \
+                    share one session.
+                    """
+                )
             ] + (capabilities.map { [power($0, disk)] } ?? []))
     }
 
@@ -64,48 +68,63 @@ enum PersistenceTests: TestFamily {
         let (holder, other) = (evidence.holder, evidence.witness)
         let subject = FindingSubject.disk(disk, node: other.node)
         let look = evidence.lookAfterDrop
-        let cure =
-            "The array drops registrations with the session: look for an option that keeps them, or update its firmware. "
-            + "Do not use the disk for a cluster before this test passes."
-        guard look.result == .done else { return .failure(subject, "\(other.node) could not read keys and reservation. \(look.words)") }
+        let cure = """
+            The array drops registrations when a session ends. Look for an option that keeps them, or update its firmware. Do not use \
+            the disk for a cluster until this test passes.
+            """
+        guard look.result == .done else {
+            return .failure(subject, "\(other.node) could not read the keys and the reservation. \(look.words)")
+        }
         guard look.keys.contains(holder.key), look.holder == holder.key else {
             return .failure(
                 subject,
-                "When the session of \(holder.node) broke, the disk forgot its \(look.keys.contains(holder.key) ? "reservation" : "key"): "
-                    + "nothing keeps other nodes from writing while \(holder.node) is about to come back.",
+                """
+                When the session of \(holder.node) dropped, the disk lost its \
+                \(look.keys.contains(holder.key) ? "reservation" : "key"). Other nodes can write while \(holder.node) reconnects.
+                """,
                 cure: cure)
         }
         guard evidence.strangerWrite.isRefusal else {
             return .failure(
                 subject,
                 evidence.strangerWrite.result == .done
-                    ? "When the session of \(holder.node) broke, \(other.node) could write although it was not registered and the disk was reserved."
-                    : "\(other.node) could not write, but it was no reservation that kept it from that. \(evidence.strangerWrite.words)",
+                    ? """
+                    When the session of \(holder.node) dropped, \(other.node) was able to write although it was not registered and \
+                    the disk was reserved.
+                    """
+                    : "\(other.node) could not write, but not because of a reservation. \(evidence.strangerWrite.words)",
                 cure: cure)
         }
-        return .pass(subject, "Key and reservation of \(holder.node) stayed when its session broke, and kept \(other.node) from writing.")
+        return .pass(
+            subject,
+            "The key and the reservation of \(holder.node) persisted when its session dropped, and prevented \(other.node) from writing.")
     }
 
     private static func login(_ evidence: PersistenceEvidence, _ disk: DiskID) -> ValidationFinding {
         let node = evidence.holder.node
         let subject = FindingSubject.disk(disk, node: node)
         guard evidence.adoption.result == .done else {
-            return .failure(subject, "After a new login \(node) could not take over what its last session left. \(evidence.adoption.words)")
+            return .failure(
+                subject,
+                "After a new login, \(node) could not take over the registration of its previous session. \(evidence.adoption.words)")
         }
         guard evidence.lookAfterAdoption.keys == [evidence.holder.key], evidence.lookAfterAdoption.holder == evidence.holder.key,
             evidence.writeAfterAdoption.result == .done
         else {
             return .failure(
                 subject,
-                "After a new login \(node) took over what its last session left, but it does not hold the disk as before. "
+                "After a new login, \(node) took over the registration of its previous session, but it does not hold the disk as before. "
                     + evidence.writeAfterAdoption.words)
         }
         let survives = evidence.writeAfterLogin.result == .done
         return .pass(
             subject,
             survives
-                ? "After a new login \(node) was still registered."
-                : "The disk binds a registration to the session: after a new login \(node) had to register again, and took over what it had held.",
+                ? "After a new login, \(node) was still registered."
+                : """
+                The disk binds registrations to the session. After a new login, \(node) had to register again and took over its \
+                previous reservation.
+                """,
             figures: [
                 Figure("Registration after a new login", survives ? "kept" : "bound to the session"),
                 Figure("Takeover of the last session", evidence.adoption.milliseconds, .milliseconds),
@@ -116,22 +135,22 @@ enum PersistenceTests: TestFamily {
         let name = "Can keep registrations over a restart of the array"
         guard answer.result == .done, let canPersist = answer.canPersist else {
             return .warning(
-                .disk(disk), "The disk does not tell what becomes of registrations when the array restarts. \(answer.words)",
-                cure: "Look it up in the array's manual. After a restart of the array, make sure that no node is left that had been fenced."
+                .disk(disk), "The disk does not report whether registrations persist when the array restarts. \(answer.words)",
+                cure: "Check the manual of the array. After the array restarts, make sure that no fenced node is still running."
             )
         }
         guard !canPersist else {
             return .pass(
-                .disk(disk), "The array can keep registrations over a restart of its own. Apus does not rely on it.",
+                .disk(disk), "The array can keep registrations across a restart. Apus does not rely on this.",
                 figures: [Figure(name, "yes")])
         }
         return .warning(
             .disk(disk),
-            "The array forgets all registrations when it restarts. Apus registers its nodes again, but until then a node that had been "
-                + "fenced could write.",
-            cure:
-                "Use an array with persistence through power loss (APTPL); or, after a restart of the array, make sure that no node is left "
-                + "that had been fenced.",
+            "The array loses all registrations when it restarts. Apus registers its nodes again, but until then a fenced node could write.",
+            cure: """
+                Use an array that supports persistence through power loss (APTPL). Otherwise, make sure after each restart of the \
+                array that no fenced node is still running.
+                """,
             figures: [Figure(name, "no")])
     }
 }

@@ -29,7 +29,7 @@ enum RegistrationLimitTests: TestFamily {
         guard let refusal else {
             return .pass(.disk(disk), "The array stores at least \(accepted) registrations, enough for all paths of all nodes.")
         }
-        let limit = "The array refused a registration after \(accepted)"
+        let limit = "The array rejected a registration after accepting \(accepted)"
         switch refusal.party.number {
         case 0:
             return ValidationFinding(
@@ -38,7 +38,7 @@ enum RegistrationLimitTests: TestFamily {
         case 1:
             return ValidationFinding(
                 .warning, .disk(disk), reason: "\(limit), which is too few if all nodes reconnect at once. \(refusal.message)")
-        default: return .pass(.disk(disk), "\(limit). That is enough for these nodes; each additional node needs two.")
+        default: return .pass(.disk(disk), "\(limit). That is enough for these nodes. Each additional node needs two.")
         }
     }
 }

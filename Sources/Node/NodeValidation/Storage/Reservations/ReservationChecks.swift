@@ -127,7 +127,7 @@ extension ReservationScript {
             phases.append([Line(taker, .fence(victim: owner.key), figure: "Takeover")])
             phases.append([Line(taker, .write)] + looks(rest.filter { $0 != taker }, keys: rest, holder: taker))
             if owner.hasOwnSession { phases.append([Line(owner, .login)]) }
-            phases.append([Line(owner, .write, .refused(because: "\(taker.name) has taken the disk over"))])
+            phases.append([Line(owner, .write, .refused(because: "\(taker.name) has taken over the disk"))])
             phases.append([Line(owner, .register)])
         }
         return Self(phases)
@@ -142,7 +142,7 @@ extension ReservationScript {
         for (index, owner) in parties.enumerated() {
             let taker = parties[(index + 1) % parties.count]
             phases.append([Line(taker, act(owner), figure: figure)])
-            phases.append([Line(owner, .write, .refused(because: "\(taker.name) has taken its registration away")), Line(taker, .write)])
+            phases.append([Line(owner, .write, .refused(because: "\(taker.name) has removed its registration")), Line(taker, .write)])
             phases.append(looks(parties, keys: others(owner, parties), holder: taker))
             phases.append([Line(owner, .register)])
         }
@@ -160,33 +160,40 @@ extension ReservationScript {
 
 extension ScriptJudge.Wording {
     static let register = Self(
-        passes: { "\($0) registered its key, and reads the keys of all nodes." }, clause: "does not take registrations")
+        passes: { "\($0) registered its key and can read the keys of all nodes." }, clause: "does not accept registrations")
     static let reserve = Self(
-        passes: { "\($0) reserved the disk, kept the others from it, and released it; every node read who held it." },
-        clause: "cannot be reserved as it must")
+        passes: { "\($0) reserved the disk, locked out the other nodes, and released it. Every node read the correct holder." },
+        clause: "cannot be reserved correctly")
     static let conflict = Self(
-        passes: { "Writes of \($0) were refused while it was not registered and others held the disk; registered it could write." },
-        clause: "lets nodes write that are not registered",
-        cure: "The array does not enforce reservations on this LUN: look for an option of the LUN or the host group that ignores them. "
-            + "Do not use the disk for a cluster before this test passes.")
+        passes: {
+            "Writes from \($0) were rejected while it was unregistered and another node held the disk. After it registered, it could write."
+        },
+        clause: "accepts writes from unregistered nodes",
+        cure: """
+            The array does not enforce reservations on this LUN. Check for a LUN or host group option that ignores them. Do not use \
+            the disk for a cluster until this test passes.
+            """
+    )
     static let preempt = Self(
-        passes: { "\($0) took the disk from another node, which could not write any more." }, clause: "cannot be taken from a node")
+        passes: { "\($0) preempted the reservation of another node, which could no longer write." },
+        clause: "does not preempt reservations correctly")
     static let preemptAndAbort = Self(
-        passes: { "\($0) ended what another node had under way on the disk, and took it over." },
-        clause: "does not end what a fenced node has under way",
-        cure: "Update the array's firmware. A disk on which a node cannot be fenced is no cluster disk.")
+        passes: { "\($0) aborted the in-flight commands of another node and took over the disk." },
+        clause: "does not abort the in-flight commands of a fenced node",
+        cure: "Update the firmware of the array. A cluster cannot use a disk that does not support fencing.")
     static let clear = Self(
-        passes: { "After all keys had been cleared \($0) read none, and could write." }, clause: "keeps keys that were cleared")
+        passes: { "After all keys were cleared, \($0) read no keys and could write." }, clause: "keeps keys that were cleared")
     static let arbitration = Self(
-        passes: { "\($0) won the disk while nobody held it, and took it from another node." }, clause: "cannot be won by each node")
+        passes: { "\($0) reserved the disk while it was free, and also took it over from another node." },
+        clause: "cannot be acquired by every node")
     static let failover = Self(
-        passes: { "\($0) took the disk over from a node whose session was gone, which could not write when it came back." },
+        passes: { "\($0) took over the disk from a node whose session had dropped. That node could not write after it reconnected." },
         clause: "does not fail over")
     /// Of ``ReservationScript/failover(_:)``.
     static func failover(of parties: [ReservationParty]) -> Self {
         var wording = failover
         if !parties.allSatisfy(\.hasOwnSession) {
-            wording.passes = { "\($0) took the disk over from a node that had fallen silent, which could not write any more." }
+            wording.passes = { "\($0) took over the disk from an unresponsive node, which could no longer write." }
         }
         return wording
     }

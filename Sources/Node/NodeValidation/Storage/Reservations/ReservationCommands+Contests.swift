@@ -24,7 +24,7 @@ extension ReservationCommands {
                 let holder = try await place.reservations.reservation(until: place.deadline).holder?.key
                 guard holder == own else {
                     answer.result = .failed
-                    answer.words = "After \(counter) rounds it read \(holder.map { "\($0)" } ?? "nobody") as the holder."
+                    answer.words = "After \(counted(counter, "round")), the reservation holder was \(holder.map { "\($0)" } ?? "not set")."
                     return answer
                 }
             } catch {
@@ -78,7 +78,7 @@ extension ReservationCommands {
                 continue
             }
             let start = ContinuousClock.now
-            guard holder == owner || holder == own else { return ReservationAnswer(.conflict, "Another node was quicker.") }
+            guard holder == owner || holder == own else { return ReservationAnswer(.conflict, "Another node was faster.") }
             var answer: ReservationAnswer
             do { answer = try await fence(owner, place) } catch let error as ReservationError {
                 switch error {

@@ -57,7 +57,7 @@ struct ReservationCommands: Sendable {
         case .stream(let milliseconds): return try await stream(Self.time(milliseconds), place)
         case .fenceAndWatch(let victim, let milliseconds, _):
             return try await fenceAndWatch(try checked(victim), Self.time(milliseconds), place)
-        case .drop, .login, .borrow: throw ProbeProblem("The seat itself does this.")
+        case .drop, .login, .borrow: throw ProbeProblem("This action must be performed by the test session.")
         }
         return ReservationAnswer()
     }
@@ -67,7 +67,7 @@ struct ReservationCommands: Sendable {
 
     /// Nothing of others is ever removed, whoever asks.
     private func checked(_ key: ReservationKey) throws -> ReservationKey {
-        guard key.belongs(to: run) else { throw ProbeProblem("Key \(key) is none of this run and is left alone.") }
+        guard key.belongs(to: run) else { throw ProbeProblem("Key \(key) does not belong to this validation and was not changed.") }
         return key
     }
 

@@ -57,9 +57,9 @@ struct ReservationPlace: Sendable {
         _ lun: LogicalUnitNumber, as id: DiskID, over session: any SANSession, scratch: UInt64
     ) async throws -> ReservationPlace {
         var disk = try await heedless { try await SharedDisk.attach(lun, of: session, within: ProbePatience.command) }
-        guard disk.id == id else { throw ProbeProblem("\(lun) was \(id) and now is \(disk.id).") }
+        guard disk.id == id else { throw ProbeProblem("The identity of \(lun) changed from \(id) to \(disk.id).") }
         guard scratch <= disk.byteCount, disk.byteCount - scratch >= ScratchPlace.byteCount else {
-            throw ProbeProblem("Byte \(scratch) lies outside of \(id), or near its end.")
+            throw ProbeProblem("Byte offset \(scratch) is beyond or too close to the end of \(id).")
         }
         disk.commandLimit = ProbePatience.command
         return ReservationPlace(disk: disk, over: session, scratch: scratch)
@@ -88,9 +88,9 @@ enum ScratchPlace {
 
     /// The node looks for itself, whatever it is asked: a disk that carries anything of others, or of machines, is not written to.
     static func check(_ disk: SharedDisk) async throws {
-        try ScratchArea.check(try await disk.status(), consequence: "it is not tested")
+        try ScratchArea.check(try await disk.status(), consequence: "so it is not tested")
         guard ScratchStamp.byteCount % disk.blockByteCount == 0 else {
-            throw ProbeProblem("\(disk.id) has blocks of \(disk.blockByteCount) bytes; it is not tested.")
+            throw ProbeProblem("\(disk.id) has blocks of \(disk.blockByteCount) bytes, so it is not tested.")
         }
     }
 }

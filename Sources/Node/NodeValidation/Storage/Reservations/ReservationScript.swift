@@ -73,17 +73,17 @@ extension ReservationScript.Line {
         case (.done, .done): return nil
         case (.done, _): return "\(party.name) could not \(act.phrase).\(words)"
         case (.refused, .conflict), (.refused, .preempted): return nil
-        case (.refused(let reason), .done): return "\(party.name) could \(act.phrase) although \(reason)."
-        case (.refused, .failed): return "\(party.name) could not \(act.phrase), but it was no reservation that kept it from that.\(words)"
+        case (.refused(let reason), .done): return "\(party.name) was able to \(act.phrase) although \(reason)."
+        case (.refused, .failed): return "\(party.name) could not \(act.phrase), but not because of a reservation.\(words)"
         case (.state(let keys, let holder), .done):
             let found = Set(answer.keys)
             guard found != keys || answer.holder != holder else { return nil }
             var parts: [String] = []
-            if found != keys { parts.append("the keys \(Self.list(found)) in place of \(Self.list(keys))") }
+            if found != keys { parts.append("the keys \(Self.list(found)) instead of \(Self.list(keys))") }
             if answer.holder != holder {
-                parts.append("\(answer.holder?.description ?? "nobody") as the holder in place of \(holder?.description ?? "nobody")")
+                parts.append("\(answer.holder?.description ?? "no node") as the holder instead of \(holder?.description ?? "no node")")
             }
-            return "\(party.name) reads \(parts.joined(separator: ", and ")); its own key is \(party.key)."
+            return "\(party.name) reads \(parts.joined(separator: ", and ")). Its own key is \(party.key)."
         case (.state, _): return "\(party.name) could not \(act.phrase).\(words)"
         }
     }
@@ -97,10 +97,10 @@ extension ReservationAct {
     /// After "could" or "could not".
     var phrase: String {
         switch self {
-        case .look: "read keys and reservation"
-        case .capabilities: "read what the disk can do with reservations"
+        case .look: "read the keys and the reservation"
+        case .capabilities: "read the reservation capabilities of the disk"
         case .register: "register its key"
-        case .unregister: "take its key back"
+        case .unregister: "unregister its key"
         case .reserve: "reserve the disk"
         case .release: "release the disk"
         case .clear: "clear all keys"
@@ -110,13 +110,13 @@ extension ReservationAct {
         case .read: "read from the disk"
         case .drop: "drop its session"
         case .login: "log in again"
-        case .adopt: "take over what its last session left"
-        case .expel: "remove what another session left"
+        case .adopt: "take over the registration of its previous session"
+        case .expel: "remove the keys of another session"
         case .borrow: "read the scratch area"
         case .beat: "hold the disk"
-        case .watch: "watch the owner of the disk"
+        case .watch: "monitor the owner of the disk"
         case .challenge: "challenge the owner of the disk"
-        case .stream: "write to the disk without a pause"
+        case .stream: "write to the disk continuously"
         case .fenceAndWatch: "fence a writer"
         }
     }

@@ -30,7 +30,9 @@ actor ReservationSession {
     private static let lifetime = Duration.seconds(300)
     private static let seats = Mutex<[UUID: ReservationSession]>([:])
     static func taken(_ id: UUID) throws -> ReservationSession {
-        guard let seat = seats.withLock({ $0[id] }) else { throw ProbeProblem("This seat was given back; the test took too long.") }
+        guard let seat = seats.withLock({ $0[id] }) else {
+            throw ProbeProblem("The test session was already closed because the test took too long.")
+        }
         return seat
     }
 
@@ -49,9 +51,9 @@ actor ReservationSession {
     // MARK: Coming and going
 
     static func take(_ question: ReservationSeatQuestion, _ context: ProbeContext) async throws -> ReservationSeatQuestion.Evidence {
-        guard question.key.belongs(to: context.run) else { throw ProbeProblem("Key \(question.key) is none of this run.") }
+        guard question.key.belongs(to: context.run) else { throw ProbeProblem("Key \(question.key) does not belong to this validation.") }
         guard (1...64).contains(question.disks.count), Set(question.disks).count == question.disks.count else {
-            throw ProbeProblem("A seat is for 1 to 64 disks, each once.")
+            throw ProbeProblem("A test session requires 1 to 64 different disks.")
         }
         var trace = ReservationTrace(seat: UUID(), run: context.run, key: question.key, disks: [])
         let session = try await open(context.storage, trace)
@@ -97,7 +99,7 @@ actor ReservationSession {
             return .init(disk: id, keys: found.keys.keys.sorted(), holder: found.holder)
         } catch let error as ReservationError where error.isUnknownCommand {
             guard case .refused(_, let command, _, let sense?) = error else { throw error }
-            return .init(disk: id, refusal: "\(command) was refused: \(sense).")
+            return .init(disk: id, refusal: "\(command) was rejected: \(sense).")
         }
     }
 
@@ -159,8 +161,8 @@ actor ReservationSession {
     // MARK: Acting
 
     func perform(_ act: ReservationAct) async throws -> ReservationActQuestion.Evidence {
-        guard !hasLeft else { throw ProbeProblem("This seat was given back; the test took too long.") }
-        guard running == nil else { throw ProbeProblem("This seat is busy with the question before.") }
+        guard !hasLeft else { throw ProbeProblem("The test session was already closed because the test took too long.") }
+        guard running == nil else { throw ProbeProblem("The test session is still busy with the previous request.") }
         let start = ContinuousClock.now
         let work = Task { try await carryOut(act) }
         running = work
@@ -179,7 +181,7 @@ actor ReservationSession {
     private func carryOut(_ act: ReservationAct) async throws -> [ReservationAnswer] {
         switch act {
         case .drop:
-            guard let session = session as? ISCSISession else { throw ProbeProblem("The host's session is not dropped for a test.") }
+            guard let session = session as? ISCSISession else { throw ProbeProblem("A test cannot drop the storage session of the host.") }
             await session.drop()
             return places.map { _ in ReservationAnswer() }
         case .login:
@@ -194,8 +196,10 @@ actor ReservationSession {
                 let bytes = try await place.disk.read(byteOffset: place.scratch, count: count)
                 // What was there before them only its writer knows, who will restore it: to put these back would undo that.
                 guard !ScratchStamp.areMarked(bytes) else {
-                    let words =
-                        "The scratch area still holds what a node has written that hangs or was killed. It is restored when that node is back."
+                    let words = """
+                        The scratch area still contains test data from a node that hangs or was killed. The area is restored when that \
+                        node recovers.
+                        """
                     return places.map { _ in ReservationAnswer(.failed, words) }
                 }
                 trace.disks[index].borrowed = Data(bytes)
@@ -205,7 +209,7 @@ actor ReservationSession {
         default: break
         }
         if case .beat = act, trace.disks.contains(where: { $0.borrowed == nil }) {
-            throw ProbeProblem("What the scratch area holds was not read before.")
+            throw ProbeProblem("The content of the scratch area was not saved before the test.")
         }
         let actor = ReservationCommands(run: trace.run, seat: id, own: trace.key)
         return try await places.concurrentMap { await actor.answer(act, at: $0) }

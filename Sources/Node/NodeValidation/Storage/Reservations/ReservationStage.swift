@@ -172,8 +172,8 @@ struct ReservationStage: Sendable {
         return TestOutcome(
             disks.map { disk in
                 ValidationFinding.warning(
-                    .disk(disk), "These keys may be left on the disk: \(keys).",
-                    cure: "Start apusd on these nodes: it removes what it left as soon as it reaches the disk.")
+                    .disk(disk), "These keys may remain on the disk: \(keys).",
+                    cure: "Start apusd on these nodes. It removes its keys as soon as it can reach the disk.")
             })
     }
 
@@ -204,11 +204,13 @@ struct ReservationStage: Sendable {
     func act(
         _ act: ReservationAct, by party: ReservationParty, within limit: Duration = ProbePatience.answer
     ) async throws -> ReservationActQuestion.Evidence {
-        guard let seat = seats[party] else { throw ProbeFailure(node: party.node, reason: "It has no seat at the disks.") }
+        guard let seat = seats[party] else { throw ProbeFailure(node: party.node, reason: "The node has no test session for the disks.") }
         do {
             let evidence = try await context.ask(ReservationActQuestion(seat: seat, act: act), of: party.node, within: limit)
             guard evidence.answers.count == disks.count else {
-                throw ProbeFailure(node: party.node, reason: "It told of \(evidence.answers.count) disks in place of \(disks.count).")
+                throw ProbeFailure(
+                    node: party.node,
+                    reason: "The node returned results for \(counted(evidence.answers.count, "disk")) instead of \(disks.count).")
             }
             return evidence
         } catch {
@@ -228,7 +230,7 @@ struct ReservationStage: Sendable {
         _ act: ReservationAct, by party: ReservationParty, within limit: Duration = ProbePatience.answer
     ) async throws -> ReservationAnswer {
         guard let answer = try await self.act(act, by: party, within: limit).answers.first else {
-            throw ProbeFailure(node: party.node, reason: "It told nothing of the disk.")
+            throw ProbeFailure(node: party.node, reason: "The node returned no result for the disk.")
         }
         return answer
     }

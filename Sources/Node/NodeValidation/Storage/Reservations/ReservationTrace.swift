@@ -15,7 +15,7 @@ struct ReservationTrace: ProbeTrace {
         var borrowed: Data?
     }
     static let prefix = "keys"
-    static let remains = "keys that begin with 0x4156 on disks"
+    static let remains = "reservation keys that start with 0x4156 on disks"
     var seat: UUID
     var run: UUID
     var key: ReservationKey
@@ -63,7 +63,7 @@ struct ReservationTrace: ProbeTrace {
             try await place.reservations.unregister(key, until: place.deadline)
             guard try await place.look().keys.keys.contains(key) else { return }
         }
-        throw ProbeProblem("\(disk.id) keeps key \(key) although it was taken back.")
+        throw ProbeProblem("\(disk.id) still lists key \(key) after it was unregistered.")
     }
 
     /// Only blocks that still bear the mark of this run: whatever else is there now somebody else has written.

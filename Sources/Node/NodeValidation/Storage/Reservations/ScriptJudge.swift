@@ -37,7 +37,7 @@ enum ScriptJudge {
         _ entries: [ReservationEntry], _ index: Int, _ subject: FindingSubject, _ wording: Wording
     ) -> ValidationFinding {
         let deviations = entries.compactMap { entry -> String? in
-            guard entry.answers.indices.contains(index) else { return "\(entry.line.party.name) told nothing of this disk." }
+            guard entry.answers.indices.contains(index) else { return "\(entry.line.party.name) returned no result for this disk." }
             return entry.line.deviation(of: entry.answers[index])
         }
         var figures: [Figure] = []
@@ -63,8 +63,10 @@ enum ScriptJudge {
         let isTheDisk = Distribution(others).map { $0.median * 10 < slowest.milliseconds || $0.median > wording.tooSlow } ?? true
         return ValidationFinding(
             slowest.milliseconds > wording.tooSlow && isTheDisk ? .failure : .warning, subject,
-            reason: "It worked, but \(slowest.name.lowercased()) took \(node) \(Int(slowest.milliseconds)) ms. "
-                + "The cluster gives a command on the witness a second.",
-            cure: "Look at the load of the array and of the storage network, and at the array's log for that time.", figures: figures)
+            reason: """
+                The commands succeeded, but \(slowest.name.lowercased()) took \(Int(slowest.milliseconds)) ms on \(node). The cluster \
+                allows one second for a command on the witness.
+                """,
+            cure: "Check the load on the array and on the storage network, and check the log of the array for that time.", figures: figures)
     }
 }
