@@ -49,7 +49,7 @@ struct AdmissionTests {
         for forged in papers {
             let holder = try holder(forged)
             let refusal = try #require(admission.refusal(of: holder))
-            #expect(refusal.code == .forbidden && refusal.message.contains("does not name this certificate"), "\(refusal)")
+            #expect(refusal.code == .forbidden && refusal.message.contains("does not list this certificate"), "\(refusal)")
         }
     }
 

@@ -24,16 +24,16 @@ struct ConfigurationTests {
     @Test(
         "The line, the field, and what belongs there",
         arguments: [
-            ("apiPort: seven", "line 5: apiPort: \"seven\" is no whole number."),
-            ("apiPort: [7060]", "line 5: apiPort: a list is no single value."),
-            ("san: 10.72.0.1:3260", "line 5: san: \"10.72.0.1:3260\" is no group of fields, one per line and indented."),
+            ("apiPort: seven", "line 5: apiPort: \"seven\" is not a whole number."),
+            ("apiPort: [7060]", "line 5: apiPort: a list is not a single value."),
+            ("san: 10.72.0.1:3260", "line 5: san: \"10.72.0.1:3260\" is not a mapping. Write one indented field per line."),
             ("san:\n  portal: 10.72.0.1:3260", "line 5: san.target: is missing."),
-            ("directories:\n  state: {a: b}", "line 6: directories.state: a group of fields is no single value."),
+            ("directories:\n  state: {a: b}", "line 6: directories.state: a mapping is not a single value."),
             ("acceleration: fast", "line 5: acceleration: \"fast\" is not a valid acceleration; use kvm, tcg or auto."),
-            ("vhostNet: maybe", "line 5: vhostNet: \"maybe\" is no Boolean; use true or false."),
-            ("apiPort: 0", "line 5: apiPort: 0 is no TCP port; use 1 to 65535."),
-            ("nodes: n1", "line 5: nodes: \"n1\" is no list, one entry per line, each starting with a hyphen."),
-            ("nodes:\n  - n1", "line 6: nodes[0]: \"n1\" is no group of fields, one per line and indented."),
+            ("vhostNet: maybe", "line 5: vhostNet: \"maybe\" is not a Boolean. Use true or false."),
+            ("apiPort: 0", "line 5: apiPort: 0 is not a valid TCP port. Use 1 to 65535."),
+            ("nodes: n1", "line 5: nodes: \"n1\" is not a list. Write one entry per line, each starting with a hyphen."),
+            ("nodes:\n  - n1", "line 6: nodes[0]: \"n1\" is not a mapping. Write one indented field per line."),
             ("apiPort: \"7060", "is no valid YAML"),
         ])
     func mistakes(line: String, expected: String) throws {

@@ -14,7 +14,7 @@ struct EndingTests {
 
     @Test(
         "30 and 7 days before, and when it has ended",
-        arguments: [(31, nil), (29, "within 30 days"), (6, "within 7 days"), (-1, "has ended")])
+        arguments: [(31, nil), (29, "within 30 days"), (6, "within 7 days"), (-1, "expired on")])
     func horizons(days: Double, words: String?) {
         let notice = ending(inDays: days).notice(at: now)
         if let words {

@@ -20,7 +20,7 @@ struct ImageTests {
         #expect(throws: APIError.self) { try MachineImages.paths(request, on: Self.node) }
         request = CreateMachineRequest(definition: Self.definition(64), images: ["date": "/b"])
         let error = #expect(throws: APIError.self) { try MachineImages.paths(request, on: Self.node) }
-        #expect(error?.message == "web has no disk date for the image /b. It has: root")
+        #expect(error?.message == "web has no disk date for the image /b. Available disks: root")
     }
 
     @Test("An image that is too large by a sector is told exactly, with the size to write") func size() throws {
@@ -31,7 +31,7 @@ struct ImageTests {
         #expect(error.code == .invalid && error.node == Self.node)
         #expect(
             error.message.hasPrefix(
-                "The image for disk root of web holds 64 MiB and 512 bytes, and the disk has 64 MiB. Write size: 65 MiB, or more"),
+                "The image for disk root of web is 64 MiB and 512 bytes, but the disk is only 64 MiB. Set size: 65 MiB or more"),
             "\(error)")
     }
 
@@ -46,7 +46,7 @@ struct ImageTests {
         let original = OriginalDisk(byteCount: 64 << 20, checksum: "sha256:ab")
         try original.check(64 << 20, of: "/a", for: "root", on: Self.node)
         let error = #expect(throws: APIError.self) { try original.check(64 << 20 - 512, of: "/a", for: "root", on: Self.node) }
-        #expect(error?.message.contains("/a holds 63 MiB and 1048064 bytes, and disk root had 64 MiB") == true)
+        #expect(error?.message.contains("/a is 63 MiB and 1048064 bytes, but the original disk root was 64 MiB") == true)
         #expect(try original.fileChecksum(on: Self.node) != nil)
         #expect(throws: APIError.self) { try OriginalDisk(checksum: "crc32:ab").fileChecksum(on: Self.node) }
     }
@@ -71,7 +71,7 @@ struct MACConflictTests {
         #expect(macConflict(of: definition("db", "52:54:00:00:00:02"), among: [web]) == nil)
         let found = macConflict(of: definition("db", "52:54:00:00:00:02", "52:54:00:00:00:01"), among: [web])
         #expect(found?.other == web.name && found?.adapter == "lan1")
-        #expect("\(found.map(\.description) ?? "")".contains("web has the MAC address 52:54:00:00:00:01"))
+        #expect("\(found.map(\.description) ?? "")".contains("web already has the MAC address 52:54:00:00:00:01"))
         // With itself there is none.
         #expect(macConflict(of: web.definition, among: [web]) == nil)
 

@@ -15,14 +15,14 @@ struct FixedNodes: NodePart, EndpointCaller, ClusterOperations {
     private var refusal: APIError {
         error(
             .refused,
-            "The nodes of \(node) are listed in its node.yaml. To form a cluster with a replicated configuration, leave out cluster: and nodes:, "
-                + "give its addresses:, and restart apusd.")
+            "\(node) has a fixed list of nodes in its node.yaml. To create a cluster with a replicated configuration, remove "
+                + "cluster: and nodes:, set addresses:, and restart apusd.")
     }
 
     func membership() async throws(APIError) -> Membership {
         Membership(
             node: node, state: .fixed, cluster: configuration.cluster, clusterID: nil,
-            note: "The nodes are listed in node.yaml; there is no replicated configuration.")
+            note: "The nodes are listed in node.yaml. There is no replicated configuration.")
     }
     func call<Body, Reply>(_: Endpoint<Body, Reply>, _: [String], body: Body?) throws(APIError) -> Reply { throw refusal }
     func follow<Value>(_: Endpoint<NoContent, Value>, _: String) throws(APIError) -> AsyncThrowingStream<Value, any Error> { throw refusal }
@@ -34,7 +34,7 @@ struct DiskOwnership: MachineRegistry {
     let storage: StorageAccess
 
     func read(_ machine: VirtualMachine) async throws -> OwnershipRecord {
-        guard machine.isIncomplete != true else { throw APIError(.refused, "\(machine.name) is being made or deleted.", node: node) }
+        guard machine.isIncomplete != true else { throw APIError(.refused, "\(machine.name) is being created or deleted.", node: node) }
         return try await storage.readOwnership(machine.ownershipSlot, of: machine.definition.id)
     }
     func readToLeave(_ machine: VirtualMachine) async throws -> OwnershipRecord { try await read(machine) }
@@ -55,7 +55,7 @@ struct DiskOwnership: MachineRegistry {
         guard let record = try await storage.findOwnership(machine.ownershipSlot, of: machine.definition.id), record.owner != node else {
             return
         }
-        throw APIError(.refused, "\(record.owner) owns \(machine.name); delete it there.", node: node)
+        throw APIError(.refused, "\(record.owner) owns \(machine.name). Delete the VM on that node.", node: node)
     }
 }
 
@@ -68,7 +68,8 @@ extension DiskOwnership {
     func order(_ command: ClusterCommand) async -> OrderOutcome { .notTaken("\(node) has a fixed list of nodes.") }
     func settle(_ command: ClusterCommand, requestedBy: String?, isDone: @Sendable (ClusterState) -> Bool) async throws {
         throw APIError(
-            .refused, "That needs a cluster with a replicated configuration; \(node) has a fixed list of nodes in its node.yaml.",
+            .refused,
+            "This operation requires a cluster with a replicated configuration. " + "\(node) has a fixed list of nodes in its node.yaml.",
             node: node)
     }
     func takeIntoUse(_ disk: SharedDiskStatus, requestedBy: String) async throws {}

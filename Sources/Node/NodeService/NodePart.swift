@@ -25,7 +25,7 @@ extension NodePart {
     /// Turns whatever a client threw into an error of ours, with what was being done.
     nonisolated func translate(_ cause: any Error, while doing: String) -> APIError {
         if let already = cause as? APIError { return already }
-        if cause is CancellationError { return error(.timeout, "\(doing): the request was cancelled.") }
-        return error(.failed, "\(doing) on \(node): \(cause)")
+        if cause is CancellationError { return error(.timeout, "\(doing): the request was canceled.") }
+        return error(.failed, "\(doing) failed on \(node): \(cause)")
     }
 }

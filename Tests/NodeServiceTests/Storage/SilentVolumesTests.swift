@@ -19,7 +19,7 @@ struct SilentVolumesTests {
             return volumes.news(status, problem: problem, of: node, in: state, at: start + .seconds(seconds))?.sentence
         }
         #expect(news(4_000) == nil && news(9_000, open: 0) == nil)
-        #expect(news(5_000, after: 5)?.contains("does not reach the volume csv1") == true)
+        #expect(news(5_000, after: 5)?.contains("cannot access the volume csv1") == true)
         #expect(news(9_000, after: 9) == nil)
         #expect(news(nil, open: 0, after: 10, problem: "No route.") == nil)
         #expect(news(nil, after: 12)?.hasSuffix("again, after 12 s.") == true)

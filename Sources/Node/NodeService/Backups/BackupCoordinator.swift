@@ -54,7 +54,7 @@ actor BackupCoordinator: MachinePart {
         let outcome = await context.engine.order(.changeBackups(change: change), requestedBy: nil)
         if case .applied = outcome { return true }
         // What is not certain is seen in the configuration at the next look.
-        logger.info("backups are not changed in the configuration", metadata: ["reason": "\(outcome)"])
+        logger.info("failed to update the backup state in the configuration", metadata: ["reason": "\(outcome)"])
         return false
     }
 
@@ -76,7 +76,7 @@ actor BackupCoordinator: MachinePart {
             }
             let count = (failures[turn]?.count ?? 0) + 1
             logger.warning(
-                "a machine is not backed up yet", metadata: ["vm": "\(turn.machine)", "plan": "\(turn.plan)", "reason": "\(error.message)"])
+                "failed to back up a VM", metadata: ["vm": "\(turn.machine)", "plan": "\(turn.plan)", "reason": "\(error.message)"])
             if count >= Self.mostTries { return await giveUp(turn, because: error.message) }
             failures[turn] = (count, .now + Self.rest)
         }
@@ -95,12 +95,12 @@ actor BackupCoordinator: MachinePart {
             // A restore skips truncated snapshots, so the verification does too.
             guard let backup = try await firstComplete(of: candidates.reversed().map { FoundBackup(repository: repository, backup: $0) })
             else {
-                throw APIError(.notFound, "\(repository.location) has no backup of it.")
+                throw APIError(.notFound, "\(repository.location) has no backup of this VM.")
             }
             _ = try await machines.verifier.verify(backup, VerifyBackupRequest(machine: turn.machine))
         } catch {
             guard !Task.isCancelled, (error as? APIError)?.code != .busy else { return }
-            await order(.recordVerification(plan: turn.plan, machine: turn.machine, problem: "It could not be tried. \(error)"))
+            await order(.recordVerification(plan: turn.plan, machine: turn.machine, problem: "The verification could not run. \(error)"))
         }
     }
 
@@ -144,7 +144,7 @@ actor BackupCoordinator: MachinePart {
         else { return }
         // An expired backup can be the last intact one.
         guard state.backups?.repositories?[location]?.check?.hasPassed != false else {
-            throw APIError(.failed, "Nothing is pruned until the repository passes its check.", node: node)
+            throw APIError(.failed, "Pruning is suspended until the repository passes its check.", node: node)
         }
         guard let clock = record.plan.clock else {
             throw APIError(.failed, "\(node) does not know the time zone \(record.plan.timeZone).", node: node)

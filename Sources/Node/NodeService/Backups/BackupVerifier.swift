@@ -27,7 +27,7 @@ actor BackupVerifier: MachinePart {
     ///
     /// - Throws: When it could not be tried; ``APIError/Code/busy`` while another one is.
     func verify(_ found: FoundBackup, _ request: VerifyBackupRequest) async throws(APIError) -> BackupVerification {
-        if let inHand { throw error(.busy, "\(node) verifies a backup of \(inHand) now. Try again when that is done, or at another node.") }
+        if let inHand { throw error(.busy, "\(node) is already verifying a backup of \(inHand). Try again later, or use another node.") }
         inHand = request.machine
         defer { inHand = nil }
         let (repository, backup) = (found.repository, found.backup)
@@ -52,7 +52,7 @@ actor BackupVerifier: MachinePart {
             try await MachineProcess.adopt(folder: folder)?.kill()
             await MachineProcess.endCompanions(in: folder)
             try folder.remove()
-        } catch { logger.error("the guest of a verification is not cleared away", metadata: ["error": "\(error)"]) }
+        } catch { logger.error("failed to clean up a verification VM", metadata: ["error": "\(error)"]) }
     }
 
     private func boot(
@@ -136,17 +136,18 @@ actor BackupVerifier: MachinePart {
         repeat {
             if let port = try await network.knock(at: doors, monitor) { return ("port \(port)", nil) }
             if request.port == nil, try await monitor.isAgentThere, await GuestAgent.answers(at: folder.agentSocket, within: .seconds(2)) {
-                return ("its agent", nil)
+                return ("the guest agent", nil)
             }
             let status = try await monitor.execute(.queryStatus).status
-            guard status == .running else { return (nil, "Its guest stopped before it answered (\(status.name)).") }
+            guard status == .running else { return (nil, "The guest stopped before it responded (\(status.name)).") }
         } while ContinuousClock.now < end
         let ports = doors.keys.sorted().map(String.init).joined(separator: ", ")
-        let asked = (request.port == nil ? "Neither its agent nor one of the ports \(ports) answered" : "Port \(ports) did not answer")
+        let asked =
+            (request.port == nil ? "Neither the guest agent nor any of the ports \(ports) responded" : "Port \(ports) did not respond")
         return (
             nil,
-            "\(asked) within \(seconds) s. Look at its screen: apus backup verify \(request.machine) --last --screen screen.png. A guest with a fixed "
-                + "address needs qemu-guest-agent, or that address in its definition."
+            "\(asked) within \(seconds) s. Check the screenshot: apus backup verify \(request.machine) --last --screen "
+                + "screen.png. A guest with a static IP address needs qemu-guest-agent, or that address in its VM definition."
         )
     }
 }

@@ -14,7 +14,9 @@ actor FileRestorer: MachinePart {
     init(tools: MachineTools) { self.tools = tools }
 
     func restore(_ found: FoundBackup, _ request: RestoreFilesRequest) async throws(APIError) -> RestoredFiles {
-        guard !isBusy else { throw error(.busy, "\(node) copies other files out of a backup now. Try again when that is done.") }
+        guard !isBusy else {
+            throw error(.busy, "\(node) is already restoring files from a backup. Try again when that restore has finished.")
+        }
         isBusy = true
         defer { isBusy = false }
         // Only so that the helper gets a user of its own, as a machine does. No machine is called so.
@@ -41,7 +43,7 @@ actor FileRestorer: MachinePart {
                 try claim.remove()
             }
             try outcome.get()
-        } catch { throw translate(error, while: "Copying files out of the backup of \(request.machine)") }
+        } catch { throw translate(error, while: "Restoring files from the backup of \(request.machine)") }
         return RestoredFiles(backup: found.kept, node: node, folder: target)
     }
 
@@ -56,7 +58,7 @@ actor FileRestorer: MachinePart {
         try own.forEach(remove)
         if let stranger = try files.contentsOfDirectory(atPath: target).min() {
             throw APIError(
-                .invalid, "\(target) has other files, for instance \(stranger). Name a folder that is empty, or is not there yet.")
+                .invalid, "\(target) is not empty: it contains \(stranger). Specify an empty or new directory.")
         }
         for folder in own {
             try files.createDirectory(atPath: folder, withIntermediateDirectories: false, attributes: [.posixPermissions: 0o700])

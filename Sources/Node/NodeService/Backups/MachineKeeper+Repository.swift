@@ -51,7 +51,7 @@ extension MachineKeeper {
         for _ in 0..<10 {
             switch await registry.order(command) {
             case .applied: return
-            case .rejected(let reason): return log("a backup is not noted in the configuration", APIError(.refused, reason))
+            case .rejected(let reason): return log("failed to record a backup in the configuration", APIError(.refused, reason))
             case .notTaken, .unknown: await pause(for: .seconds(3))
             }
         }
@@ -59,7 +59,7 @@ extension MachineKeeper {
 
     private func add(to repository: ResticRepository, by plan: BackupPlanName, _ progress: DiskProgress) async throws(APIError) -> Made {
         try await withTurn(for: .copy) { () async throws(APIError) in
-            guard !isMigrating else { throw error(.refused, "\(name) is being migrated. Back it up when that is done.") }
+            guard !isMigrating else { throw error(.refused, "\(name) is being migrated. Back it up after the migration.") }
             copies.progress = progress
             defer { copies.progress = nil }
             let machine = local?.machine ?? stored.machine
@@ -86,12 +86,13 @@ extension MachineKeeper {
                         disks, after: last, bitmap: notes.next, definition: text, variables: variables, of: definition, asOf: date,
                         by: plan, at: place
                     ) { progress.advance(to: $0) }
-                    logger.info("backed up", metadata: ["vm": "\(definition.name)", "plan": "\(plan)", "read": "\(count >> 20) MiB"])
+                    logger.info(
+                        "backup completed", metadata: ["vm": "\(definition.name)", "plan": "\(plan)", "read": "\(count >> 20) MiB"])
                     return Made(date: date, unfrozen: unfrozen)
                 }
                 guard let local, !definition.disks.isEmpty else { return try await showing(machine, at: place) { try await add($0, nil) } }
                 let made = try await yielding { () async throws in try await showing(local, notes, add) }
-                guard let made else { throw error(.refused, "\(name) was ended while it was copied.") }
+                guard let made else { throw error(.refused, "\(name) was powered off while its disks were being copied.") }
                 return made
             } catch { throw translate(error, while: "Backing up \(name)") }
         }

@@ -27,15 +27,18 @@ extension MachineKeeper {
     /// Why nothing else can be done to its disks; nil when they are whole.
     var restoringRefusal: String? {
         guard stored.machine.origin != nil else { return nil }
-        let cure = local == nil ? "They do while it runs: apus vm start \(name)" : "See how far that is with: apus vm show \(name)"
-        return "\(name) is not moved, changed or copied before its disks have all of the backup that it was started from. \(cure)"
+        let cure =
+            local == nil
+            ? "The restore continues only while the VM is running. Start it with: apus vm start \(name)"
+            : "Check the progress with: apus vm show \(name)"
+        return "\(name) cannot be migrated, changed or copied until its disks are fully restored from the backup. \(cure)"
     }
 
     var restoringNote: String? {
         guard stored.machine.origin != nil else { return nil }
-        guard local != nil else { return "The rest of its disks comes from the backup when it runs." }
+        guard local != nil else { return "The disk restore continues when the VM starts." }
         let restoring = copies.restoring
-        return "Its disks come from the backup: \(Int((restoring.fraction ?? 0) * 100)) %." + (restoring.problem.map { " \($0)" } ?? "")
+        return "Restoring disks from the backup: \(Int((restoring.fraction ?? 0) * 100))%." + (restoring.problem.map { " \($0)" } ?? "")
     }
 
     /// Before its QEMU is started.
@@ -65,7 +68,7 @@ extension MachineKeeper {
             do {
                 let repository = try await repository(at: origin.repository)
                 guard let backup = try await repository.backups().first(where: { $0.id == origin.id }) else {
-                    throw error(.notFound, "\(origin.repository) does not have the backup \(origin.id.prefix(8)) any more.")
+                    throw error(.notFound, "\(origin.repository) no longer contains the backup \(origin.id.prefix(8)).")
                 }
                 try await repository.reading(backup, at: restoringPlace(of: definition.id)) { open in
                     try await ImageSocket.serve(open.disks(of: definition), at: self.socketPrefix("\(definition.id)"), for: user.userID) {
@@ -93,7 +96,8 @@ extension MachineKeeper {
         let problem = "\(error)"
         if copies.restoring.problem == nil, local != nil {
             tell(
-                name, "The disks of \(name) get no more of their backup now; its guest waits when it needs some of that. \(problem)",
+                name,
+                "The disk restore of \(name) has stalled. The guest waits whenever it needs data that is not restored yet. \(problem)",
                 .warning)
         }
         (copies.restoring.problem, copies.restoring.nextTry) = (problem, .now + .seconds(5))
@@ -152,7 +156,9 @@ extension LocalMachine {
             }
             left = (left ?? 0) + thin.disk.byteCount - min(job?.current ?? 0, thin.disk.byteCount)
         }
-        if hasFailed { throw APIError(.failed, "The backup could not be read, or the volume not written. That is tried again.") }
+        if hasFailed {
+            throw APIError(.failed, "Failed to read the backup or to write to the volume. The restore is retried automatically.")
+        }
         return left.map { 1 - Double($0) / Double(thinDisks.reduce(0) { $0 + $1.disk.byteCount }) }
     }
 }

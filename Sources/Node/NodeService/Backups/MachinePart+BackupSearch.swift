@@ -42,7 +42,7 @@ extension MachinePart {
         let ids = state.machineIDs(named: name).union(id.map { [$0] } ?? [])
         let own = all.filter { $0.backup.machine == name || ids.contains($0.backup.machineID) }
         if own.isEmpty, let problem = problems.first { throw problem }
-        for problem in problems { tell(name, "The list of backups of \(name) may lack newer ones. \(problem.message)", .warning) }
+        for problem in problems { tell(name, "Newer backups of \(name) may be missing from the list. \(problem.message)", .warning) }
         var truncated: Set<String> = []
         for same in Dictionary(grouping: own, by: \.repository.location).values {
             truncated.formUnion(await truncatedBackups(among: same.map(\.backup), in: same[0].repository))
@@ -54,7 +54,7 @@ extension MachinePart {
     nonisolated func backup(_ selection: BackupSelection, in state: ClusterState) async throws(APIError) -> FoundBackup {
         let name = selection.machine
         if let id = selection.id, id.count < 8 || !id.allSatisfy(\.isHexDigit) {
-            throw error(.invalid, "\"\(id)\" is not a backup ID. Give at least 8 hexadecimal digits. See: apus backup list \(name)")
+            throw error(.invalid, "\"\(id)\" is not a backup ID. Specify at least 8 hexadecimal digits. See: apus backup list \(name)")
         }
         let found = try await backups(named: name, or: selection.machineID, in: state).filter { one in
             one.backup.date <= selection.at ?? .distantFuture && one.backup.id.hasPrefix(selection.id?.lowercased() ?? "")
@@ -70,7 +70,8 @@ extension MachinePart {
         let own = found.filter { machine == nil || $0.backup.machineID == machine }
         guard let chosen = try await firstComplete(of: own) else {
             let which =
-                (selection.id.map { " with the ID \($0)" } ?? "") + (selection.at.map { " of \($0.formatted(.iso8601)) or before" } ?? "")
+                (selection.id.map { " with the ID \($0)" } ?? "")
+                + (selection.at.map { " from \($0.formatted(.iso8601)) or earlier" } ?? "")
             throw error(.notFound, "There is no backup of \(name)\(which). See: apus backup list \(name)")
         }
         guard !chosen.isDamaged || selection.id != nil else {
@@ -82,8 +83,8 @@ extension MachinePart {
         if selection.id == nil, chosen.backup.cluster ?? cluster != cluster, let ours = own.first(where: { $0.backup.cluster == cluster }) {
             throw error(
                 .refused,
-                "Another cluster made the newest backup, \(chosen.kept.summary). The newest backup of this cluster is "
-                    + "\(ours.kept.summary). Select one with --id.")
+                "Another cluster created the newest backup, \(chosen.kept.summary). "
+                    + "The newest backup of this cluster is \(ours.kept.summary). Select one with --id.")
         }
         return chosen
     }

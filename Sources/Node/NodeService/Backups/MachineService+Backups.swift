@@ -69,7 +69,7 @@ extension MachinePart {
         let login = login ?? state?.backups?.logins?[location]
         guard login != nil || RepositoryLocation(location).kind != .s3 else {
             throw error(
-                .invalid, "An S3 repository needs a login. Give the access key with --user and the secret key with --password-file.")
+                .invalid, "An S3 repository needs a login. Specify the access key with --user and the secret key with --password-file.")
         }
         let ssh = "/etc/apus/ssh_config"
         return ResticRepository(

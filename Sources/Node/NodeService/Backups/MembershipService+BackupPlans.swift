@@ -60,7 +60,7 @@ extension MembershipService: BackupPlanOperations {
         if plan.timeZone.isEmpty { plan.timeZone = TimeZone.current.identifier }
         if let mistake = plan.mistake { throw error(.invalid, mistake) }
         guard plan.clock != nil else {
-            throw error(.invalid, "\"\(plan.timeZone)\" is no time zone; they have names such as Europe/Berlin.")
+            throw error(.invalid, "\"\(plan.timeZone)\" is not a valid time zone. Use a name such as Europe/Berlin.")
         }
         guard plan.isAppendOnly != true || RepositoryLocation(plan.repository).kind != .directory else {
             throw error(.invalid, "Only a repository on a server can be append-only.")
@@ -68,7 +68,7 @@ extension MembershipService: BackupPlanOperations {
         let former = state.backups?.plans[plan.name]
         // A plan keeps the name of a deleted VM, which can be restored.
         if let unknown = plan.machines?.filter({ state.machines[$0] == nil && former?.plan.machines?.contains($0) != true }).min() {
-            throw error(.notFound, "There is no virtual machine \(unknown). See: apus vm list")
+            throw error(.notFound, "There is no VM \(unknown). See: apus vm list")
         }
         let change = BackupChange.setPlan(plan: plan, adoptedOwners: request.adopts == true ? [] : nil)
         if let obstacle = state.obstacle(to: .changeBackups(change: change)) { throw error(.refused, obstacle) }
@@ -92,7 +92,8 @@ extension MembershipService: BackupPlanOperations {
 
     public func backupKey() async throws(APIError) -> BackupKey {
         guard let backups = try await memberView().state.backups else {
-            throw error(.notFound, "There is none before the first backup plan. Make one: apus backup add --help")
+            throw error(
+                .notFound, "The cluster has no backup key yet. The key is created with the first backup plan. See: apus backup add --help")
         }
         var reply = BackupKey(key: backups.key)
         reply.repositories = backups.repositories.map { $0.compactMapValues(\.key) }.flatMap { $0.isEmpty ? nil : $0 }
@@ -119,8 +120,9 @@ extension MembershipService: BackupPlanOperations {
         if state.machines[name] != nil {
             throw error(
                 .refused,
-                "There is a virtual machine \(name). Have the backup beside it: apus backup restore \(request.machine) --as \(name)-old. Or delete it "
-                    + "first; `apus vm restore \(name) --as NEW-NAME` can undelete it later.")
+                "A VM named \(name) already exists. Restore the backup under another name: apus backup restore "
+                    + "\(request.machine) --as \(name)-old. Or delete the VM first. "
+                    + "You can undelete it later with `apus vm restore \(name) --as NEW-NAME`.")
         }
         let found = try await backup(of: request.machine, at: request.at, id: request.id)
         guard request.start == true else {
@@ -133,14 +135,14 @@ extension MembershipService: BackupPlanOperations {
     }
 
     public func restoreFiles(_ request: RestoreFilesRequest) async throws(APIError) -> RestoredFiles {
-        guard request.folder.hasPrefix("/") else { throw error(.invalid, "Name the folder for the files by its full path.") }
+        guard request.folder.hasPrefix("/") else { throw error(.invalid, "Specify the destination directory as an absolute path.") }
         guard !request.paths.isEmpty, request.paths.allSatisfy(GuestFiles.isPath) else {
-            throw error(.invalid, "Name the files by their full paths in the guest, as /etc/nginx or C:\\Users.")
+            throw error(.invalid, "Specify the files as absolute paths in the guest, such as /etc/nginx or C:\\Users.")
         }
         let names = request.paths.map { $0.split { "/\\".contains($0) }.last }
         guard Set(names).count == names.count else {
             throw error(
-                .invalid, "Two of the paths end in the same name, under which each would lie in \(request.folder). Give an order for each.")
+                .invalid, "Two of the paths have the same file name and would collide in \(request.folder). Restore them separately.")
         }
         return try await machines.fileRestorer.restore(backup(of: request.machine, at: request.at, id: request.id), request)
     }
@@ -161,10 +163,10 @@ extension MembershipService: BackupPlanOperations {
                 }
             }
             guard let last = all.max(by: { $0.document.date < $1.document.date }) else {
-                throw error(.notFound, "No backup of \(machine) was started yet. Do it now: apus backup verify \(machine)")
+                throw error(.notFound, "No backup of \(machine) has been verified yet. Verify one with: apus backup verify \(machine)")
             }
             return try APICoding.decoder.decode(BackupVerification.self, from: await last.repository.read(last.document))
-        } catch { throw translate(error, while: "Reading what came of starting a backup of \(machine)") }
+        } catch { throw translate(error, while: "Reading the backup verification result of \(machine)") }
     }
 }
 

@@ -72,7 +72,7 @@ extension MembershipService: RepositoryOperations {
         let (location, state) = (access.location, try await openState())
         if let mistake = RepositoryLocation(location).mistake { throw error(.invalid, mistake) }
         guard access.login == nil || [.rest, .s3].contains(RepositoryLocation(location).kind) else {
-            throw error(.invalid, "A login is for a REST or S3 server. SFTP uses the SSH keys of the nodes.")
+            throw error(.invalid, "A login applies only to a REST or S3 server. SFTP uses the SSH keys of the nodes.")
         }
         let hasRecords = state.hasLevel(ClusterState.repositoryLevel)
         if !hasRecords, let key = access.key, let own = state.backups?.key, key != own {

@@ -27,7 +27,8 @@ struct SpareRoom: ImageBytes {
         guard Self.hasRoom(folder) else {
             throw ImageProblem(
                 folder,
-                "has no room left for what the guest has written over since the backup began. Make room there, or back up when it writes less."
+                "has no free space for the blocks that the guest has overwritten since the backup started. "
+                    + "Free up space there, or back up when the guest writes less."
             )
         }
         try await file.write(bytes, at: offset)

@@ -9,7 +9,7 @@ struct ConfigurationMistake: CustomStringConvertible {
     init(_ error: any Error, in text: String) {
         switch error {
         case DecodingError.typeMismatch(let type, let context):
-            description = Self.placed(context.codingPath, in: text) { node in "\(Self.shown(node)) is no \(Self.noun(type))." }
+            description = Self.placed(context.codingPath, in: text) { node in "\(Self.shown(node)) is not a \(Self.noun(type))." }
         case DecodingError.keyNotFound(let key, let context):
             description = Self.placed(context.codingPath + [key], in: text) { _ in "is missing." }
         case DecodingError.valueNotFound(_, let context):
@@ -21,7 +21,7 @@ struct ConfigurationMistake: CustomStringConvertible {
             } else {
                 description = Self.placed(context.codingPath, in: text) { _ in context.debugDescription }
             }
-        default: description = "It does not describe a node: \(error)"
+        default: description = "The file is not a valid node configuration: \(error)"
         }
     }
 
@@ -61,18 +61,18 @@ struct ConfigurationMistake: CustomStringConvertible {
     private static func shown(_ node: Node?) -> String {
         switch node {
         case .scalar(let scalar): quoted(scalar.string)
-        case .mapping: "a group of fields"
+        case .mapping: "a mapping"
         case .sequence: "a list"
-        case .alias, nil: "what stands there"
+        case .alias, nil: "the value"
         }
     }
 
     private static func noun(_ type: Any.Type) -> String {
         switch type {
         case is any BinaryInteger.Type: "whole number"
-        case is Bool.Type: "Boolean; use true or false"
-        case is Node.Mapping.Type: "group of fields, one per line and indented"
-        case is Node.Sequence.Type: "list, one entry per line, each starting with a hyphen"
+        case is Bool.Type: "Boolean. Use true or false"
+        case is Node.Mapping.Type: "mapping. Write one indented field per line"
+        case is Node.Sequence.Type: "list. Write one entry per line, each starting with a hyphen"
         default: "single value"
         }
     }

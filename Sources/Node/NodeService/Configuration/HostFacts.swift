@@ -29,7 +29,7 @@ package enum HostFacts {
             for line in text.split(separator: "\n") where line.hasPrefix(key + ":") {
                 if let value = line.split(separator: " ").dropFirst().first.flatMap({ UInt64($0) }) { return value * 1_024 }
             }
-            throw CocoaError(.fileReadCorruptFile, userInfo: [NSDebugDescriptionErrorKey: "/proc/meminfo has no line \(key)"])
+            throw CocoaError(.fileReadCorruptFile, userInfo: [NSDebugDescriptionErrorKey: "/proc/meminfo has no \(key) line"])
         }
         return (try bytes("MemTotal"), try bytes("MemAvailable"))
     }

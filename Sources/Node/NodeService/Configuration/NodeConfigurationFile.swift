@@ -26,7 +26,7 @@ public enum NodeConfigurationFile {
 
     static func text(at path: String) throws(NodeConfigurationError) -> String {
         guard let data = FileManager.default.contents(atPath: path) else {
-            throw NodeConfigurationError(file: path, problem: "The file cannot be read. Create it, or name another one with --config.")
+            throw NodeConfigurationError(file: path, problem: "The file cannot be read. Create it, or specify another file with --config.")
         }
         do { return try TextFile.text(of: data) } catch { throw NodeConfigurationError(file: path, problem: "\(error)") }
     }
@@ -64,14 +64,17 @@ public enum NodeConfigurationFile {
     static func problem(of settings: NodeSettings) -> String? {
         let addresses = [settings.addresses.cluster, settings.addresses.cluster2, settings.addresses.migration].compactMap(\.self)
         for address in addresses where !isIPAddress(address) {
-            return "addresses: \"\(address)\" is no IP address; write it as 10.71.0.1 or fd00::1. Names need a name server at boot."
+            return "addresses: \"\(address)\" is not an IP address. Use the form 10.71.0.1 or fd00::1. "
+                + "Host names are not supported because they require DNS at boot."
         }
         if let watchdog = settings.watchdog {
             let limits = WatchdogSettings.seconds
             if !limits.contains(watchdog.seconds) {
-                return "watchdog: seconds: \(watchdog.seconds) is not possible; use \(limits.lowerBound) to \(limits.upperBound)."
+                return "watchdog: seconds: \(watchdog.seconds) is out of range. Use \(limits.lowerBound) to \(limits.upperBound)."
             }
-            if !watchdog.device.hasPrefix("/") { return "watchdog: device: \"\(watchdog.device)\" is no path; write it as /dev/watchdog." }
+            if !watchdog.device.hasPrefix("/") {
+                return "watchdog: device: \"\(watchdog.device)\" is not an absolute path. Use the form /dev/watchdog."
+            }
         }
         if let problem = problem(of: settings.console) { return problem }
         let own = NodeAddress(name: settings.node, cluster: settings.addresses.cluster, migration: settings.addresses.migration)
@@ -80,15 +83,17 @@ public enum NodeConfigurationFile {
 
     private static func problem(of console: ConsoleSettings) -> String? {
         if !(0...65_535).contains(console.port) {
-            return "console: port: \(console.port) is no TCP port; use 1 to 65535, or 0 for no console."
+            return "console: port: \(console.port) is not a valid TCP port. Use 1 to 65535, or 0 to disable the web console."
         }
         if let address = console.address, !isIPAddress(address) {
-            return "console: address: \"\(address)\" is no IP address; leave it out for every address of the host."
+            return "console: address: \"\(address)\" is not an IP address. Omit it to listen on all addresses of the host."
         }
         if let url = console.urls?.values.sorted().first(where: { $0.wholeMatch(of: /https:\/\/[A-Za-z0-9.:\[\]-]+\/?/) == nil }) {
             return "console: urls: \"\(url)\" is not a valid console URL. Use the form https://HOST:PORT/."
         }
-        if (console.certificate == nil) != (console.key == nil) { return "console: certificate: and key: go together; both are PEM files." }
+        if (console.certificate == nil) != (console.key == nil) {
+            return "console: certificate: and key: must be set together. Both are PEM files."
+        }
         return nil
     }
 
@@ -99,14 +104,16 @@ public enum NodeConfigurationFile {
 
     static func problem(of configuration: NodeConfiguration) -> String? {
         let names = configuration.nodes.map(\.name)
-        if !names.contains(configuration.node) { return "nodes: does not list \(configuration.node), the node itself." }
+        if !names.contains(configuration.node) { return "nodes: must include this node, \(configuration.node)." }
         if Set(names).count != names.count { return "nodes: a name is listed twice." }
-        if !(1...65_535).contains(configuration.apiPort) { return "apiPort: \(configuration.apiPort) is no TCP port; use 1 to 65535." }
+        if !(1...65_535).contains(configuration.apiPort) {
+            return "apiPort: \(configuration.apiPort) is not a valid TCP port. Use 1 to 65535."
+        }
         if configuration.outgoingMigrations < 1 || configuration.incomingMigrations < 1 {
             return "outgoingMigrations and incomingMigrations: must be at least 1."
         }
         // sun_path holds 108 bytes (unix(7)); machine folders add up to 90.
-        if configuration.directories.runtime.utf8.count > 40 { return "directories.runtime: keep it within 40 characters." }
+        if configuration.directories.runtime.utf8.count > 40 { return "directories.runtime: must be at most 40 characters long." }
         return nil
     }
 }

@@ -24,7 +24,7 @@ extension FailoverCoordinator {
             // In this order: a machine that leaves between the two answers must not seem to stay.
             underWay = try await Self.underWay(from: there)
             known = try await there.ownMachines()
-        } catch { return logger.info("a node that is drained does not answer", metadata: ["node": "\(node.name)", "reason": "\(error)"]) }
+        } catch { return logger.info("a draining node does not respond", metadata: ["node": "\(node.name)", "reason": "\(error)"]) }
         let running = known.filter { $0.runs(on: node) }
         guard !running.isEmpty else {
             // What arrives yet is sent on when it is there.
@@ -39,14 +39,15 @@ extension FailoverCoordinator {
             departures[machine.name, default: Departure()].since = since
             guard ContinuousClock.now - since > .seconds(60) else { continue }
             await noteStay(
-                machine.name, of: node.id, state, because: "Its guest does not shut down. End it with: apus vm stop \(machine.name) --force"
+                machine.name, of: node.id, state,
+                because: "The guest has not shut down. Power it off with: apus vm stop \(machine.name) --force"
             )
         }
         let leaving = staying.filter { $0.policy?.departure != .stop }
         let placement = place(leaving, on: await facts(state), beside: state.machines.values)
         for (machine, policy) in leaving.map({ ($0.name, $0.policy) }).sorted(by: { $0.0 < $1.0 }) {
             guard let destination = placement.nodes[machine].flatMap({ state.nodes[$0]?.name }) else {
-                await noteStay(machine, of: node.id, state, because: placement.left[machine] ?? "There is no node for it.")
+                await noteStay(machine, of: node.id, state, because: placement.left[machine] ?? "No other node can run the VM.")
                 continue
             }
             // A guest that changes memory faster than the link carries does not get through live.
@@ -69,7 +70,7 @@ extension FailoverCoordinator {
     func noteStay(_ machine: VMName, of node: NodeID, _ state: ClusterState, because reason: String) async {
         guard departures[machine, default: Departure()].problem != reason else { return }
         departures[machine, default: Departure()].problem = reason
-        await note("\(machine) cannot leave \(state.name(of: node)) yet.", of: node, because: reason)
+        await note("\(machine) cannot be migrated off \(state.name(of: node)) yet.", of: node, because: reason)
     }
 
     /// How a machine is getting away from a node that is drained, or cannot serve it.

@@ -34,7 +34,7 @@ extension FailoverCoordinator {
                 let problem = await send(machine, to: home.name, state), returnProblems[machine.name] != problem
             else { continue }
             returnProblems[machine.name] = problem
-            await note("\(machine.name) cannot return to \(home.name) yet.", of: home.id, because: problem)
+            await note("\(machine.name) cannot fail back to \(home.name) yet.", of: home.id, because: problem)
         }
     }
 
@@ -46,10 +46,10 @@ extension FailoverCoordinator {
             guard try await !Self.underWay(from: owner).contains(machine.name) else { return nil }
             _ = try await owner.startMigration(
                 MigrationOrder(vm: machine.name, from: state.nodes[machine.owner]?.name, destination: destination, kind: .live))
-            logger.notice("a machine goes back", metadata: ["vm": "\(machine.name)", "node": "\(destination)"])
+            logger.notice("failing back a VM", metadata: ["vm": "\(machine.name)", "node": "\(destination)"])
             return nil
         } catch {
-            logger.info("a machine cannot go back yet", metadata: ["vm": "\(machine.name)", "reason": "\(error)"])
+            logger.info("cannot fail back a VM yet", metadata: ["vm": "\(machine.name)", "reason": "\(error)"])
             return error.message
         }
     }

@@ -57,7 +57,7 @@ extension FailoverCoordinator {
             let proof = [reason.explanation, try await prove(node, state)].compactMap(\.self).joined(separator: " ")
             let command = ClusterCommand.nodeDown(node: node, presence: .fenced, reason: proof, loss: state.nodes[node]?.lossIndex)
             let outcome = await context.engine.order(command, requestedBy: nil)
-            logger.notice("a lost node was fenced", metadata: ["node": "\(name)", "how": "\(proof)", "entry": "\(outcome)"])
+            logger.notice("fenced a failed node", metadata: ["node": "\(name)", "how": "\(proof)", "entry": "\(outcome)"])
             turns.put(())
         } catch {
             let since = fences[node]?.problem?.since ?? began
@@ -67,10 +67,10 @@ extension FailoverCoordinator {
             // A watchdog's time starts only after the other levels have been tried.
             let telling = Self.telling + (state.nodes[node]?.untilReset ?? .zero)
             guard fences[node]?.isTold == false, ContinuousClock.now - since >= telling, await isLost(node) else { return }
-            logger.error("a lost node cannot be fenced", metadata: ["node": "\(name)", "reason": "\(error)"])
+            logger.error("cannot fence a failed node", metadata: ["node": "\(name)", "reason": "\(error)"])
             let sentence =
-                "The machines of \(name) are not started elsewhere: it is not proven that \(name) cannot write any more. "
-                + "See troubleshooting.md: A machine does not fail over. If it is certain that \(name) is off, say so with: "
+                "The VMs of \(name) cannot fail over because \(name) is not fenced and may still write to the volumes. See "
+                + "troubleshooting.md: A machine does not fail over. If you are sure that \(name) is powered off, confirm it with: "
                 + "apus node confirm-off \(name)"
             // Otherwise it is told with the next try.
             fences[node]?.isTold = await note(sentence, of: node, because: "\(error)", .error)
@@ -93,7 +93,7 @@ extension FailoverCoordinator {
                     case .watchdog:
                         state.nodes[node]?.resetByWatchdog(
                             after: try await timeWithoutWatchdogLease(of: node, absence: absence(of: node, state), state))
-                            ?? .failed("It is no member any more.")
+                            ?? .failed("The node is no longer a cluster member.")
                     }
             } catch { outcome = .failed("\(error)") }
             attempt.note(outcome, of: level)
@@ -118,7 +118,7 @@ extension FailoverCoordinator {
         let end = ContinuousClock.now + Self.escalating
         while true {
             do {
-                guard let state = await context.stateToLead() else { throw FenceFailure("Another node leads.") }
+                guard let state = await context.stateToLead() else { throw FenceFailure("Another node is now the leader.") }
                 return try await removeRegistration(of: node, from: nil, state)
             } catch {
                 guard !isFinal, ContinuousClock.now < end, await pause(for: .milliseconds(500)) else { throw error }
@@ -149,9 +149,9 @@ extension FailoverCoordinator {
         if let fence = fences[node], ContinuousClock.now < fence.nextOrder { throw FenceFailure(fence.deviceProblem) }
         // Right before: one that has come back meanwhile is not switched off.
         guard let victim = await context.stateToLead()?.nodes[node], victim.presence == .lost, let device = victim.fenceDevice else {
-            throw FenceFailure("It is not lost any more, or another node leads.")
+            throw FenceFailure("The node is no longer marked as failed, or another node is now the leader.")
         }
-        logger.notice("a lost node is being switched off", metadata: ["node": "\(victim.name)", "agent": "\(device.agent)"])
+        logger.notice("powering off a failed node", metadata: ["node": "\(victim.name)", "agent": "\(device.agent)"])
         let failure = await withTaskGroup(of: String?.self) { group in
             group.addTask {
                 do { try await FenceAgent(device.agent).switchOff(at: device) } catch { return "\(error)" }
@@ -160,14 +160,14 @@ extension FailoverCoordinator {
             // Agents may wait before they act. One that is not to act any more is killed.
             group.addTask {
                 while await self.isLost(node), await pause(for: .milliseconds(200)) {}
-                return "It came back, or another node leads now."
+                return "The node rejoined the cluster, or another node is now the leader."
             }
             let first = await group.next() ?? nil
             group.cancelAll()
             return first
         }
-        guard let failure else { return "\(device.agent) on \(self.node) switched it off, and its fence device says that it is off." }
-        let advice = "\(failure) Look at its fence device with: apus node fencing \(victim.name) --test"
+        guard let failure else { return "\(device.agent) on \(self.node) powered off the node, and the fence device confirmed it." }
+        let advice = "\(failure) Test the fence device with: apus node fencing \(victim.name) --test"
         fences[node]?.deviceProblem = advice
         fences[node]?.nextOrder = .now + Self.untilNextOrder
         throw FenceFailure(advice)

@@ -31,13 +31,13 @@ extension FailoverCoordinator {
         // What its old session may still send must not land after its machines have gone.
         do { _ = try await removeRegistration(of: node, from: disks, state) } catch {
             return logger.warning(
-                "machines of a node without its disks cannot be moved yet", metadata: ["node": "\(name)", "reason": "\(error)"])
+                "cannot migrate VMs off a node without storage access yet", metadata: ["node": "\(name)", "reason": "\(error)"])
         }
         let able = facts.filter { id, facts in
             id != node && disks.isSubset(of: facts.disks) && state.nodes[id]?.takesMachines == true
         }
         // Its guest stands still anyway.
-        await send(machines, from: node, to: able, .quick, state) { "\(name) does not reach the disk any more, and \($0) does." }
+        await send(machines, from: node, to: able, .quick, state) { "\(name) lost access to the shared disk, and \($0) still has access." }
     }
 
     /// Moves machines away from a node that is up and cannot serve them.
@@ -53,13 +53,13 @@ extension FailoverCoordinator {
         let placement = place(leaving, on: able, beside: state.machines.values)
         for machine in leaving.map(\.name).sorted() {
             guard let destination = placement.nodes[machine].flatMap({ state.nodes[$0]?.name }) else {
-                await noteStay(machine, of: node, state, because: placement.left[machine] ?? "There is no node for it.")
+                await noteStay(machine, of: node, state, because: placement.left[machine] ?? "No other node can run the VM.")
                 continue
             }
             do throws(APIError) {
                 _ = try await owner.startMigration(
                     MigrationOrder(vm: machine, from: state.nodes[node]?.name, destination: destination, kind: kind))
-                await note("\(machine) is moved away from \(name) with its memory.", of: node, because: reason(destination))
+                await note("\(machine) is being migrated off \(name) with its memory state.", of: node, because: reason(destination))
             } catch { await noteStay(machine, of: node, state, because: error.message) }
         }
     }

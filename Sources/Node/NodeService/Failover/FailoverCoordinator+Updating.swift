@@ -30,21 +30,25 @@ extension FailoverCoordinator {
             case .order(let action):
                 if action == .install {
                     let what = progress?.outlook.map { "Debian \($0.to)" } ?? "new packages"
-                    await note("\(node.name) gets \(what).", of: node.id, because: progress?.outlook?.remarks ?? "", .information)
+                    await note("Installing \(what) on \(node.name).", of: node.id, because: progress?.outlook?.remarks ?? "", .information)
                 }
-                if action == .restart { await note("\(node.name) restarts for its new kernel.", of: node.id, because: "", .information) }
+                if action == .restart {
+                    await note("Rebooting \(node.name) to load the new kernel.", of: node.id, because: "", .information)
+                }
                 try await host?.work(HostWork(update: update.id, action: action, packages: update.packages, release: update.release))
             case .drain:
-                _ = await context.engine.order(.pauseNode(node: node.id, drain: true, reason: "Its host is updated."), requestedBy: nil)
+                _ = await context.engine.order(
+                    .pauseNode(node: node.id, drain: true, reason: "The host is being updated."), requestedBy: nil)
             case .finish: _ = await context.engine.order(.nodeUpdated(node: node.id), requestedBy: nil)
-            case .wait(let what, _): if isLate { throw APIError(.timeout, "In \(minutes) minutes it did not happen that \(what).") }
+            case .wait(let what, _):
+                if isLate { throw APIError(.timeout, "Timed out after \(minutes) minutes while waiting until \(what).") }
             case .stop(let reason): throw APIError(.failed, reason)
             }
         } catch {
             // What became of the order is seen at the next look.
             if !isLate, let error = error as? APIError, [.unreachable, .timeout].contains(error.code) { return }
             let reason = "\(error)"
-            logger.error("a host cannot be updated", metadata: ["node": "\(node.name)", "reason": "\(reason)"])
+            logger.error("failed to update a host", metadata: ["node": "\(node.name)", "reason": "\(reason)"])
             _ = await context.engine.order(.endUpdate(problem: reason), requestedBy: nil)
         }
     }
@@ -57,9 +61,11 @@ extension FailoverCoordinator {
 
     /// What keeps a node from being as good as before it was updated; nil for nothing.
     private func trouble(with node: ClusterNode, _ state: ClusterState) async -> String? {
-        guard let facts = await facts(state, ofPaused: true)[node.id] else { return "\(node.name) answers" }
-        guard facts.isCompared != false else { return "\(node.name) has compared its machines with the configuration" }
-        if let missing = state.volumes.keys.filter({ !facts.disks.contains($0) }).min() { return "\(node.name) sees the disk \(missing)" }
+        guard let facts = await facts(state, ofPaused: true)[node.id] else { return "\(node.name) responds" }
+        guard facts.isCompared != false else { return "\(node.name) has reconciled its VMs with the cluster configuration" }
+        if let missing = state.volumes.keys.filter({ !facts.disks.contains($0) }).min() {
+            return "\(node.name) can access the disk \(missing)"
+        }
         return facts.unlinkedBridges?.first.map { "the bridge \($0) of \(node.name) has a link" }
     }
 }

@@ -16,7 +16,7 @@ extension FailoverCoordinator {
                     $0.key != node && $0.value.hasNetwork(for: machine) && state.nodes[$0.key]?.takesMachines == true
                 }
                 await send([machine], from: node, to: able, .live, state) {
-                    "A bridge of \(here.node) has lost its link to the network, and that of \($0) has one."
+                    "A bridge on \(here.node) lost its network link, and the bridge on \($0) still has a link."
                 }
             }
         }

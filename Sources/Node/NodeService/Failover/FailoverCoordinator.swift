@@ -129,16 +129,16 @@ actor FailoverCoordinator: MachinePart {
     private func leaveOff(_ machine: VMName, because reason: String, _ state: ClusterState) async {
         guard let owner = state.machines[machine]?.owner else { return }
         _ = await context.engine.order(.stopMachine(machine: machine), requestedBy: nil)
-        await note("\(machine) stays off.", of: owner, because: reason)
+        await note("\(machine) remains stopped.", of: owner, because: reason)
     }
 
     /// Once for each reason.
     private func tellStranded(_ left: [VMName: String], _ state: ClusterState) async {
         for (name, reason) in left.sorted(by: { $0.key < $1.key }) where stranded[name] != reason {
             stranded[name] = reason
-            logger.error("no node can take a machine", metadata: ["vm": "\(name)", "reason": "\(reason)"])
+            logger.error("no node can run a VM", metadata: ["vm": "\(name)", "reason": "\(reason)"])
             guard let owner = state.machines[name]?.owner else { continue }
-            await note("\(name) is not started elsewhere: no node can take it.", of: owner, because: reason, .error)
+            await note("\(name) cannot fail over: no node can run it.", of: owner, because: reason, .error)
         }
         stranded = stranded.filter { left[$0.key] != nil }
     }
@@ -147,7 +147,7 @@ actor FailoverCoordinator: MachinePart {
         // What is not certain is seen in the configuration at the next turn.
         let outcome = await context.engine.order(.changeOwner(change: change), requestedBy: nil)
         if case .applied = outcome { return }
-        logger.warning("a machine has no new owner yet", metadata: ["vm": "\(change.machine)", "reason": "\(outcome)"])
+        logger.warning("failed to reassign a VM", metadata: ["vm": "\(change.machine)", "reason": "\(outcome)"])
         turns.put(())
     }
 
@@ -177,6 +177,6 @@ actor FailoverCoordinator: MachinePart {
             for (volume, problem) in problems.sorted(by: { $0.key < $1.key }) {
                 logger.info("a volume is not reserved yet", metadata: ["volume": "\(volume)", "reason": "\(problem)"])
             }
-        } catch { logger.warning("the volumes' reservations cannot be looked at", metadata: ["reason": "\(error)"]) }
+        } catch { logger.warning("failed to check the persistent reservations of the volumes", metadata: ["reason": "\(error)"]) }
     }
 }

@@ -51,19 +51,19 @@ struct WatchdogProcess: Sendable {
         folder.clear()
         try DetachedProgram.start(
             DetachedProgram.path(besideThisOne: "apus-watchdog"), arguments, log: folder.log, record: folder.processRecord)
-        logger.notice("the watchdog is being armed", metadata: ["log": "\(folder.log)"])
+        logger.notice("arming the watchdog", metadata: ["log": "\(folder.log)"])
     }
 
     /// Only when the others do not count on it, or nothing runs here that could write.
     func disarm() async {
         guard process != nil else { return }
-        do { try folder.orderDisarming() } catch { return logger.error("the watchdog stays armed", metadata: ["reason": "\(error)"]) }
+        do { try folder.orderDisarming() } catch { return logger.error("failed to disarm the watchdog", metadata: ["reason": "\(error)"]) }
         let end = ContinuousClock.now + .seconds(5)
         while process != nil, ContinuousClock.now < end, await pause(for: .milliseconds(50)) {}
         if process == nil {
             logger.notice("the watchdog is disarmed")
         } else {
-            logger.error("the watchdog stays armed: its process does not end", metadata: ["log": "\(folder.log)"])
+            logger.error("failed to disarm the watchdog: its process did not exit", metadata: ["log": "\(folder.log)"])
         }
     }
 }
@@ -88,7 +88,9 @@ extension MembershipService {
         if own.watchdogSeconds != seconds {
             let outcome = await context.engine.order(.setWatchdog(node: own.id, seconds: seconds), requestedBy: nil)
             guard case .applied = outcome else { return }
-            logger.notice("the others know of the watchdog", metadata: ["seconds": "\(seconds.map(String.init) ?? "disarmed")"])
+            logger.notice(
+                "recorded the watchdog state in the cluster configuration",
+                metadata: ["seconds": "\(seconds.map(String.init) ?? "disarmed")"])
         }
         if isMistaken { await watchdog.disarm() }
     }
@@ -99,6 +101,6 @@ extension MembershipService {
         guard !running.isEmpty else { return await watchdog.disarm() }
         // The others may start them elsewhere when they have waited for the watchdog.
         let names = running.map(\.rawValue).joined(separator: ", ")
-        logger.warning("the watchdog stays armed: machines run here without quorum", metadata: ["machines": "\(names)"])
+        logger.warning("the watchdog remains armed: VMs are running on this node without quorum", metadata: ["machines": "\(names)"])
     }
 }

@@ -33,11 +33,11 @@ struct HostPackages: HostOperations {
             let now = Stored(in: folder)
         {
             host.phase = now == before ? .failed : now.phase
-            if now == before { host.problem = "It was broken off on \(node)." }
+            if now == before { host.problem = "The update was interrupted on \(node)." }
         }
         if host.phase == .due, let outlook = text("outlook") {
             host.outlook = UpgradeOutlook(reading: outlook)
-            if host.outlook == nil { (host.phase, host.problem) = (.failed, "\(folder)/outlook on \(node) is not understood.") }
+            if host.outlook == nil { (host.phase, host.problem) = (.failed, "Cannot parse \(folder)/outlook on \(node).") }
         }
         if host.phase == .installed {
             let before = text("failed-services")?.split(separator: "\n").map(String.init) ?? []
@@ -59,7 +59,8 @@ struct HostPackages: HostOperations {
 
     func work(_ order: HostWork) async throws(APIError) {
         guard FileManager.default.isExecutableFile(atPath: Self.program) else {
-            throw APIError(.refused, "\(node) was not installed from packages: it has no \(Self.program). Update it by hand.", node: node)
+            throw APIError(
+                .refused, "\(node) was not installed from packages: \(Self.program) is missing. Update the host manually.", node: node)
         }
         let words: [String]
         switch order.action {
@@ -109,7 +110,9 @@ struct HostPackages: HostOperations {
     }
 
     /// systemd gives no answer while it replaces itself, as it does in many an update. That says nothing about its units.
-    private func silence(_ words: String) -> APIError { APIError(.unreachable, "systemd on \(node) does not answer: \(words)", node: node) }
+    private func silence(_ words: String) -> APIError {
+        APIError(.unreachable, "systemd on \(node) does not respond: \(words)", node: node)
+    }
 
     /// The names of units that have failed, and were not started since.
     private func failedServices() async throws(APIError) -> [String] {
@@ -145,7 +148,7 @@ struct HostPackages: HostOperations {
         let lines = (text("log") ?? "").split(separator: "\n").map(String.init)
         let errors = lines.filter { $0.hasPrefix("E: ") || $0.hasPrefix("dpkg: error") }
         let words = (errors.isEmpty ? Array(lines.suffix(3)) : errors).joined(separator: " ")
-        return "Packages cannot be installed on \(node): \(words.isEmpty ? "see \(folder)/log there." : words)"
+        return "Packages cannot be installed on \(node): \(words.isEmpty ? "see \(folder)/log on that host." : words)"
     }
 
     /// proc(5).

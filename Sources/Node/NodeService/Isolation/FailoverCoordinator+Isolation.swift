@@ -65,11 +65,11 @@ extension LostNodeAssessment.FenceReason {
     var explanation: String? {
         switch self {
         case .noHeartbeat, .heartbeatStopped: nil
-        case .heartbeatUnreadable: "The leader could not read its storage heartbeat."
-        case .requested: "An administrator requested it."
-        case .limitReached: "It reached the isolation limit."
-        case .noRunningVMs: "It was isolated, and none of its VMs was running."
-        case .networkLost: "It was isolated, and its VMs had lost their network."
+        case .heartbeatUnreadable: "The leader could not read the storage heartbeat of the node."
+        case .requested: "An administrator requested fencing."
+        case .limitReached: "The node reached the isolation limit."
+        case .noRunningVMs: "The node was isolated, and none of its VMs was running."
+        case .networkLost: "The node was isolated, and its VMs had lost their network."
         }
     }
 }

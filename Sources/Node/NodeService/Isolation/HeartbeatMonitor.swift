@@ -89,7 +89,7 @@ actor HeartbeatMonitor {
 
     private func sectors(on id: DiskID, timeout: Duration) async throws -> HeartbeatSectors {
         guard let cluster = context.member?.clusterID, let disk = await storage.connectedDisk(id) else {
-            throw NoWayToVolumes("This node does not reach the disk \(id).")
+            throw NoWayToVolumes("This node cannot access the disk \(id).")
         }
         return HeartbeatSectors(on: disk, cluster: cluster, timeout: timeout)
     }

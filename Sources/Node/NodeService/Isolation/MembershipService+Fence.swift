@@ -14,8 +14,9 @@ extension MembershipService {
         case .lost: break
         case .up:
             throw error(
-                .refused, "\(target) is up, so it is not fenced. To move its VMs without a reboot, run: apus node pause \(target) --drain")
-        case .stopped, .fenced: throw error(.refused, "\(target) is \(node.presence.rawValue) already, and cannot write to the volumes.")
+                .refused,
+                "\(target) is up and cannot be fenced. To migrate its VMs without a reboot, run: apus node pause \(target) --drain")
+        case .stopped, .fenced: throw error(.refused, "\(target) is already \(node.presence.rawValue) and cannot write to the volumes.")
         }
         let request = ClusterCommand.requestFence(node: node.id)
         if let obstacle = try await memberView().state.obstacle(to: request) { throw error(.refused, obstacle) }

@@ -39,16 +39,16 @@ extension MachineService: PeerOperations {
     }
 
     public func fence(_ order: FenceOrder) async throws(APIError) -> FenceReply {
-        guard let volumes = follower.volumes else { throw error(.refused, "\(node) belongs to no cluster.") }
+        guard let volumes = follower.volumes else { throw error(.refused, "\(node) is not a member of a cluster.") }
         do { return FenceReply(proof: try await volumes.fence(order)) } catch {
-            throw translate(error, while: "Taking a node's right to write")
+            throw translate(error, while: "Fencing a node")
         }
     }
 
     // MARK: Machines that come
 
     public func checkIncoming(_ offer: IncomingOffer) async throws(APIError) -> IncomingCheck {
-        do throws(APIError) { try await requireQuorum(to: "receive a machine") } catch {
+        do throws(APIError) { try await requireQuorum(to: "receive a VM") } catch {
             guard error.code == .refused else { throw error }
             return IncomingCheck(refusals: [error.message])
         }
@@ -57,23 +57,26 @@ extension MachineService: PeerOperations {
     }
 
     public func prepareIncoming(_ offer: IncomingOffer) async throws(APIError) -> IncomingReady {
-        try await requireQuorum(to: "receive a machine")
+        try await requireQuorum(to: "receive a VM")
         let name = offer.machine.name
         guard !earlyDiscards.contains(offer.migration) else {
-            throw error(.refused, "\(offer.source) has given this migration of \(name) up already.")
+            throw error(.refused, "\(offer.source) has already aborted this migration of \(name).")
         }
         if let ready = try await roster.arrival(offer.migration)?.listen() { return ready }
         // Those that have arrived stay in the list for a moment, for late frames. One more may be prepared: its source begins with it while the last
         // one switches over.
         let receiving = await roster.askAll { await $0.stored.incoming != nil }.values.count { $0 }
         guard receiving <= configuration.incomingMigrations else {
-            throw error(.busy, "\(node) receives \(receiving) machines already, as many as it may at a time; try again when one is done.")
+            throw error(
+                .busy,
+                "\(node) has reached its limit of concurrent incoming migrations (\(receiving)). "
+                    + "Try again when a migration has finished.")
         }
         try await awaitDeparture(of: name)
         // The owner begins anew, so what it sent before is worth nothing; that it did not say so was the network's fault.
         if let stale = await roster[name]?.stored.incoming, stale.source == offer.source, stale.migration != offer.migration {
-            logger.notice("incoming machine gives way to a new migration", metadata: ["vm": "\(name)"])
-            try await discardIncoming(stale.migration, reason: "\(offer.source) begins anew.")
+            logger.notice("discarding a stale incoming VM for a new migration", metadata: ["vm": "\(name)"])
+            try await discardIncoming(stale.migration, reason: "\(offer.source) started a new migration.")
         }
         let (reasons, record) = try await objections(to: offer)
         guard reasons.isEmpty, let layout = offer.hardware else { throw error(.refused, reasons.joined(separator: "\n")) }
@@ -120,24 +123,25 @@ extension MachineService: PeerOperations {
 
     public func resumeIncoming(_ request: ResumeRequest) async throws(APIError) -> ResumeReply {
         guard let keeper = roster.arrival(request.migration) else {
-            throw error(.refused, "\(node) knows nothing of migration \(request.migration).")
+            throw error(.refused, "\(node) has no record of migration \(request.migration).")
         }
         return try await keeper.resume(request)
     }
 
     public func deliverFrames(_ request: FrameDelivery) async throws(APIError) -> FrameReply {
         guard let keeper = roster.arrival(request.migration) else {
-            throw error(.notFound, "\(node) knows nothing of migration \(request.migration).")
+            throw error(.notFound, "\(node) has no record of migration \(request.migration).")
         }
         return try await keeper.deliver(request)
     }
 
     public func incomingState(_ migration: UUID) async throws(APIError) -> IncomingState {
-        try await roster.arrival(migration)?.state(of: migration) ?? IncomingState(phase: .unknown, note: "\(node) knows nothing of it.")
+        try await roster.arrival(migration)?.state(of: migration)
+            ?? IncomingState(phase: .unknown, note: "\(node) has no record of the migration.")
     }
 
     public func recoverIncoming(_ migration: UUID) async throws(APIError) -> IncomingReady {
-        guard let keeper = roster.arrival(migration) else { throw error(.notFound, "\(node) knows nothing of migration \(migration).") }
+        guard let keeper = roster.arrival(migration) else { throw error(.notFound, "\(node) has no record of migration \(migration).") }
         return try await keeper.recover(migration)
     }
 

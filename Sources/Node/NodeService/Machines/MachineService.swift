@@ -50,7 +50,7 @@ package struct MachineService: MachinePart {
         let (stored, unreadable) = try tools.store.load()
         for file in unreadable {
             logger.error(
-                "a machine cannot be read and is ignored; its disk is untouched",
+                "ignoring a VM whose state file cannot be read (its disks are unchanged)",
                 metadata: ["file": "\(file.file)", "reason": "\(file.reason)"])
         }
         for machine in stored {
@@ -88,7 +88,7 @@ package struct MachineService: MachinePart {
 
     /// The keeper of a machine that is this node's, as far as is known.
     func keeper(of name: VMName) throws(APIError) -> MachineKeeper {
-        guard let keeper = roster[name] else { throw error(.notFound, "There is no virtual machine \(name) on \(node) any more.") }
+        guard let keeper = roster[name] else { throw error(.notFound, "VM \(name) is no longer on \(node).") }
         return keeper
     }
 
@@ -101,15 +101,15 @@ package struct MachineService: MachinePart {
         let found = try await machine(name)
         guard let owner = found.owner else {
             if isOurs { return nil }
-            throw error(.unreachable, "It is not known which node owns \(name): \(found.note ?? "the shared disk cannot be read.")")
+            throw error(.unreachable, "Cannot determine the owner of \(name): \(found.note ?? "the shared disk cannot be read.")")
         }
         if owner == node { return nil }
         guard let client = peers.client(of: owner) else {
-            throw error(.refused, "\(owner) owns \(name), and is not among the nodes this one is configured with.")
+            throw error(.refused, "\(owner) owns \(name), but is not in the node list of this node.")
         }
         // A process is known only to an owner that answers.
         guard found.state != .unknown || found.processID != nil else {
-            throw error(.unreachable, "\(owner) owns \(name) and does not answer. Check the node and the cluster network.")
+            throw error(.unreachable, "\(owner) owns \(name) and does not respond. Check the node and the cluster network.")
         }
         return client
     }
@@ -124,11 +124,11 @@ extension MachineService: OperatorOperations {
     public func machine(_ name: VMName) async throws(APIError) -> VMStatus {
         if let keeper = roster[name], await keeper.isOwned { return await keeper.status.with(registry.state?.machines[name]) }
         if let found = await machineStatuses().first(where: { $0.machine.name == name }) { return found }
-        throw error(.notFound, "There is no virtual machine \(name). See: apus vm list")
+        throw error(.notFound, "There is no VM \(name). See: apus vm list")
     }
 
     public func createMachine(_ request: CreateMachineRequest) async throws(APIError) -> VMStatus {
-        try await requireQuorum(to: "create a machine")
+        try await requireQuorum(to: "create a VM")
         // Only its owner can keep the other machine as it is meanwhile.
         if let source = request.copyOf, let owner = try await remoteOwner(of: source) { return try await owner.createMachine(request) }
         _ = try await maker.create(request)
@@ -136,7 +136,7 @@ extension MachineService: OperatorOperations {
     }
 
     public func deleteMachine(_ name: VMName) async throws(APIError) {
-        try await requireQuorum(to: "delete a machine")
+        try await requireQuorum(to: "delete a VM")
         // Nobody wants it any more.
         if await maker.cancel(name), roster[name] == nil { return }
         if let owner = try await remoteOwner(of: name) { return try await owner.deleteMachine(name) }
@@ -144,7 +144,7 @@ extension MachineService: OperatorOperations {
     }
 
     public func startMachine(_ name: VMName) async throws(APIError) -> VMStatus {
-        try await requireQuorum(to: "start a machine")
+        try await requireQuorum(to: "start a VM")
         if let owner = try await remoteOwner(of: name) { return try await owner.startMachine(name) }
         if try await keeper(of: name).start() { return try await machine(name) }
         // Until it runs on the node that may run it, or for half a minute.
@@ -163,7 +163,7 @@ extension MachineService: OperatorOperations {
     }
 
     public func changeMachine(_ name: VMName, _ request: ChangeMachineRequest) async throws(APIError) -> VMStatus {
-        try await requireQuorum(to: "change a machine")
+        try await requireQuorum(to: "change a VM")
         if let owner = try await remoteOwner(of: name) { return try await owner.changeMachine(name, request) }
         try await keeper(of: name).change(request)
         return try await machine(request.definition.name)
@@ -177,7 +177,7 @@ extension MachineService: OperatorOperations {
     }
 
     public func backUpMachine(_ name: VMName, _ request: BackupRequest) async throws(APIError) -> MachineBackup {
-        guard request.folder.hasPrefix("/") else { throw error(.invalid, "Name the folder by its full path.") }
+        guard request.folder.hasPrefix("/") else { throw error(.invalid, "Specify the directory as an absolute path.") }
         if let owner = try await remoteOwner(of: name) { return try await owner.backUpMachine(name, request) }
         return try await keeper(of: name).backUp(request)
     }
@@ -205,7 +205,7 @@ extension MachineService: OperatorOperations {
     }
 
     public func revertMachine(_ name: VMName, to snapshot: SnapshotName) async throws(APIError) -> VMStatus {
-        try await requireQuorum(to: "revert a machine")
+        try await requireQuorum(to: "revert a VM")
         if let owner = try await remoteOwner(of: name) { return try await owner.revertMachine(name, to: snapshot) }
         try await keeper(of: name).revert(to: snapshot)
         return try await machine(name)
@@ -214,19 +214,19 @@ extension MachineService: OperatorOperations {
     // MARK: Moving
 
     public func planMigration(_ order: MigrationOrder) async throws(APIError) -> MigrationPlan {
-        try await requireQuorum(to: "move a machine")
+        try await requireQuorum(to: "migrate a VM")
         if let owner = try await remoteOwner(of: order.vm) { return try await owner.planMigration(order) }
         return try await keeper(of: order.vm).planMigration(order)
     }
 
     public func planMigrations(of name: VMName, _ request: PlanMigrationsRequest) async throws(APIError) -> [DestinationPlan] {
-        try await requireQuorum(to: "move a machine")
+        try await requireQuorum(to: "migrate a VM")
         if let owner = try await remoteOwner(of: name) { return try await owner.planMigrations(of: name, request) }
         return try await keeper(of: name).planMigrations(request.kind)
     }
 
     public func startMigration(_ order: MigrationOrder) async throws(APIError) -> MigrationStatus {
-        try await requireQuorum(to: "move a machine")
+        try await requireQuorum(to: "migrate a VM")
         if let owner = try await remoteOwner(of: order.vm) { return try await owner.startMigration(order) }
         return try await keeper(of: order.vm).migrate(order)
     }
@@ -248,7 +248,7 @@ extension MachineService: OperatorOperations {
         if let peer = theirs.first(where: { $0.value.contains { $0.id == id } })?.key, let client = peers.client(of: peer) {
             return try await client.followMigration(id)
         }
-        throw error(.notFound, "No node knows of a migration \(id). See: apus migration list")
+        throw error(.notFound, "No node has a record of migration \(id). See: apus migration list")
     }
 
     public func migrations() async throws(APIError) -> [MigrationStatus] {
@@ -269,10 +269,10 @@ extension MachineService: OperatorOperations {
     }
 
     public func restoreMachine(_ id: UUID, _ request: RestoreMachineRequest) async throws(APIError) -> VMStatus {
-        try await requireQuorum(to: "restore a machine")
+        try await requireQuorum(to: "restore a VM")
         guard let state = await registry.state, let own = registry.nodeID,
             let deleted = state.deletedMachines?.first(where: { $0.machine.definition.id == id })
-        else { throw error(.notFound, "That machine cannot be had back. See: apus vm list --deleted") }
+        else { throw error(.notFound, "This VM cannot be undeleted. See: apus vm list --deleted") }
         let name = request.name ?? deleted.machine.name
         let definition = deleted.machine.definition
         let others = state.machines.values.map(\.machine)
@@ -305,7 +305,7 @@ extension MachineService: OperatorOperations {
         if name != definition.name {
             do { _ = try await sharedRoom.change(.tidy(machine: name)) } catch {
                 // The extents are renamed when the volume's table is next written.
-                logger.info("the extents keep their names for now", metadata: ["vm": "\(name)", "reason": "\(error)"])
+                logger.info("failed to rename the extents, will retry later", metadata: ["vm": "\(name)", "reason": "\(error)"])
             }
         }
         await follower.takeUp(name)
@@ -317,12 +317,14 @@ extension MachineService: OperatorOperations {
     // MARK: Where machines run
 
     public func setPolicy(of name: VMName, _ policy: MachinePolicy) async throws(APIError) -> VMStatus {
-        try await requireQuorum(to: "change a machine")
+        try await requireQuorum(to: "change a VM")
         if let mistake = policy.mistake { throw error(.invalid, mistake) }
         guard let state = await registry.state else {
-            throw error(.refused, "With a fixed list of nodes the cluster starts no machines by itself, so there is nothing to set.")
+            throw error(
+                .refused, "High availability policies are not available with a fixed list of nodes, because VMs do not start automatically."
+            )
         }
-        guard let inLog = state.machines[name] else { throw error(.notFound, "There is no virtual machine \(name). See: apus vm list") }
+        guard let inLog = state.machines[name] else { throw error(.notFound, "There is no VM \(name). See: apus vm list") }
         // Nodes that were evicted since an older version wrote it; nobody has asked for them now.
         let former = Set((inLog.policy?.possibleOwners ?? []) + (inLog.policy?.preferredOwners ?? []))
         var policy = policy
@@ -341,7 +343,7 @@ extension MachineService: OperatorOperations {
 
     public func balance() async throws(APIError) -> [BalanceMove] {
         guard let state = await registry.state else {
-            throw error(.refused, "\(node) does not know the configuration of a cluster now, so there is nothing to balance.")
+            throw error(.refused, "Cannot balance VMs: the cluster configuration is not available on \(node).")
         }
         return ClusterRules.balance(state.machines.values, on: try await factsOfTakers(in: state))
     }
@@ -350,7 +352,7 @@ extension MachineService: OperatorOperations {
         _ kind: MachineChannelKind, of name: VMName, isPassedOn: Bool
     ) async throws(APIError) -> any MachineChannel {
         if let owner = try await remoteOwner(of: name) {
-            guard !isPassedOn else { throw error(.refused, "\(name) is just changing nodes. Try again in a moment.") }
+            guard !isPassedOn else { throw error(.refused, "\(name) is being transferred to another node. Try again in a moment.") }
             return try await owner.openChannel(kind, of: name, isPassedOn: true)
         }
         return try await keeper(of: name).openChannel(kind)

@@ -68,7 +68,7 @@ extension MachinePart {
             facts.networks = await tools.networks.reach()
             facts.certificateWarning = tools.certificateWarning.text.withLock { $0 }
             return facts
-        } catch { throw translate(error, while: "Reading the facts of \(node)") }
+        } catch { throw translate(error, while: "Reading the status of \(node)") }
     }
 
     nonisolated func nodeStatuses() async throws(APIError) -> [NodeStatus] {
@@ -81,7 +81,7 @@ extension MachinePart {
                 switch replies[address.name] {
                 case .success(let theirs): facts = theirs
                 case .failure(let error): (facts, problem) = (nil, error.message)
-                case nil: (facts, problem) = (nil, "It was not asked.")
+                case nil: (facts, problem) = (nil, "The node was not queried.")
                 }
             }
             var status = NodeStatus(
@@ -116,15 +116,15 @@ extension MachinePart {
         for inLog in state?.machines.values.filter({ byName[$0.name] == nil }) ?? [] {
             let owner = state?.nodes[inLog.owner]
             let absence = owner?.state == .isolated ? "is isolated. VMs keep running on an isolated node" : "is down"
-            let why = owner?.presence == .up ? "does not answer, or knows nothing of it" : absence
+            let why = owner?.presence == .up ? "does not respond or has no record of the VM" : absence
             byName[inLog.name] = VMStatus(
                 machine: inLog.machine, state: .unknown, owner: owner?.name, epoch: inLog.epoch,
-                note: "\(state?.name(of: inLog.owner) ?? "") owns it and \(why).\(inLog.problem.map { " \($0)" } ?? "")")
+                note: "\(state?.name(of: inLog.owner) ?? "") owns the VM and \(why).\(inLog.problem.map { " \($0)" } ?? "")")
         }
         for (name, keeper) in roster.all where byName[name] == nil {
             var status = await keeper.status
             status.state = .unknown
-            status.note = "\(status.owner.map { "\($0)" } ?? "Its owner") does not answer."
+            status.note = "\(status.owner.map { "\($0)" } ?? "The owner node") does not respond."
             byName[name] = status
         }
         return byName.values.map { $0.with(state?.machines[$0.machine.name]) }.sorted { $0.machine.name < $1.machine.name }

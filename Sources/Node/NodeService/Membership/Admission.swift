@@ -54,10 +54,11 @@ final class Admission: Sendable {
         }
         return APIError(
             .forbidden,
-            "The configuration of cluster \(list.cluster) does not name this certificate of \(holder.role.rawValue) \(holder.name)"
+            "The configuration of cluster \(list.cluster) does not list this certificate of \(holder.role.rawValue) " + "\(holder.name)"
                 + (list.isCurrent
-                    ? ". A member has its newest in \(identity), people use tokens (apus user token), and a node that was evicted is added again."
-                    : " as far as \(node) knows, which has no quorum. Give the order at \(node) itself."),
+                    ? ". On a cluster node, use the current certificate in \(identity). As a user, use an API token (apus user token). "
+                        + "If the node was evicted, add it again."
+                    : " in the copy on \(node), which has no quorum and may be out of date. Run the command on \(node) directly."),
             node: node)
     }
 
@@ -77,7 +78,7 @@ final class Admission: Sendable {
             refused[certificate.facts.serial] =
                 evicted.map {
                     "\($0.name) was evicted from cluster \(cluster) on \($0.evictedAt.date.formatted(.iso8601)). \($0.reason)"
-                } ?? "This certificate of \(certificate.subject) was revoked in cluster \(cluster). Use its newest one."
+                } ?? "This certificate of \(certificate.subject) was revoked in cluster \(cluster). Use the current certificate."
         }
         return refused
     }

@@ -68,8 +68,8 @@ public final class ClusterContext: Sendable {
         let node = settings.node
         throw APIError(
             .refused,
-            "\(node) belongs to no cluster. Form one with `apus cluster create NAME --nodes \(node),...`, or take it into one with "
-                + "`apus node add` there.", node: node)
+            "\(node) is not a member of a cluster. Create one with `apus cluster create NAME --nodes \(node),...`, or run "
+                + "`apus node add` on a node of an existing cluster.", node: node)
     }
 
     /// Begins to serve a node, and shows what it is.

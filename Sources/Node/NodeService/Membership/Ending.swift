@@ -17,9 +17,9 @@ struct Ending: Hashable, Sendable {
     func notice(at now: WallTime) -> String? {
         let left = at.date.timeIntervalSince(now.date) / 86_400
         let day = at.date.formatted(.iso8601.year().month().day())
-        if left <= 0 { return "\(what) has ended on \(day). \(cure)" }
+        if left <= 0 { return "\(what) expired on \(day). \(cure)" }
         guard let horizon = Self.horizons.first(where: { left <= Double($0) }) else { return nil }
-        return "\(what) ends within \(horizon) days, on \(day). \(cure)"
+        return "\(what) expires within \(horizon) days, on \(day). \(cure)"
     }
 }
 

@@ -88,7 +88,7 @@ final class EngineDelegate: MemberDelegate {
         let next = last &+ 1 == 0 ? 1 : last &+ 1
         do { try DurableFile.replace(file, with: Array("\(next)".utf8)) } catch {
             // A full disk. What was left under the same number is adopted all the same.
-            logger.warning("the number of this opening of the witness is not kept", metadata: ["reason": "\(error)"])
+            logger.warning("failed to save the sequence number of the witness session", metadata: ["reason": "\(error)"])
         }
         return next
     }

@@ -8,10 +8,11 @@ extension MembershipService: BackupOperations {
     public func backUpCluster() async throws(APIError) -> ClusterBackupFile {
         let view = try await memberView()
         guard view.standing.isCurrent, let backup = ClusterBackup(of: view.state) else {
-            throw error(.refused, "\(node) has no quorum now, so what it knows may be old. Ask another node. See: apus cluster status")
+            throw error(
+                .refused, "\(node) has no quorum, so its configuration may be out of date. Use another node. See: apus cluster status")
         }
         do { return try ClusterBackupFile(backup, madeAt: Date(), apusVersion: ApusVersion.current) } catch {
-            throw translate(error, while: "Making a backup of the cluster")
+            throw translate(error, while: "Backing up the cluster configuration")
         }
     }
 
@@ -21,7 +22,7 @@ extension MembershipService: BackupOperations {
         guard restoration.file.configuration.cluster.id != member.clusterID else {
             throw error(
                 .refused,
-                "The backup is of this very cluster. A machine that was deleted comes back with: apus vm restore")
+                "The backup belongs to this cluster. To undelete a VM, use: apus vm restore")
         }
         return try await begin(.restoreCluster, of: restoration.file.configuration.cluster.name.rawValue) { report in
             try await restoration.run(report)
@@ -36,8 +37,8 @@ extension MembershipService: BackupOperations {
             let nodes = file.configuration.nodes.map(\.name.rawValue).joined(separator: ", ")
             throw error(
                 .refused,
-                "The nodes of the cluster \(file.configuration.cluster.name) must be off for good, or erased: \(nodes). Nothing here can prove that, "
-                    + "so say it with --former-nodes-are-off.")
+                "The nodes of cluster \(file.configuration.cluster.name) must be permanently powered off or erased: \(nodes). "
+                    + "Apus cannot verify this. Confirm it with --former-nodes-are-off.")
         }
         return ClusterRestoration(
             file: file, startsMachines: request.start == true, machines: machines, port: configuration.apiPort, requester: requester)

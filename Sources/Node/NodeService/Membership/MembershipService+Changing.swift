@@ -11,7 +11,7 @@ extension MembershipService {
     public func addNode(_ request: AddNodeRequest) async throws(APIError) -> ClusterChange {
         let member = try requireMember()
         guard await context.engine.configuration() != nil else {
-            throw error(.refused, "\(node) does not know the configuration of cluster \(member.cluster) now. Ask another node.")
+            throw error(.refused, "The configuration of cluster \(member.cluster) is not available on \(node). Use another node.")
         }
         let operation = UUID()
         let addition = try NodeAddition(
@@ -46,14 +46,14 @@ extension MembershipService {
     public func evictNode(_ target: NodeName, _ request: ForceRequest) async throws(APIError) -> ClusterChange {
         let member = try requireMember()
         guard target != node else {
-            throw error(.refused, "A node does not evict itself. Ask another member: apus node evict \(node)")
+            throw error(.refused, "A node cannot evict itself. Run this command on another node: apus node evict \(node)")
         }
         guard let state = await context.engine.configuration() else {
-            throw error(.refused, "\(node) does not know the configuration of cluster \(member.cluster) now. Ask another node.")
+            throw error(.refused, "The configuration of cluster \(member.cluster) is not available on \(node). Use another node.")
         }
         guard await context.engine.state().phase == .open else {
             throw error(
-                .refused, "The cluster has no quorum here, so no node can be removed. Nothing was changed. See: apus cluster status")
+                .refused, "Cannot evict a node because this node has no quorum. Nothing was changed. See: apus cluster status")
         }
         guard let evicted = state.node(named: target) else {
             throw error(.notFound, "There is no node \(target) in the cluster. See: apus node list")
@@ -71,36 +71,36 @@ extension MembershipService {
                 if let client = self.peers.client(of: target, waiting: .seconds(5)) { _ = try await client.membership() }
                 try await self.operations(of: target).changeMembership(
                     MemberOrder(action: .leave, clusterID: member.clusterID, force: false))
-                await report("\(target): stopped, belongs to no cluster")
+                await report("\(target): stopped and left the cluster")
             } catch {
                 // What it refuses is its own affair; only silence can be overruled.
                 guard [.unreachable, .timeout].contains(error.code) else { throw error }
                 guard request.force else {
                     throw APIError(
                         .refused,
-                        "\(error.message) Make sure that \(target) is off, then use --force. It may still be writing to the shared disks; "
-                            + "nothing here can stop it.")
+                        "\(error.message) Make sure that \(target) is powered off, then use --force. "
+                            + "The node may still be writing to the shared disks, and eviction does not fence it.")
                 }
-                await report("\(target): does not answer; looking whether it lives all the same")
+                await report("\(target): does not respond, checking for heartbeats")
                 silence = try await Self.silence(of: evicted, engine)
-                await report("\(target): nothing is heard of it, and it is taken for off as ordered")
+                await report("\(target): no heartbeat detected, assumed to be powered off (--force)")
             }
-            let evidence = silence.map { "\($0) That it is off was not proven, and nothing cut it off from the shared disks." }
+            let evidence = silence.map { "\($0) The node was not verified to be powered off, and was not fenced from the shared disks." }
             try await NodeRemoval(
                 node: evicted.id, name: target, engine: engine, requestedBy: by, wasForced: silence != nil, evidence: evidence
             ).run()
             await report("\(target): removed from the configuration")
             await report(await Self.changeKeys(engine, by))
-            let end = "\(target) is no member of cluster \(member.cluster) any more."
+            let end = "\(target) is no longer a member of cluster \(member.cluster)."
             guard silence != nil else { return end }
             do {
                 if try await engine.expelFromWitness(evicted.id) {
-                    await report("\(target): its registration on the witness disk is removed")
+                    await report("\(target): registration removed from the witness disk")
                 }
-            } catch { await report("\(target): its registration on the witness disk stays: \(error)") }
+            } catch { await report("\(target): failed to remove the registration from the witness disk: \(error)") }
             return end
-                + " Nobody proved that it is off: if it lives, it can still write to the shared disks. Keep it switched off until it is "
-                + "erased, or take its initiator off the access list of the storage array."
+                + " Apus could not verify that the node is powered off. If it is running, it can still write to the shared disks. "
+                + "Keep it powered off until it is erased, or remove its initiator from the access list of the storage array."
         }
     }
 
@@ -112,35 +112,35 @@ extension MembershipService {
         if await engine.configuration()?.hasLevel(7) != true {
             do throws(APIError) {
                 try await engine.propose(.setCorosyncKey(key: .newCorosyncKey()), requestedBy: by)
-                return "the links between the nodes get a new key"
-            } catch { return "the links between the nodes keep their key: \(error.message)" }
+                return "rotating the Corosync key"
+            } catch { return "failed to rotate the Corosync key: \(error.message)" }
         }
         let end = ContinuousClock.now + .seconds(10)
         while await engine.configuration()?.areKeysDue == true {
-            guard ContinuousClock.now < end else { return "the keys of the cluster will be changed as soon as its coordinator can" }
+            guard ContinuousClock.now < end else { return "the coordinator will rotate the cluster keys as soon as possible" }
             await pause(for: .milliseconds(200))
         }
-        return "the cluster has new keys, and its nodes renew their certificates"
+        return "cluster keys rotated, the nodes are renewing their certificates"
     }
 
     /// - Returns: What was looked at in vain.
     /// - Throws: When the node lives: the order was given in error then, or its service hangs.
     static func silence(of node: ClusterNode, _ engine: MemberRunner) async throws(APIError) -> String {
         guard let signs = await engine.signsOfLife(of: node.id) else {
-            throw APIError(.refused, "The cluster's engine does not run on this node. Ask another one.")
+            throw APIError(.refused, "The cluster engine is not running on this node. Use another node.")
         }
         // Only now: the leader needs a moment to see that a lost node is isolated.
         if await engine.configuration()?.nodes[node.id]?.state == .isolated {
             throw APIError(
                 .refused,
-                "\(node.name) is not off: its storage heartbeat continues. Power it off and repeat this command, or fence it: "
-                    + "apus node fence \(node.name)")
+                "\(node.name) is not off: its storage heartbeat is still active. "
+                    + "Power it off and repeat this command, or fence it: apus node fence \(node.name)")
         }
         guard let proof = signs.proof else { return signs.silence }
         throw APIError(
             .refused,
-            "\(node.name) is not off: \(proof). It may be writing to the shared disks, and nothing here can stop it, so it stays a member. "
-                + "Switch it off at its power button or management board, then order this again. If only its service hangs, restart that: "
-                + "systemctl restart apusd")
+            "\(node.name) is not off: \(proof). The node may be writing to the shared disks and this command cannot stop it, "
+                + "so it remains a member. Power it off with its power button or BMC, then repeat this command. "
+                + "If only the node service hangs, restart the service: systemctl restart apusd")
     }
 }

@@ -16,10 +16,10 @@ extension MembershipService {
         let files = CorosyncFiles()
         do {
             guard case .ours(let configuration) = try files.content(), let key = try files.key() else {
-                throw error(.refused, "\(node) has no files of Corosync that could help.")
+                throw error(.refused, "\(node) has no usable Corosync configuration files.")
             }
             return CorosyncFilesReply(configuration: try configuration.text(), key: Data(key))
-        } catch { throw translate(error, while: "Reading Corosync's files") }
+        } catch { throw translate(error, while: "Reading the Corosync configuration") }
     }
 
     /// Takes over what is newer than this node's files.
@@ -44,11 +44,11 @@ extension MembershipService {
             guard let newest, case .ours(let present) = try files.content(), present.version < newest.configuration.version else { return }
             try files.write(newest.configuration, key: newest.key)
             logger.notice(
-                "Corosync's files changed while this node was away",
+                "the Corosync configuration changed while this node was offline",
                 metadata: ["from": "\(present.version)", "to": "\(newest.configuration.version)"])
             // One that is alone with an old key reads the new one; one that ended itself is started again. With others in its ring the reload
             // is theirs to order.
             if await context.engine.view?.standing.ring.count == 1 { try await CorosyncControl().reload(within: .seconds(1)) }
-        } catch { logger.error("Corosync's files cannot be brought up to date", metadata: ["reason": "\(error)"]) }
+        } catch { logger.error("failed to update the Corosync configuration", metadata: ["reason": "\(error)"]) }
     }
 }

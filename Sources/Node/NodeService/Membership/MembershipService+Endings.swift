@@ -21,7 +21,7 @@ extension MembershipService {
                 try await context.engine.propose(.noteEvent(note: note), requestedBy: nil)
             } catch {
                 endings.retract(notice)
-                logger.warning("an ending cannot be told; trying again", metadata: ["what": "\(notice)", "reason": "\(error)"])
+                logger.warning("failed to record an expiration warning, retrying", metadata: ["what": "\(notice)", "reason": "\(error)"])
             }
         }
     }
@@ -36,15 +36,17 @@ extension MembershipService {
         }
         return [
             Ending(
-                what: "The certificate of the console of \(node)", at: WallTime(milliseconds: Int64(certificate.notValidAfter) * 1_000),
-                cure: "Put a new one at \(path).")
+                what: "The web console certificate of \(node)", at: WallTime(milliseconds: Int64(certificate.notValidAfter) * 1_000),
+                cure: "Install a new certificate at \(path).")
         ]
     }
 
     private static func signInDeadline(of user: ClusterUser) -> [Ending] {
         guard case .provider = user.credential, !user.tokens.isEmpty, let confirmedAt = user.confirmedAt else { return [] }
         let end = WallTime(confirmedAt.date + Double(ClusterUser.providerTokenDays) * 86_400)
-        return [Ending(what: "API token access for \(user.name)", at: end, cure: "To extend it, sign in to the console as \(user.name).")]
+        return [
+            Ending(what: "API token access for \(user.name)", at: end, cure: "To extend it, sign in to the web console as \(user.name).")
+        ]
     }
 
     private static func tokens(of state: ClusterState) -> [Ending] {
@@ -53,8 +55,8 @@ extension MembershipService {
                 + user.tokens.compactMap { token in
                     token.expiresAt.map {
                         Ending(
-                            what: "The token \(token.label) of \(user.name)", at: $0,
-                            cure: "Make a new one for the program that uses it: apus user token \(user.name) \(token.label)")
+                            what: "The API token \(token.label) of \(user.name)", at: $0,
+                            cure: "Create a new token for the program that uses it: apus user token \(user.name) \(token.label)")
                     }
                 }
         }.sorted { $0.what < $1.what }

@@ -44,7 +44,8 @@ extension MembershipService: FencingOperations {
             }
             if let unknown = device.options.keys.sorted().first(where: { !known.contains($0) }) {
                 throw error(
-                    .invalid, "\(device.agent) on \(node) has no option \(unknown). It has: \(known.sorted().joined(separator: ", ")).")
+                    .invalid,
+                    "\(device.agent) on \(node) has no option \(unknown). Available options: \(known.sorted().joined(separator: ", ")).")
             }
         }
     }
@@ -73,13 +74,13 @@ extension MembershipService: FencingOperations {
     }
 
     private static func noDevice(of node: NodeName) -> String {
-        "\(node) has no fence device. Name one first; `apus node fencing --help` has an example."
+        "\(node) has no fence device. Configure one first. For an example, see `apus node fencing --help`."
     }
 
     /// Those who would have to switch a node off.
     private func others(than target: NodeName) async throws(APIError) -> [NodeName] {
         let names = try await memberView().state.nodes.values.filter { $0.presence == .up && $0.name != target }.map(\.name)
-        guard !names.isEmpty else { throw error(.refused, "No other node is up, so nobody could switch \(target) off.") }
+        guard !names.isEmpty else { throw error(.refused, "No other node is up, so no node can power off \(target).") }
         return names
     }
 
@@ -91,7 +92,7 @@ extension MembershipService: FencingOperations {
         await names.mapAtOnce { name in
             let peer: (any ClusterOperations)? = name == self.node ? self : self.peers.client(of: name, waiting: deadline)
             return await Result { () async throws(APIError) in
-                guard let peer else { throw APIError(.unreachable, "\(name) is not known yet. Try again.") }
+                guard let peer else { throw APIError(.unreachable, "The address of \(name) is not known yet. Try again.") }
                 return try await question(peer)
             }
         }

@@ -50,7 +50,7 @@ extension MembershipService {
             archiveProblem = nil
         } catch {
             // Once, not every second.
-            if archiveProblem == nil { logger.warning("the history is not kept for longer", metadata: ["reason": "\(error)"]) }
+            if archiveProblem == nil { logger.warning("failed to archive the event log", metadata: ["reason": "\(error)"]) }
             archiveProblem = "\(error)"
         }
     }
@@ -71,7 +71,7 @@ extension MembershipService {
                 try context.folder.keep(record)
                 context.become(record)
             }
-        } catch { logger.error("the list of nodes cannot be followed", metadata: ["reason": "\(error)"]) }
+        } catch { logger.error("failed to update the node list", metadata: ["reason": "\(error)"]) }
     }
 
     /// A node that was evicted while it was away, or whose files of Corosync are old, finds no majority. The others know why.
@@ -86,7 +86,7 @@ extension MembershipService {
                 // First what must outlive a crash: it must not come back by itself.
                 try context.folder.keep(Eviction(learnedAt: Date(), message: error.message))
                 try await engineGate.run { () async throws(APIError) in try await self.stopEngine() }
-            } catch { logger.error("an evicted node cannot be stopped", metadata: ["reason": "\(error)"]) }
+            } catch { logger.error("failed to stop cluster services after eviction", metadata: ["reason": "\(error)"]) }
             return
         }
         await fetchCorosyncFiles(member)

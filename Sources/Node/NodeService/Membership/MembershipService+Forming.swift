@@ -9,11 +9,13 @@ import NodeIdentity
 extension MembershipService: FormingOperations {
     public func membership() async throws(APIError) -> Membership {
         var state = Membership.State.free
-        var note = "\(node) belongs to no cluster. Form one with `apus cluster create`, or take it into one with `apus node add` there."
+        var note =
+            "\(node) is not a member of a cluster. Create one with `apus cluster create`, or run `apus node add` on a node "
+            + "of an existing cluster."
         if let member {
             if let eviction = context.folder.eviction() {
                 state = .evicted
-                note = eviction.message + " Run `apus cluster destroy --local` here to make it a free node."
+                note = eviction.message + " Run `apus cluster destroy --local` on this node to make it a standalone node."
             } else if context.folder.isStopped {
                 state = .stopped
                 note = "\(node) was stopped by an administrator. Start it with `apus node start \(node)`."
@@ -22,7 +24,7 @@ extension MembershipService: FormingOperations {
                 let log = await memberState()
                 note =
                     log.phase == .open
-                    ? "\(node) is a member of cluster \(member.cluster), which runs." : log.note ?? "\(node) has not found a majority yet."
+                    ? "\(node) is a member of cluster \(member.cluster), which has quorum." : log.note ?? "\(node) has no quorum yet."
             }
         }
         return Membership(node: node, state: state, cluster: member?.cluster.rawValue, clusterID: member?.clusterID, note: note)
@@ -30,7 +32,7 @@ extension MembershipService: FormingOperations {
 
     public func makeToken(_ request: TokenRequest) async throws(APIError) -> TokenReply {
         guard (60...86_400).contains(request.lifetimeSeconds) else {
-            throw error(.invalid, "A token lasts 60 to 86400 seconds, not \(request.lifetimeSeconds).")
+            throw error(.invalid, "The lifetime of a join token must be 60 to 86400 seconds, not \(request.lifetimeSeconds).")
         }
         let secret = try await context.joinHandler.makeSecret(lifetime: .seconds(request.lifetimeSeconds))
         let address = configuration.ownAddress.cluster
@@ -40,20 +42,20 @@ extension MembershipService: FormingOperations {
                 node: node.rawValue, address: address, port: UInt16(clamping: configuration.apiPort),
                 fingerprint: try context.free.fingerprint, secret: secret, expires: expires)
             return TokenReply(token: try token.text(), node: node, address: address, port: configuration.apiPort, expires: expires)
-        } catch { throw translate(error, while: "Making a token") }
+        } catch { throw translate(error, while: "Creating a join token") }
     }
 
     public func createCluster(_ request: CreateClusterRequest) async throws(APIError) -> ClusterChange {
         if let member {
             throw error(
-                .refused, "\(node) is a member of cluster \(member.cluster) already. Take other nodes into it with `apus node add`.")
+                .refused, "\(node) is already a member of cluster \(member.cluster). Add other nodes with `apus node add`.")
         }
         let joinHandler = try context.joinHandler
         let (node, folder, founder) = (node, context.folder, NewCluster(witness: storage))
         // Tokens that are mistyped are told at once; the rest as it happens.
         _ = try ClusterCreation(request, node: node, joinHandler: joinHandler, folder: folder, founder: founder) { _ in }
         let (engine, by) = (context.engine, requester)
-        let note = note(of: request.validation, before: "Cluster \(request.name) was formed")
+        let note = note(of: request.validation, before: "Cluster \(request.name) was created")
         let restoration: ClusterRestoration? = if let restore = request.restore { try self.restoration(restore) } else { nil }
         return try await begin(.createCluster, of: request.name.rawValue) { report in
             // Before its witness is made that of the new one.
@@ -65,7 +67,7 @@ extension MembershipService: FormingOperations {
             guard let restoration else { return sentence }
             do { return try await sentence + "\n" + restoration.run(report) } catch {
                 throw APIError(
-                    .failed, "\(sentence) It has not all of the backup yet: \(error)\nOrder the rest with: apus cluster restore FILE")
+                    .failed, "\(sentence) The restore from the backup is incomplete: \(error)\nComplete it with: apus cluster restore FILE")
             }
         }
     }
@@ -74,7 +76,7 @@ extension MembershipService: FormingOperations {
     func resumeCreation() async {
         guard member != nil, let founding = context.folder.founding() else { return }
         let logger = logger
-        logger.notice("the creation of a cluster is gone on with", metadata: ["cluster": "\(founding.cluster)"])
+        logger.notice("resuming cluster creation", metadata: ["cluster": "\(founding.cluster)"])
         do {
             let resumption = try CreationResumption(
                 founding, node: node, joinHandler: try context.joinHandler, folder: context.folder, founder: NewCluster(witness: storage))
@@ -82,21 +84,23 @@ extension MembershipService: FormingOperations {
                 do {
                     let sentence = try await resumption.run(report)
                     logger.notice(
-                        "the creation of a cluster has ended", metadata: ["cluster": "\(founding.cluster)", "how": "\(sentence)"])
+                        "cluster creation finished", metadata: ["cluster": "\(founding.cluster)", "how": "\(sentence)"])
                     return sentence
                 } catch {
                     logger.error(
-                        "the creation of a cluster was taken back", metadata: ["cluster": "\(founding.cluster)", "reason": "\(error)"])
+                        "cluster creation was rolled back", metadata: ["cluster": "\(founding.cluster)", "reason": "\(error)"])
                     throw error
                 }
             }
-        } catch { logger.error("the creation of a cluster cannot be gone on with", metadata: ["reason": "\(error)"]) }
+        } catch { logger.error("failed to resume cluster creation", metadata: ["reason": "\(error)"]) }
     }
 
     public func followChange(_ id: UUID) async throws(APIError) -> AsyncThrowingStream<ClusterChange, any Error> {
         guard let stream = await context.changes.follow(id) else {
             throw error(
-                .notFound, "\(node) knows no change \(id). It was ordered at another node, or the node service was restarted since.")
+                .notFound,
+                "\(node) has no record of operation \(id). "
+                    + "The operation was started on another node, or the node service has restarted since.")
         }
         return stream
     }
@@ -106,7 +110,7 @@ extension MembershipService: FormingOperations {
         _ note: EventNote, _ engine: MemberRunner, _ requester: String, _ report: @Sendable (String) async -> Void
     ) async {
         do throws(APIError) { try await engine.propose(.noteEvent(note: note), requestedBy: requester) } catch {
-            await report("The history does not say it: \(note.sentence) (\(error.message))")
+            await report("Failed to write to the event log: \(note.sentence) (\(error.message))")
         }
     }
 
@@ -125,6 +129,8 @@ extension MembershipService: FormingOperations {
         if let begun { return begun }
         let other = await context.changes.current
         throw error(
-            .busy, "Another change goes on: \(other.map { "\($0.kind.rawValue) \($0.subject)" } ?? "it just ended"). Wait for its end.")
+            .busy,
+            "Another cluster operation is in progress: "
+                + "\(other.map { "\($0.kind.rawValue) \($0.subject)" } ?? "it has just finished"). Try again after it.")
     }
 }

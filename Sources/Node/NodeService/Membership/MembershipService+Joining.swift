@@ -30,9 +30,9 @@ extension MembershipService: JoiningHost {
         do {
             try context.shown.showMember(folder: context.folder.identity, isRenewal: false)
             try peers.follow(cluster: record.cluster.rawValue, nodes: record.nodes, coordinator: record.nodes.first?.name ?? node)
-        } catch { throw translate(error, while: "Becoming a member of \(record.cluster)") }
+        } catch { throw translate(error, while: "Joining cluster \(record.cluster)") }
         try await engineGate.run { () async throws(APIError) in try await self.startEngine(record) }
-        logger.notice("member of a cluster", metadata: ["cluster": "\(record.cluster)"])
+        logger.notice("joined a cluster", metadata: ["cluster": "\(record.cluster)"])
     }
 
     /// At the gate. Once the engine runs, this looks after Corosync.
@@ -53,8 +53,8 @@ extension MembershipService: JoiningHost {
     }
 
     public func memberState() async -> JoinState {
-        guard member != nil else { return JoinState(phase: .failed, note: "\(node) is no member.") }
-        return engineRuns ? await context.engine.state() : JoinState(phase: .starting, note: startProblem ?? "Corosync is being started.")
+        guard member != nil else { return JoinState(phase: .failed, note: "\(node) is not a member of a cluster.") }
+        return engineRuns ? await context.engine.state() : JoinState(phase: .starting, note: startProblem ?? "Corosync is starting.")
     }
 
     public func becomeFree() async throws(APIError) {
@@ -70,8 +70,8 @@ extension MembershipService: JoiningHost {
             let own = NodeAddress(name: node, cluster: configuration.ownAddress.cluster, migration: configuration.ownAddress.migration)
             try peers.follow(cluster: "", nodes: [own], coordinator: node)
             try context.shown.showFree(try context.free)
-        } catch { throw translate(error, while: "Becoming a free node") }
-        logger.notice("no longer a member", metadata: ["cluster": "\(member.map { $0.cluster.rawValue } ?? "")"])
+        } catch { throw translate(error, while: "Reverting to a standalone node") }
+        logger.notice("left the cluster", metadata: ["cluster": "\(member.map { $0.cluster.rawValue } ?? "")"])
         context.become(nil)
         destroyedSince = nil
     }
@@ -93,7 +93,7 @@ extension MembershipService: JoiningHost {
                 startProblem = nil
             } catch {
                 if error.message != startProblem {
-                    logger.error("the cluster cannot be joined; trying again", metadata: ["reason": "\(error)"])
+                    logger.error("failed to join the cluster, retrying", metadata: ["reason": "\(error)"])
                 }
                 startProblem = error.message
             }

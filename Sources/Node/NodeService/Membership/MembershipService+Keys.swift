@@ -39,7 +39,7 @@ extension MembershipService {
             try await renewPapers(state, member)
         } catch {
             keyWatch.nextLook = .now + .seconds(5)
-            logger.error("keys or certificates cannot be renewed; trying again", metadata: ["reason": "\(error)"])
+            logger.error("failed to renew keys or certificates, retrying", metadata: ["reason": "\(error)"])
         }
     }
 
@@ -73,7 +73,7 @@ extension MembershipService {
             keyWatch.nextLook = .now
         case .trust(let api, let streams):
             try NodeIdentity.write(trust: (api, streams), to: folder, machineGroup: group)
-            logger.notice("certificates of another authority are trusted than before")
+            logger.notice("updated the trusted certificate authorities")
             // There may be more to do soon, when the others are ready, too.
             keyWatch.nextLook = .now + .seconds(5)
         }

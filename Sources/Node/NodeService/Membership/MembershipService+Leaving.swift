@@ -16,36 +16,39 @@ extension MembershipService: MemberOperations {
         guard let member, member.clusterID == order.clusterID else {
             // Repeating an order whose answer was lost does no harm.
             if order.action == .leave, member == nil { return }
-            throw error(.refused, "\(node) is no member of that cluster.")
+            throw error(.refused, "\(node) is not a member of that cluster.")
         }
         switch order.action {
         case .start:
-            do { try context.folder.setStopped(false) } catch { throw translate(error, while: "Starting the member") }
+            do { try context.folder.setStopped(false) } catch { throw translate(error, while: "Starting cluster services") }
             try await startEngine(member)
         case .stop:
             try await endMachines(force: order.force, to: "stop")
             // Before it stops: a crash in between must not let it come back by itself.
-            do { try context.folder.setStopped(true) } catch { throw translate(error, while: "Stopping the member") }
-            if await !context.engine.takeLeave(isForGood: false, reason: "It was stopped by an administrator."), !order.force {
-                do { try context.folder.setStopped(false) } catch { throw translate(error, while: "Going on as a member") }
-                throw error(.refused, "\(cannotGo) With --force it stops all the same, and the others pause their machines.")
+            do { try context.folder.setStopped(true) } catch { throw translate(error, while: "Stopping cluster services") }
+            if await !context.engine.takeLeave(isForGood: false, reason: "The node was stopped by an administrator."), !order.force {
+                do { try context.folder.setStopped(false) } catch { throw translate(error, while: "Keeping cluster services enabled") }
+                throw error(.refused, "\(cannotGo) With --force, the node stops anyway, and the other nodes pause their VMs.")
             }
             try await stopEngine()
         case .leave:
             try await endMachines(force: order.force, to: "leave its cluster")
-            guard await context.engine.takeLeave(isForGood: true, reason: "It leaves the cluster.") else { throw error(.refused, cannotGo) }
+            guard await context.engine.takeLeave(isForGood: true, reason: "The node is leaving the cluster.") else {
+                throw error(.refused, cannotGo)
+            }
             try await leave()
         }
     }
 
     private var cannotGo: String {
-        "\(node) stays: the other nodes could not go on without its vote. `apus cluster quorum` tells what they lack."
+        "\(node) remains in the cluster because the other nodes would lose quorum without its vote. "
+            + "For details, run `apus cluster quorum`."
     }
 
     /// Makes this node a free one. It runs no machines.
     private func leave() async throws(APIError) {
         try await endMembership()
-        do { try context.folder.remove() } catch { throw translate(error, while: "Removing the cluster folder") }
+        do { try context.folder.remove() } catch { throw translate(error, while: "Removing the cluster directory") }
     }
 
     private func endMachines(force: Bool, to doing: String) async throws(APIError) {
@@ -53,7 +56,7 @@ extension MembershipService: MemberOperations {
         guard force else {
             guard running.isEmpty else {
                 let names = running.map(\.rawValue).joined(separator: ", ")
-                throw error(.refused, "\(node) cannot \(doing) while it runs machines: \(names). Migrate or stop them first.")
+                throw error(.refused, "\(node) cannot \(doing) while it has running VMs: \(names). Migrate or stop them first.")
             }
             return
         }
@@ -63,11 +66,11 @@ extension MembershipService: MemberOperations {
 
 extension MembershipService {
     public func stopNode(_ target: NodeName, _ request: ForceRequest) async throws(APIError) -> ClusterChange {
-        try await order(.stop, .stopNode, target, force: request.force, "\(target) is stopped; it stays a member.")
+        try await order(.stop, .stopNode, target, force: request.force, "\(target) is stopped and remains a cluster member.")
     }
 
     public func startNode(_ target: NodeName) async throws(APIError) -> ClusterChange {
-        try await order(.start, .startNode, target, force: false, "\(target) is started.")
+        try await order(.start, .startNode, target, force: false, "\(target) was started.")
     }
 
     private func order(
@@ -83,7 +86,7 @@ extension MembershipService {
 
     func requireMember() throws(APIError) -> MemberRecord {
         guard let member else {
-            throw error(.refused, "\(node) belongs to no cluster. Form one with `apus cluster create`.")
+            throw error(.refused, "\(node) is not a member of a cluster. Create one with `apus cluster create`.")
         }
         return member
     }
@@ -102,7 +105,7 @@ extension MembershipService {
     private func client(of target: NodeName, waiting deadline: Duration) throws(APIError) -> any NodeOperations {
         if let client = peers.client(of: target, waiting: deadline) { return client }
         let known = peers.nodes.map(\.name.rawValue).joined(separator: ", ")
-        throw error(.notFound, "There is no node \(target) in the cluster; there is: \(known).")
+        throw error(.notFound, "There is no node \(target) in the cluster. Available nodes: \(known).")
     }
 
     // MARK: The end of the cluster
@@ -119,23 +122,24 @@ extension MembershipService {
         guard force || context.folder.eviction() != nil else {
             throw error(
                 .refused,
-                "\(node) is a member of cluster \(member.cluster), which would wait for it. Remove it at another node: apus node evict "
-                    + "\(node). If that cluster is gone, or never began, use --force.")
+                "\(node) is a member of cluster \(member.cluster), which still expects it. Evict it from another node: "
+                    + "apus node evict \(node). If that cluster no longer exists or was never fully created, use --force.")
         }
         return try await begin(.destroyCluster, of: member.cluster.rawValue) { _ in
             try await self.changeMembership(MemberOrder(action: .leave, clusterID: member.clusterID, force: false))
-            return "\(member.node) is a free node."
+            return "\(member.node) is now a standalone node."
         }
     }
 
     private func destroyAll(_ member: MemberRecord, _ request: DestroyClusterRequest) async throws(APIError) -> ClusterChange {
         guard request.name != nil else {
-            throw error(.invalid, "To destroy the whole cluster, give its name: apus cluster destroy \(member.cluster)")
+            throw error(.invalid, "To destroy the entire cluster, specify its name: apus cluster destroy \(member.cluster)")
         }
         guard let state = await context.engine.configuration() else {
             throw error(
                 .refused,
-                "\(node) does not know the configuration of cluster \(member.cluster) now. Ask another node, or make each a free one with --local."
+                "The configuration of cluster \(member.cluster) is not available on \(node). "
+                    + "Use another node, or make each node standalone with --local."
             )
         }
         let others = state.nodes.values.map(\.name).filter { $0 != node }.sorted()
@@ -149,34 +153,36 @@ extension MembershipService {
                     guard request.force else {
                         throw APIError(
                             .refused,
-                            "\(error.message) Start \(name) first. If it will not come back, make sure that it is off, then use --force. Nothing "
-                                + "was changed.")
+                            "\(error.message) Start \(name) first. If it cannot start, make sure that it is powered off, then use --force. "
+                                + "Nothing was changed.")
                     }
                     silent.append(name)
                     continue
                 }
                 guard machines.isEmpty else {
                     let names = machines.map(\.machine.name.rawValue).sorted().joined(separator: ", ")
-                    throw APIError(.refused, "\(name) runs machines: \(names). Stop them first. Nothing was changed.")
+                    throw APIError(.refused, "\(name) has running VMs: \(names). Stop them first. Nothing was changed.")
                 }
             }
-            try await engine.propose(.destroyCluster(reason: "Ordered by \(by)."), requestedBy: by)
-            await report("the configuration says that the cluster is destroyed")
+            try await engine.propose(.destroyCluster(reason: "Requested by \(by)."), requestedBy: by)
+            await report("cluster marked as destroyed in the configuration")
             let order = MemberOrder(action: .leave, clusterID: member.clusterID, force: false)
             var left = silent.map {
-                "\($0) did not answer. If it is up, it leaves by itself. If it was off, it finds no cluster when it is back: run `apus cluster "
-                    + "destroy --local --force` on it then."
+                "\($0) did not respond. If the node is up, it leaves the cluster automatically. "
+                    + "If it is powered off, run `apus cluster destroy --local --force` on it after it starts."
             }
             left += await withTaskGroup(of: String?.self) { group in
                 for name in others where !silent.contains(name) {
                     group.addTask {
                         do throws(APIError) {
                             try await self.operations(of: name).changeMembership(order)
-                            await report("\(name): belongs to no cluster")
+                            await report("\(name): left the cluster")
                             return nil
                         } catch {
-                            return "\(name) did not say that it has left (\(error.message)). It leaves by itself when it knows of the end; "
-                                + "if `apus cluster status` still knows the cluster there, run `apus cluster destroy --local --force` on it."
+                            return
+                                "\(name) did not confirm that it left (\(error.message)). The node leaves automatically when it "
+                                + "detects that the cluster was destroyed. If `apus cluster status` on that node still shows the "
+                                + "cluster, run `apus cluster destroy --local --force` there."
                         }
                     }
                 }
@@ -185,15 +191,15 @@ extension MembershipService {
             // Whoever was not told by us learns it from the log, as long as somebody is there to tell what is committed.
             if !left.isEmpty { try await Task.sleep(for: Self.lastWords) }
             try await self.changeMembership(order)
-            await report("\(member.node): belongs to no cluster")
+            await report("\(member.node): left the cluster")
             let witness = state.witness.witness
             if witness != .none {
                 do throws(APIError) {
                     try await storage.clear(witness, cluster: member.clusterID)
-                    await report("the \(witness) is empty")
+                    await report("the \(witness) was cleared")
                 } catch { left.append("The \(witness) was not cleared: \(error.message)") }
             }
-            return (["Cluster \(member.cluster) is no more."] + left).joined(separator: "\n")
+            return (["Cluster \(member.cluster) was destroyed."] + left).joined(separator: "\n")
         }
     }
 
@@ -210,9 +216,9 @@ extension MembershipService {
         let since = destroyedSince ?? .now
         destroyedSince = since
         guard ContinuousClock.now - since >= Self.orderIsDue else { return }
-        logger.notice("the cluster was destroyed, so this node leaves it", metadata: ["cluster": "\(member.cluster)"])
+        logger.notice("leaving the cluster because it was destroyed", metadata: ["cluster": "\(member.cluster)"])
         do throws(APIError) { try await changeMembership(MemberOrder(action: .leave, clusterID: member.clusterID, force: false)) } catch {
-            logger.error("this node cannot leave the destroyed cluster; trying again", metadata: ["reason": "\(error)"])
+            logger.error("failed to leave the destroyed cluster, retrying", metadata: ["reason": "\(error)"])
             destroyedSince = .now
         }
     }

@@ -17,7 +17,7 @@ extension MembershipService: MaintenanceOperations {
                 for node in now.nodes.values.sorted(by: { $0.id < $1.id }) where node.presence == .up {
                     guard drain ? node.service != .draining : node.takesMachines else { continue }
                     try await engine.propose(
-                        .pauseNode(node: node.id, drain: drain, reason: "All hosts go off.", untilUp: true), requestedBy: by)
+                        .pauseNode(node: node.id, drain: drain, reason: "The cluster is shutting down.", untilUp: true), requestedBy: by)
                 }
             }
             return try await Self.awaitShutdown(state.lastEventID, engine, report)
@@ -37,11 +37,11 @@ extension MembershipService: MaintenanceOperations {
             }
             let up = state.nodes.values.filter { $0.presence == .up }
             if let resumed = up.filter({ $0.service == .active }).map(\.name).min() {
-                throw APIError(.refused, "\(resumed) was resumed before all machines were off.")
+                throw APIError(.refused, "\(resumed) was resumed before all VMs had stopped.")
             }
             if up.allSatisfy({ $0.service == .paused }) {
-                return "No machine runs any more. The hosts can be switched off; machines start again as their nodes come back. "
-                    + "If the hosts stay on: apus node resume NODE, for each."
+                return "All VMs are stopped. You can power off the hosts. The VMs start again when their nodes rejoin the cluster. "
+                    + "If the hosts stay on, run for each node: apus node resume NODE"
             }
         }
     }
@@ -51,22 +51,23 @@ extension MembershipService: MaintenanceOperations {
         guard let own = member?.nodeID, let node = await context.engine.view?.state.nodes[own], node.isRestarting == true,
             node.service == .paused
         else { return }
-        let hasLeft = await context.engine.takeLeave(isForGood: false, reason: "Its host goes off.")
-        if !hasLeft { logger.warning("the other nodes have no majority without this one") }
+        let hasLeft = await context.engine.takeLeave(isForGood: false, reason: "The host is shutting down.")
+        if !hasLeft { logger.warning("the other nodes have no quorum without this node") }
     }
 
     public func updateCluster(_ request: UpdateClusterRequest) async throws(APIError) -> ClusterUpdateStatus {
         let state = try await openState()
         guard state.update?.isUnderWay != true else { return Self.status(state) }
         if let packages = request.packages, !packages.hasPrefix("/") {
-            throw error(.refused, "\"\(packages)\" is not the whole path of a folder. It has to begin with /, and to lie on every host.")
+            throw error(
+                .refused, "\"\(packages)\" is not an absolute path. Specify a directory that starts with / and exists on every host.")
         }
         // It becomes part of a pattern, and of a file's name.
         if let release = request.release, release.wholeMatch(of: /[a-z]{2,32}/) == nil {
-            throw error(.refused, "\"\(release)\" is no release of Debian. They have names, as trixie.")
+            throw error(.refused, "\"\(release)\" is not a Debian release. Use a code name such as trixie.")
         }
         guard state.nodes.count > 1 else {
-            throw error(.refused, "\(node) is the only node: its machines have nowhere to go. Update the host with apt, and restart it.")
+            throw error(.refused, "\(node) is the only node, so its VMs cannot be migrated. Update the host with apt, then reboot it.")
         }
         var chosen: Set<NodeID> = []
         for name in request.nodes ?? state.nodes.values.map(\.name) {
@@ -85,14 +86,14 @@ extension MembershipService: MaintenanceOperations {
 
     public func updateStatus() async throws(APIError) -> ClusterUpdateStatus {
         guard let state = await context.engine.configuration() else {
-            throw error(.unreachable, "\(node) does not know the configuration now.")
+            throw error(.unreachable, "The cluster configuration is not available on \(node).")
         }
         return Self.status(state)
     }
 
     public func cancelUpdate() async throws(APIError) -> ClusterUpdateStatus {
         let by = requester
-        try await context.engine.propose(.endUpdate(problem: "\(by) cancelled it."), requestedBy: nil)
+        try await context.engine.propose(.endUpdate(problem: "\(by) canceled the update."), requestedBy: nil)
         return Self.status(try await openState())
     }
 
@@ -106,7 +107,7 @@ extension MembershipService: MaintenanceOperations {
     func openState() async throws(APIError) -> ClusterState {
         let member = try requireMember()
         guard await context.engine.state().phase == .open, let state = await context.engine.configuration() else {
-            throw error(.refused, "The cluster \(member.cluster) has no quorum here, so nothing can be changed. See: apus cluster status")
+            throw error(.refused, "Cannot change cluster \(member.cluster) because this node has no quorum. See: apus cluster status")
         }
         return state
     }

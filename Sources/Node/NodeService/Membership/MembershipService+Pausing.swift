@@ -14,9 +14,9 @@ extension MembershipService {
             let from = await engine.configuration()?.lastEventID ?? 0
             try await engine.propose(
                 .pauseNode(
-                    node: node.id, drain: request.drain, reason: "Asked for by \(by).", untilUp: request.untilUp == true ? true : nil),
+                    node: node.id, drain: request.drain, reason: "Requested by \(by).", untilUp: request.untilUp == true ? true : nil),
                 requestedBy: nil)
-            guard request.drain else { return "\(target) takes no new machines. Those that it has run on." }
+            guard request.drain else { return "\(target) is paused and accepts no new VMs. Its current VMs keep running." }
             return try await Self.awaitDrained(node, since: from, engine, report)
         }
     }
@@ -26,14 +26,14 @@ extension MembershipService {
         _ node: ClusterNode, since first: UInt64, _ engine: MemberRunner, _ report: @Sendable (String) async -> Void
     ) async throws -> String {
         return try await following(node, since: first, engine, report) { state in
-            guard let now = state.nodes[node.id] else { return "\(node.name) is no member any more." }
+            guard let now = state.nodes[node.id] else { return "\(node.name) is no longer a cluster member." }
             switch (now.presence, now.service) {
             case (.up, .draining): return nil
             case (_, .paused):
-                let end = now.isRestarting == true ? "its host is up again" : "you say so: apus node resume \(node.name)"
-                return "\(node.name) runs no machines any more, and takes none until \(end)"
-            case (_, .active): throw APIError(.refused, "\(node.name) was resumed before all its machines had left.")
-            default: throw APIError(.failed, "\(node.name) is gone: its machines are started on other nodes.")
+                let end = now.isRestarting == true ? "its host has rebooted." : "you resume it: apus node resume \(node.name)"
+                return "\(node.name) is drained and accepts no VMs until \(end)"
+            case (_, .active): throw APIError(.refused, "\(node.name) was resumed before the drain completed.")
+            default: throw APIError(.failed, "\(node.name) went down during the drain. Its VMs restart on other nodes.")
             }
         }
     }
@@ -55,15 +55,15 @@ extension MembershipService {
         }
         return try await begin(.resumeNode, of: target.rawValue) { report in
             if !endsDraining { try await engine.propose(resume, requestedBy: by) }
-            guard request.failback else { return "\(target) takes machines again." }
+            guard request.failback else { return "\(target) is resumed and accepts VMs again." }
             return try await Self.following(node, since: from, engine, report) { state in
                 guard let now = state.nodes[node.id], now.takesMachines else {
-                    throw APIError(.failed, "\(target) takes no machines any more.")
+                    throw APIError(.failed, "\(target) no longer accepts VMs.")
                 }
                 let isOver = !state.machines.values.contains {
                     $0.isReturning == true && $0.drainedFrom == node.id && $0.desired == .running
                 }
-                return isOver ? "\(target) takes machines again, and has those back that had left it." : nil
+                return isOver ? "\(target) is resumed and accepts VMs again. Failback is complete." : nil
             }
         }
     }
@@ -90,17 +90,19 @@ extension MembershipService {
     public func confirmNodeOff(_ target: NodeName) async throws(APIError) -> ClusterChange {
         let node = try await self.node(named: target)
         guard node.presence == .lost else {
-            let what = node.presence == .up ? "is up" : "is known to write nothing"
+            let what = node.presence == .up ? "is up" : "is already stopped or fenced"
             throw error(.refused, "\(target) \(what), so there is nothing to confirm.")
         }
         let (engine, by) = (context.engine, requester)
         return try await begin(.confirmNodeOff, of: target.rawValue) { report in
-            await report("looking whether \(target) lives all the same")
+            await report("checking for heartbeats from \(target)")
             let silence = try await Self.silence(of: node, engine)
-            guard let state = await engine.configuration() else { throw APIError(.refused, "The configuration is not known any more.") }
+            guard let state = await engine.configuration() else {
+                throw APIError(.refused, "The cluster configuration is no longer available on this node.")
+            }
             try await engine.propose(
-                state.confirmation(thatOff: node.id, reason: "\(by) vouches that it is off. \(silence)"), requestedBy: nil)
-            return "\(target) is taken for off; its machines are started on other nodes. Keep it off until it has been looked after."
+                state.confirmation(thatOff: node.id, reason: "\(by) confirmed that the node is powered off. \(silence)"), requestedBy: nil)
+            return "\(target) is confirmed off. Its VMs restart on other nodes. Keep the host powered off until you have checked it."
         }
     }
 

@@ -8,7 +8,7 @@ import Membership
 extension MembershipService {
     public func setSecondFactor(of name: UserName, _ request: SecondFactorRequest) async throws(APIError) -> RecoveryWords {
         guard let (factor, words) = SecondFactor.make(key: request.key, code: request.code, at: Date()) else {
-            throw error(.invalid, "The code does not belong to this key. Look whether the clocks of the phone and of \(node) are right.")
+            throw error(.invalid, "The code does not match this key. Check that the clocks of your phone and of \(node) are correct.")
         }
         try await changeUser(UserChange(name: name, secondFactor: .set(factor: factor)))
         return RecoveryWords(words: words)
@@ -20,7 +20,9 @@ extension MembershipService {
 
     public func accepts(_ code: String?, of name: UserName) async throws(APIError) -> Bool {
         guard let factor = try await knownUsers()[name]?.secondFactor else { return true }
-        guard let code, !code.isEmpty else { throw error(.codeNeeded, "Type the code that your app shows now, or a recovery word.") }
+        guard let code, !code.isEmpty else {
+            throw error(.codeNeeded, "Enter the current code from your authenticator app, or a recovery code.")
+        }
         guard let proof = factor.proof(in: code, at: Date()) else { return false }
         guard member != nil else {
             var isTaken = false
@@ -33,7 +35,8 @@ extension MembershipService {
         case .notTaken(let reason), .unknown(let reason):
             throw error(
                 .unreachable,
-                "Each code is good once, at all nodes, which takes a majority of them. Root on a node needs none: apus cluster status. \(reason)"
+                "Two-factor authentication requires quorum, so that each code can be used only once. "
+                    + "As root on a node, you can run this without a code: apus cluster status. \(reason)"
             )
         }
     }

@@ -37,25 +37,25 @@ extension MembershipService {
             identity = try await provider.identity(of: attempt, code: code, returningTo: place, now: Date())
         } catch { throw self.error(.forbidden, "\(error)") }
         guard let settings = try await memberView().state.signOn, let name = try? UserName(identity.name.lowercased()) else {
-            throw error(.forbidden, "\"\(identity.name.prefix(64))\" is no name that users have here.")
+            throw error(.forbidden, "\"\(identity.name.prefix(64))\" is not a valid user name in this cluster.")
         }
         let credential = ClusterUser.Credential.provider(issuer: settings.issuer, subject: identity.subject)
         let known = try await knownUsers()[name]
         guard known == nil || known?.credential == credential else {
             throw error(
-                .forbidden, "Another user has the name \(name) here. An administrator can remove that one: apus user remove \(name)")
+                .forbidden, "Another user named \(name) already exists. An administrator can remove that user: apus user remove \(name)")
         }
         // A missing claim can be a mistake in the provider's settings, so the user and the tokens stay.
         guard let groups = identity.groups else {
             throw error(
                 .forbidden,
-                "The identity provider sent no \"\(settings.groupsClaim)\" claim for \(name). Ask an administrator to check your groups, "
-                    + "and the options --groups-claim and --scope of: apus user sign-on")
+                "The identity provider sent no \"\(settings.groupsClaim)\" claim for \(name). "
+                    + "Ask an administrator to check your groups, and the options --groups-claim and --scope of: apus user sso")
         }
         guard let rights = settings.rights(of: groups) else {
             // He had some, perhaps: sessions and tokens go with them.
             if known != nil { try await removeUser(name) }
-            throw error(.forbidden, "None of the groups of \(name) has a role here. Ask an administrator of the cluster.")
+            throw error(.forbidden, "None of the groups of \(name) is mapped to a role. Contact a cluster administrator.")
         }
         if known?.role != rights.role || known?.tags ?? [] != rights.tags {
             let change = UserChange(name: name, role: rights.role, credential: known == nil ? credential : nil, tags: rights.tags)
@@ -67,12 +67,12 @@ extension MembershipService {
                 logger.warning("cannot record a sign-in", metadata: ["user": "\(name)", "error": "\(error)"])
             }
         }
-        guard let user = await user(name) else { throw error(.refused, "\(name) was removed by somebody else meanwhile.") }
+        guard let user = await user(name) else { throw error(.refused, "User \(name) was removed by another request.") }
         return user
     }
 
     private func identityProvider() async throws(APIError) -> IdentityProvider {
-        guard let settings = try await memberView().state.signOn else { throw error(.refused, "Nobody signs in by a provider here.") }
+        guard let settings = try await memberView().state.signOn else { throw error(.refused, "Single sign-on (SSO) is not configured.") }
         return signOnDesk.provider(settings)
     }
 }

@@ -24,8 +24,9 @@ extension MembershipService: ClusterStatusOperations {
     func memberView() async throws(APIError) -> ClusterMember.View {
         try context.requireCluster()
         guard let view = await context.engine.view else {
-            let reason = context.folder.isStopped ? "It was stopped: apus node start \(node)" : await memberState().note ?? ""
-            throw error(.refused, "\(node) is a member of its cluster and takes no part in it now. \(reason)")
+            let reason =
+                context.folder.isStopped ? "The node was stopped. Start it with: apus node start \(node)" : await memberState().note ?? ""
+            throw error(.refused, "\(node) is a cluster member but is not active in the cluster. \(reason)")
         }
         return view
     }
@@ -79,9 +80,9 @@ extension MembershipService: ClusterStatusOperations {
             let others = nodes.map { "\($0.name) (\($0.addresses.rings.dropFirst(link).first ?? "no address"))" }.joined(separator: ", ")
             // The API of older versions listens on the first address alone.
             let isCutOff = link == 0 && !state.hasLevel(ClusterState.isolationLevel)
-            return "From \(node) the \(link == 0 ? "first" : "second") cluster network does not reach \(others). The cluster uses another "
-                + "network. Repair this one before that fails, too."
-                + (isCutOff ? " Until then, VMs cannot migrate, and those of other nodes are not shown." : "")
+            return "From \(node) the \(link == 0 ? "first" : "second") cluster network does not reach \(others). "
+                + "The cluster is using another network. Repair this network to restore redundancy."
+                + (isCutOff ? " Until then, VMs cannot migrate, and the VMs of other nodes are not shown." : "")
         }
     }
 
@@ -89,8 +90,9 @@ extension MembershipService: ClusterStatusOperations {
         standing.outdatedCorosyncs.map { id in
             let name = state.name(of: id)
             return
-                "Corosync on \(name) still runs with an older configuration than the others, and counts votes by it. `journalctl -u apusd` on "
-                + "\(name) says why; `apus node stop \(name)` and `apus node start \(name)` make it begin with the new one."
+                "Corosync on \(name) still uses an older configuration than the other nodes, and counts votes accordingly. To "
+                + "find the cause, run `journalctl -u apusd` on \(name). "
+                + "To load the new configuration, run `apus node stop \(name)` and then `apus node start \(name)`."
         }
     }
 
@@ -147,26 +149,31 @@ extension MembershipService: ClusterStatusOperations {
             guard ContinuousClock.now < end else {
                 throw error(
                     .timeout,
-                    "The witness is to go into maintenance, but still has its vote: the nodes that are here have no majority without it. "
-                        + "Do not take it away. Start the other nodes, or end this with `apus cluster quorum set --witness-maintenance off`."
+                    "The witness cannot enter maintenance yet: the online nodes would lose quorum without its vote. Do not "
+                        + "disconnect the witness. Start the other nodes, or cancel the maintenance with `apus cluster quorum set "
+                        + "--witness-maintenance off`."
                 )
             }
-            do { try await Task.sleep(for: .milliseconds(100)) } catch { throw self.error(.timeout, "Waiting was cancelled.") }
+            do { try await Task.sleep(for: .milliseconds(100)) } catch { throw self.error(.timeout, "The request was canceled.") }
         }
     }
 
     public func forceQuorum(_ request: ForceQuorumRequest) async throws(APIError) -> ClusterStatusReport {
-        guard !request.reason.isEmpty else { throw error(.invalid, "Say why quorum is forced; the history keeps it.") }
+        guard !request.reason.isEmpty else {
+            throw error(.invalid, "Specify a reason for forcing quorum. The reason is recorded in the event log.")
+        }
         let view = try await memberView()
         guard !view.standing.members.isEmpty else {
             throw error(
-                .refused, "Corosync does not run on \(node), so there is no partition to go on with. Start it: apus node start \(node)")
+                .refused, "Cannot force quorum because Corosync is not running on \(node). Start it with: apus node start \(node)")
         }
         try await context.engine.force(reason: request.reason, requestedBy: requester)
         // Corosync's count follows the log's; whoever forces quorum wants to know whether machines may run.
         let end = ContinuousClock.now + .seconds(10)
         while ContinuousClock.now < end, try await memberView().standing.mayAct == false {
-            do { try await Task.sleep(for: .milliseconds(100)) } catch { throw self.error(.timeout, "Waiting for quorum was cancelled.") }
+            do { try await Task.sleep(for: .milliseconds(100)) } catch {
+                throw self.error(.timeout, "The request was canceled while waiting for quorum.")
+            }
         }
         return try await clusterStatus()
     }

@@ -22,10 +22,12 @@ extension MembershipService: UserOperations {
             name: name, role: request.role, credential: try await credential(request), tags: tags,
             needsSecondFactor: request.needsSecondFactor == (known?.needsSecondFactor ?? false) ? nil : request.needsSecondFactor)
         if known == nil, change.role == nil || change.credential == nil {
-            throw error(.notFound, "There is no user \(name). A new one needs a role, and a password or the host's.")
+            throw error(
+                .notFound,
+                "There is no user \(name). To create the user, specify a role and either a password or host authentication (PAM).")
         }
         try await changeUser(change)
-        guard let user = try await knownUsers()[name] else { throw error(.refused, "\(name) was removed by somebody else meanwhile.") }
+        guard let user = try await knownUsers()[name] else { throw error(.refused, "User \(name) was removed by another request.") }
         return Self.status(of: user)
     }
 
@@ -45,7 +47,7 @@ extension MembershipService: UserOperations {
         let state = try await memberView().state
         guard let user = state.users?[name] else { throw error(.notFound, "There is no user \(name). See: apus user list") }
         if let days = request.lifetimeDays, !(1...3_650).contains(days) {
-            throw error(.invalid, "A token lasts 1 to 3650 days, not \(days).")
+            throw error(.invalid, "The lifetime of an API token must be 1 to 3650 days, not \(days).")
         }
         guard user.hasCurrentSignIn(at: WallTime(Date())) else {
             throw error(
@@ -93,20 +95,22 @@ extension MembershipService: UserOperations {
     /// nil when the request leaves it as it is.
     private func credential(_ request: UserRequest) async throws(APIError) -> ClusterUser.Credential? {
         if request.signsInWithHost == true {
-            guard request.password == nil else { throw error(.invalid, "Give a password, or leave it to the host, not both.") }
+            guard request.password == nil else {
+                throw error(.invalid, "Specify either a password or host authentication (PAM), not both.")
+            }
             return .host
         }
         guard let password = request.password else { return nil }
         let lengths = UserRequest.passwordLengths
         guard lengths.contains(password.exposed.count) else {
-            throw error(.invalid, "A password has \(lengths.lowerBound) to \(lengths.upperBound) characters.")
+            throw error(.invalid, "A password must have \(lengths.lowerBound) to \(lengths.upperBound) characters.")
         }
         return .password(hash: try await hashing { try PasswordHash.make(of: password) })
     }
 
     /// Not on the actor: it takes a tenth of a second.
     private nonisolated func hashing<Value: Sendable>(_ work: @escaping @Sendable () throws -> Value) async throws(APIError) -> Value {
-        do { return try await Task.detached(operation: work).value } catch { throw translate(error, while: "Working with a password") }
+        do { return try await Task.detached(operation: work).value } catch { throw translate(error, while: "Hashing a password") }
     }
 
     func changeLocalUsers(
@@ -117,7 +121,7 @@ extension MembershipService: UserOperations {
             try change(&users)
             try localUsers.save(users)
         } catch let rejection as CommandRejection { throw error(.refused, "\(rejection)") } catch {
-            throw translate(error, while: "Keeping the users")
+            throw translate(error, while: "Saving the users")
         }
     }
 
@@ -141,7 +145,7 @@ extension MembershipService: UserOperations {
                 try await context.engine.propose(command, requestedBy: nil)
             }
             try localUsers.remove()
-        } catch { logger.error("this node's users cannot be brought into the cluster; trying again", metadata: ["reason": "\(error)"]) }
+        } catch { logger.error("failed to import the local users into the cluster, retrying", metadata: ["reason": "\(error)"]) }
     }
 }
 
@@ -165,10 +169,11 @@ extension MembershipService: SignInAuthority {
 
     public func setPassword(_ password: Secret, of name: UserName) async throws(APIError) -> SignedInUser {
         guard case .password = try await knownUsers()[name]?.credential else {
-            throw error(.refused, "\(name) signs in with the password of the host, its directory or a provider. Change it there.")
+            throw error(
+                .refused, "The password of \(name) is managed by the host, a directory service or an identity provider. Change it there.")
         }
         _ = try await setUser(name, UserRequest(password: password))
-        guard let user = try await knownUsers()[name] else { throw error(.refused, "\(name) was removed by somebody else meanwhile.") }
+        guard let user = try await knownUsers()[name] else { throw error(.refused, "User \(name) was removed by another request.") }
         return await signedIn(user)
     }
 

@@ -16,14 +16,14 @@ extension MembershipService {
         }
         let wanted = try await witness(for: request, view.state)
         guard wanted != view.state.witness.witness else {
-            throw error(.refused, wanted == .none ? "The cluster has no witness already." : "The \(wanted) is the witness already.")
+            throw error(.refused, wanted == .none ? "The cluster already has no witness." : "The \(wanted) is already the witness.")
         }
         if !view.state.quorum.isModelAutomatic, !view.state.quorum.model.fits(wanted) {
             let model = view.state.quorum.model
             throw error(
                 .refused,
-                "\(model), which the operator has chosen, does not go with \(wanted). Let the cluster choose first, with "
-                    + "`apus cluster quorum set --model auto`, or set a witness that fits.")
+                "The configured quorum model, \(model), is not compatible with \(wanted). "
+                    + "Select the model automatically with `apus cluster quorum set --model auto`, or set a compatible witness.")
         }
         let operation = UUID()
         let replacement = WitnessReplacement(
@@ -49,14 +49,16 @@ extension MembershipService {
                 switch replies[name] {
                 case .success(let disks): views.append(.init(node: name, disks: disks))
                 case .failure(let error): views.append(.init(node: name, disks: [], problem: error.message))
-                case nil: views.append(.init(node: name, disks: [], problem: "\(name) was not asked."))
+                case nil: views.append(.init(node: name, disks: [], problem: "\(name) was not queried."))
                 }
             }
             // The number that decides is that of the members, also of those that are away.
             let away = state.nodes.count - views.count
             if away > 0, case .auto = request.witness {
                 throw error(
-                    .refused, "Not all nodes are up, so it is not certain what disks they see. Start them, or name the disk with disk:ID.")
+                    .refused,
+                    "Cannot determine which disks all nodes can access, because some nodes are down. "
+                        + "Start them, or specify the disk with disk:ID.")
             }
         }
         do throws(FormationRules.Refused) {

@@ -73,16 +73,16 @@ extension MembershipService {
             switch operation.kind {
             // As long as it is open, no witness has a vote.
             case .replaceWitness:
-                what = "a replacement of the witness"
-                end = .endOperation(id: operation.id, problem: "The node service of \(node) was restarted meanwhile.")
+                what = "witness replacement"
+                end = .endOperation(id: operation.id, problem: "The node service on \(node) restarted during the operation.")
             // The others finish it, or take the node out again.
             case .addNode where operation.step != PendingOperation.abandoned:
-                what = "an addition of a node"
+                what = "node addition"
                 end = .advanceOperation(id: operation.id, step: PendingOperation.abandoned)
             default: continue
             }
             do throws(APIError) { try await context.engine.propose(end, requestedBy: nil) } catch {
-                logger.warning("\(what) stays open", metadata: ["reason": "\(error)"])
+                logger.warning("failed to close an interrupted \(what)", metadata: ["reason": "\(error)"])
             }
         }
     }

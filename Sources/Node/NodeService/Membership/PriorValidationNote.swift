@@ -8,7 +8,7 @@ extension MembershipService {
     /// What the history of a cluster says of the validation before a change.
     nonisolated func note(of validation: PriorValidation?, before what: String) -> EventNote {
         guard let id = validation?.run else {
-            let how = validation == nil ? "without a validation" : "and the validation was left out on purpose (--skip-validation)"
+            let how = validation == nil ? "without validation" : "with validation skipped (--skip-validation)"
             return EventNote(node: nil, severity: .warning, cause: nil, sentence: "\(what) \(how).")
         }
         do {
@@ -16,7 +16,8 @@ extension MembershipService {
             return EventNote(
                 node: nil, severity: verdict.verdict == .failure ? .warning : .information, cause: nil,
                 sentence:
-                    "\(what) after validation \(id.uuidString.prefix(8).lowercased()), kept on \(configuration.node): \(verdict.sentence).")
+                    "\(what) after validation \(id.uuidString.prefix(8).lowercased()) (report on \(configuration.node)): "
+                    + "\(verdict.sentence).")
         } catch {
             return EventNote(
                 node: nil, severity: .warning, cause: "\(error)",

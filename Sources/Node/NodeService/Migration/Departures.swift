@@ -52,9 +52,9 @@ final class Departures: Sendable {
 
     func note(_ record: MigrationRecord) {
         logger.notice(
-            "migration ended",
+            "migration finished",
             metadata: ["vm": "\(record.order.vm)", "outcome": "\(record.outcome)", "message": "\(record.message)"])
-        do { try history.add(record) } catch { logger.error("the history cannot be written", metadata: ["error": "\(error)"]) }
+        do { try history.add(record) } catch { logger.error("failed to write the migration history", metadata: ["error": "\(error)"]) }
     }
 
     /// The service ends. QEMU and the destination may finish what is under way, and the next service sees to the rest.

@@ -20,7 +20,7 @@ package struct EndingReport {
             outcome = .completed
             owner = order.destination
             isRunning = true
-            message = "\(order.vm) runs on \(order.destination)."
+            message = "\(order.vm) is running on \(order.destination)."
         case .kept(let failure) where hasShutDown:
             outcome = failure == .cancelled ? .cancelled : .failed
             owner = source
@@ -30,42 +30,48 @@ package struct EndingReport {
             outcome = failure == .cancelled ? .cancelled : .failed
             owner = source
             isRunning = false
-            message = "\(failure) \(order.vm) stays on \(source), which follows its crash policy."
+            message = "\(failure) \(order.vm) stays on \(source), where its crash policy applies."
         case .kept(let failure) where before != .running:
             outcome = failure == .cancelled ? .cancelled : .failed
             owner = source
             isRunning = false
             message =
                 before == .ioError
-                ? "\(failure) \(order.vm) stays on \(source) and waits for its disk, as before."
-                : "\(failure) \(order.vm) stays on \(source) and stands still, as before."
+                ? "\(failure) \(order.vm) stays on \(source) and is still waiting for its disk."
+                : "\(failure) \(order.vm) stays on \(source) and is still paused."
         case .kept(let failure):
             outcome = failure == .cancelled ? .cancelled : .failed
             owner = source
             isRunning = standstill == nil
             message =
                 standstill.map { "\(failure) \(order.vm) stays on \(source), which tries to resume it: \($0)" }
-                ?? "\(failure) \(order.vm) runs on \(source) as before."
+                ?? "\(failure) \(order.vm) is still running on \(source)."
         case .sourceDied(let reason):
             outcome = .failed
             owner = source
             isRunning = false
-            message = "\(reason) \(source) owns \(order.vm) and follows its crash policy; nothing runs on \(order.destination)."
+            message = "\(reason) \(source) owns \(order.vm) and applies its crash policy. The VM is not running on \(order.destination)."
         case .destinationRestarts(let reason):
             outcome = .failed
             owner = order.destination
             isRunning = false
-            message = "\(order.destination) owns \(order.vm): \(reason) It follows the crash policy there; the disk is intact."
+            message =
+                "\(order.destination) owns \(order.vm): \(reason) The crash policy of the VM applies on that node. "
+                + "Its disks are intact."
         case .failedOver(let successor):
             outcome = .failed
             owner = successor
             isRunning = false
-            message = "\(order.destination) was lost before it said that it runs \(order.vm), so \(successor) starts it anew from its disk."
+            message =
+                "\(order.destination) failed before it confirmed that \(order.vm) was running, so \(successor) restarts the VM "
+                + "from its disks."
         case .lost(let reason):
             outcome = .lost
             owner = order.destination
             isRunning = false
-            message = "The memory of \(order.vm) is lost: \(reason) Its disk is intact. Start it again with: apus vm start \(order.vm)"
+            message =
+                "The memory state of \(order.vm) was lost: \(reason) Its disks are intact. Start it again with: "
+                + "apus vm start \(order.vm)"
         }
     }
 }

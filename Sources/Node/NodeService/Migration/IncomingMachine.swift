@@ -83,7 +83,7 @@ package actor IncomingMachine {
             if let port = try await local.monitor.execute(.queryMigrate).socketAddresses?.last?.port.flatMap({ Int($0) }) { return port }
             try await Task.sleep(for: .milliseconds(2))
         }
-        throw APIError(.failed, "QEMU did not say which port it listens on.")
+        throw APIError(.failed, "QEMU did not report its listening port.")
     }
 
     /// Shows the source's QEMU what thin disks lie in, until ``endLoan()``. They go the way that the memory goes. Safe to repeat.
@@ -135,7 +135,7 @@ package actor IncomingMachine {
     package var state: IncomingState {
         get async throws {
             if local.process.hasEnded {
-                return IncomingState(phase: .failed, note: "QEMU ended: \(local.process.lastWords())")
+                return IncomingState(phase: .failed, note: "QEMU exited: \(local.process.lastWords())")
             }
             switch try await local.arrival() {
             case .none: return IncomingState(phase: .failed)
@@ -266,7 +266,7 @@ package actor IncomingMachine {
             }
             defer { group.cancelAll() }
             guard let first = try await group.next(), let time = first else {
-                throw APIError(.timeout, "QEMU did not resume the machine within 5 s.")
+                throw APIError(.timeout, "QEMU did not resume the VM within 5 s.")
             }
             return time
         }
@@ -287,12 +287,12 @@ package actor IncomingMachine {
                 deliveredFrames += done.written
                 if done.refused > 0 {
                     logger.warning(
-                        "frames that are not for the guest were refused",
+                        "rejected frames that are not addressed to the guest",
                         metadata: ["vm": "\(local.machine.name)", "frames": "\(done.refused)"])
                 }
             } catch {
                 if case FrameError.cannotWrite(_, let written, _) = error { deliveredFrames += written }
-                logger.warning("frames could not be handed to the guest", metadata: ["vm": "\(local.machine.name)", "error": "\(error)"])
+                logger.warning("failed to deliver frames to the guest", metadata: ["vm": "\(local.machine.name)", "error": "\(error)"])
             }
         }
     }

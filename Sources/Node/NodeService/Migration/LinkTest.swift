@@ -21,7 +21,7 @@ package enum LinkTest {
             .bind(host: address, port: 0).get()
         channel.eventLoop.scheduleTask(in: receiverLifetime) { channel.close(promise: nil) }
         guard let port = channel.localAddress?.port else {
-            throw APIError(.failed, "The link test could not find out its own port on \(address).")
+            throw APIError(.failed, "The link test could not determine its port on \(address).")
         }
         return LinkTestReady(address: address, port: port)
     }
@@ -49,7 +49,8 @@ package enum LinkTest {
                 return try await channel.close()
             } catch {
                 if wasSlow, attempt < 5 { continue }
-                throw APIError(.unreachable, "\(ready.address) does not answer on the migration network. Check that it joins the nodes.")
+                throw APIError(
+                    .unreachable, "\(ready.address) does not respond on the migration network. Check that the network connects both nodes.")
             }
         }
     }
@@ -70,7 +71,7 @@ package enum LinkTest {
         let (bytes, elapsed) = try await channel.eventLoop.submit { sender.measure() }.get()
         try? await channel.close()
         guard elapsed > 0, bytes > 0 else {
-            throw APIError(.unreachable, "Nothing crossed the migration network to \(ready.address) within \(duration).")
+            throw APIError(.unreachable, "No data reached \(ready.address) over the migration network within \(duration).")
         }
         return UInt64(Double(bytes) / elapsed)
     }

@@ -49,16 +49,16 @@ extension MachineKeeper {
 
     func resume(_ request: ResumeRequest) async throws(APIError) -> ResumeReply {
         guard let source = source(of: request.migration) else {
-            throw error(.refused, "\(node) knows nothing of migration \(request.migration).")
+            throw error(.refused, "\(node) has no record of migration \(request.migration).")
         }
         // Not a refusal: it stays this node's, and the source asks again.
-        guard tools.gate.mayStart else { throw error(.unreachable, "\(node) has no quorum now, so it runs \(name) later.") }
+        guard tools.gate.mayStart else { throw error(.unreachable, "\(node) has no quorum and cannot resume \(name) yet.") }
         if let loan = request.loan {
             // Not a refusal: the source asks again.
             var answer = Result<ResumeReply, APIError>.failure(error(.unreachable, "\(node) is busy with \(name)."))
             await ifFree(for: .receive) {
                 do { answer = .success(try await lend(request, loan, to: source)) } catch {
-                    answer = .failure(translate(error, while: "Lending the disks of \(name)"))
+                    answer = .failure(translate(error, while: "Exporting the disks of \(name) to the source node"))
                 }
             }
             return try answer.get()
@@ -81,7 +81,7 @@ extension MachineKeeper {
         case .run, .writeThenRun:
             if case .writeThenRun(let ours) = decision { try await mustWrite(ours) }
             guard let arrived = arrival ?? adoptedArrival(request.migration) else {
-                throw error(.failed, "\(name) was received and its QEMU is gone.")
+                throw error(.failed, "\(name) was received, but its QEMU process has exited.")
             }
             await settleTPM(arrived.local)
             let took = try await arrived.run(frames: request.frames)
@@ -113,7 +113,7 @@ extension MachineKeeper {
     private func lend(_ request: ResumeRequest, _ loan: ResumeRequest.Loan, to source: NodeName) async throws -> ResumeReply {
         try await find()
         guard let expected = stored.incoming, expected.migration == request.migration else {
-            throw error(.refused, "\(name) has run on \(node) since.")
+            throw error(.refused, "\(name) has already run on \(node) since this migration.")
         }
         let read = try await registry.read(stored.machine, orderedUnder: request.epoch)
         // Asked again, because the answer was lost.
@@ -121,7 +121,9 @@ extension MachineKeeper {
             return ResumeReply(resumeMilliseconds: 0, returnedEpoch: read.epoch)
         }
         guard read.owner == node, read.epoch == request.epoch, expected.epoch &+ 1 == request.epoch else {
-            throw error(.refused, "\(read.owner) owns \(name) under epoch \(read.epoch); the disks were to be lent under \(request.epoch).")
+            throw error(
+                .refused, "\(read.owner) owns \(name) at epoch \(read.epoch), but the disk export was requested for epoch \(request.epoch)."
+            )
         }
         let machine = arrival ?? adoptedArrival(request.migration)
         if loan == .begin, let machine, !machine.local.process.hasEnded {
@@ -142,7 +144,7 @@ extension MachineKeeper {
     private func find() async throws {
         guard let process = unreachableProcess else { return }
         await adopt()
-        if local == nil, !process.hasEnded { throw error(.unreachable, "The QEMU of \(name) on \(node) does not answer.") }
+        if local == nil, !process.hasEnded { throw error(.unreachable, "The QEMU process of \(name) on \(node) does not respond.") }
     }
 
     func adoptedArrival(_ migration: UUID) -> IncomingMachine? {
@@ -172,21 +174,21 @@ extension MachineKeeper {
         switch await registry.handOver(stored.machine, to: record) {
         case .written: return
         case .notWritten(let reason), .unknown(let reason):
-            throw error(.unreachable, "\(node) cannot write who owns \(name): \(reason)")
+            throw error(.unreachable, "\(node) cannot write the ownership record of \(name): \(reason)")
         }
     }
 
     func deliver(_ request: FrameDelivery) async throws(APIError) -> FrameReply {
         let found: IncomingMachine?
         do { found = try await arrival(of: request.migration) } catch { throw translate(error, while: "Delivering frames to \(name)") }
-        guard let found else { throw error(.notFound, "\(node) knows nothing of migration \(request.migration).") }
+        guard let found else { throw error(.notFound, "\(node) has no record of migration \(request.migration).") }
         return await found.deliver(request)
     }
 
     /// What a migration brought; nil when nothing of it is known.
     func state(of migration: UUID) async throws(APIError) -> IncomingState? {
         do { return try await arrival(of: migration)?.state } catch {
-            throw translate(error, while: "Looking for what migration \(migration) brought")
+            throw translate(error, while: "Looking up the incoming VM of migration \(migration)")
         }
     }
 
@@ -194,10 +196,10 @@ extension MachineKeeper {
     func recover(_ migration: UUID) async throws(APIError) -> IncomingReady {
         do {
             guard let found = try await arrival(of: migration) else {
-                throw error(.notFound, "\(node) knows nothing of migration \(migration).")
+                throw error(.notFound, "\(node) has no record of migration \(migration).")
             }
             return try await found.listenAgain(on: migrationAddress, with: streams(of: found.local))
-        } catch { throw translate(error, while: "Going on with post-copy") }
+        } catch { throw translate(error, while: "Resuming post-copy") }
     }
 
     /// Also of a machine that runs here since a service before this one received it, and that may lack some of its memory.
@@ -219,12 +221,14 @@ extension MachineKeeper {
             let read: OwnershipRecord
             do { read = try await registry.read(stored.machine) } catch { throw translate(error, while: "Discarding \(name)") }
             guard read.owner == node else {
-                logger.notice("incoming machine discarded", metadata: ["vm": "\(name)", "reason": "\(reason)"])
+                logger.notice("discarded an incoming VM", metadata: ["vm": "\(name)", "reason": "\(reason)"])
                 return await dropArrival()
             }
             // A machine of ours is thrown away only when post-copy left it without part of its memory, so that it cannot go on.
             do {
-                guard let local, try await local.lacksMemory() else { throw error(.refused, "\(node) owns \(name); it is not discarded.") }
+                guard let local, try await local.lacksMemory() else {
+                    throw error(.refused, "Cannot discard \(name) because \(node) owns it.")
+                }
                 try await loseMemory(local, because: reason)
             } catch { throw translate(error, while: "Discarding \(name)") }
         }
@@ -232,14 +236,16 @@ extension MachineKeeper {
 
     /// Post-copy lost its source. What is here cannot go on; the machine stays ours, and its disk is whole.
     func loseMemory(_ local: LocalMachine, because reason: String) async throws {
-        logger.error("the memory of a machine is lost", metadata: ["vm": "\(name)", "reason": "\(reason)"])
+        logger.error("the memory state of a VM was lost", metadata: ["vm": "\(name)", "reason": "\(reason)"])
         try update {
             $0.incoming = nil
             $0.shouldRun = false
         }
         try await endQEMU()
         rest.state = .lost
-        rest.note = "Its memory was lost during post-copy: \(reason) Its disk is intact; start it with: apus vm start \(name)"
+        rest.note =
+            "The memory state of the VM was lost during post-copy: \(reason) Its disks are intact. Start it with: "
+            + "apus vm start \(name)"
     }
 
     /// Ends a half-received machine and forgets it; never one that this node owns.
@@ -251,7 +257,7 @@ extension MachineKeeper {
         do {
             try await endQEMU()
             try await forget()
-        } catch { logger.error("an incoming machine is not forgotten yet", metadata: ["vm": "\(name)", "error": "\(error)"]) }
+        } catch { logger.error("failed to remove the local state of an incoming VM", metadata: ["vm": "\(name)", "error": "\(error)"]) }
     }
 
     /// Keeps the frame sockets of a machine that arrived until late frames have stopped coming.

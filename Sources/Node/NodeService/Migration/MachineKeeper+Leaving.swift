@@ -23,11 +23,11 @@ extension MachineKeeper {
 
     private func begin(_ order: MigrationOrder) async throws(APIError) -> MigrationStatus {
         // It may have moved since whoever ordered this looked.
-        if let source = order.source, source != node { throw error(.refused, "\(name) has left \(source) already, for \(node).") }
+        if let source = order.source, source != node { throw error(.refused, "\(name) has already migrated from \(source) to \(node).") }
         let reasons = try await refusals(of: order)
         guard reasons.isEmpty else { throw error(.refused, reasons.joined(separator: "\n")) }
         guard let local, let record, let peer = peers.client(of: order.destination) else {
-            throw error(.refused, "\(name) does not run on \(node) any more.")
+            throw error(.refused, "\(name) is no longer running on \(node).")
         }
         let id = UUID()
         do {
@@ -77,12 +77,12 @@ extension MachineKeeper {
             do {
                 try await endQEMU()
                 try await forget()
-            } catch { logger.error("a machine that moved away is not forgotten yet", metadata: ["vm": "\(name)", "error": "\(error)"]) }
+            } catch { logger.error("failed to remove the local state of a migrated VM", metadata: ["vm": "\(name)", "error": "\(error)"]) }
         case .failedOver:
             await runner.forwardLateFrames()
             // What is here is older than the disk may be by now, and must not be taken for the machine.
             do { try await endQEMU() } catch {
-                logger.error("an old copy of a machine is not ended yet", metadata: ["vm": "\(name)", "error": "\(error)"])
+                logger.error("failed to stop the source QEMU process of a migrated VM", metadata: ["vm": "\(name)", "error": "\(error)"])
             }
             record = nil
         case .destinationRestarts, .lost:
@@ -124,7 +124,8 @@ extension MachineKeeper {
         rest.state = .lost
         note { $0.shouldRun = false }
         do { try await endQEMU() } catch {
-            logger.error("the rest of a lost machine is not ended yet", metadata: ["vm": "\(name)", "error": "\(error)"])
+            logger.error(
+                "failed to stop the QEMU process of a VM that lost its memory state", metadata: ["vm": "\(name)", "error": "\(error)"])
         }
     }
 
@@ -133,14 +134,15 @@ extension MachineKeeper {
         let end = ContinuousClock.now + Self.patience
         while queue.turns.current?.purpose == .move, ContinuousClock.now < end {
             do { try await Task.sleep(for: .milliseconds(5)) } catch {
-                throw translate(error, while: "Cancelling the migration of \(name)")
+                throw translate(error, while: "Canceling the migration of \(name)")
             }
         }
         // One that has its record has ended, and only waits for late frames.
         guard let departure, await departure.record == nil else { throw error(.refused, "\(name) is not being migrated.") }
         if await departure.isCancelled { return await departure.status }
         guard await departure.canBeCancelled else {
-            throw error(.refused, "\(name) switches over, or its migration is ending: too late to cancel. It ends within seconds.")
+            throw error(
+                .refused, "It is too late to cancel: the migration of \(name) is switching over or finishing, and ends within seconds.")
         }
         departure.tell(.cancelAsked)
         return await departure.status

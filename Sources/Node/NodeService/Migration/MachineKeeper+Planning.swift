@@ -57,20 +57,20 @@ extension MachineKeeper {
 
     func checkNumbers(of order: MigrationOrder) throws(APIError) {
         guard (1...600_000).contains(order.maxBlackoutMilliseconds) else {
-            throw error(.invalid, "An allowed blackout of \(order.maxBlackoutMilliseconds) ms makes no sense; use 1ms to 10min.")
+            throw error(.invalid, "A maximum downtime (blackout) of \(order.maxBlackoutMilliseconds) ms is out of range. Use 1ms to 10min.")
         }
         if let cap = order.bandwidthBitsPerSecond, cap < 1_000_000 {
-            throw error(.invalid, "A bandwidth of \(cap) bit/s is too little to move a machine; use 1Mbit or more.")
+            throw error(.invalid, "A bandwidth of \(cap) bit/s is too low to migrate a VM. Use 1Mbit or more.")
         }
     }
 
     /// Asks this node, the destination, the shared disk and the network between them, in the order of what each costs.
     func refusals(of order: MigrationOrder) async throws(APIError) -> [String] {
-        if order.destination == node { return ["\(order.vm) is on \(node) already; name another node with --to."] }
+        if order.destination == node { return ["\(order.vm) is already on \(node). Specify another node with --to."] }
         if let restoringRefusal { return [restoringRefusal] }
         guard peers.address(of: order.destination) != nil, let peer = peers.client(of: order.destination) else {
             let known = peers.nodes.map(\.name.rawValue).joined(separator: ", ")
-            throw error(.notFound, "There is no node \(order.destination); the cluster has \(known).")
+            throw error(.notFound, "There is no node \(order.destination). Available nodes: \(known).")
         }
         async let ours = ownFacts()
         let theirs: NodeFacts
@@ -80,11 +80,11 @@ extension MachineKeeper {
             async let list = peer.ownMachines()
             (theirs, there) = try await (answer, list)
         } catch let cause as APIError {
-            throw error(.unreachable, "\(order.destination) does not answer, so \(order.vm) stays where it is: \(cause.message)")
-        } catch { throw translate(error, while: "Asking \(order.destination)") }
+            throw error(.unreachable, "Cannot migrate \(order.vm) because \(order.destination) does not respond: \(cause.message)")
+        } catch { throw translate(error, while: "Querying \(order.destination)") }
         let state = await status.state
         let source: NodeFacts
-        do { source = try await ours } catch { throw translate(error, while: "Reading the facts of \(node)") }
+        do { source = try await ours } catch { throw translate(error, while: "Reading the status of \(node)") }
         let reasons = MigrationRules.refusals(
             of: order,
             given: PreflightFacts(

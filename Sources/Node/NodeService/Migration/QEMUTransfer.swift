@@ -173,9 +173,9 @@ struct QEMUTransfer: Sendable {
     /// - Parameter folder: The machine's, where a relay says what it met.
     func failureReason(in folder: MachineFolder) async -> String {
         let reply = try? await monitor.execute(.queryMigrate, within: .seconds(2))
-        let reason = reply?.errorText ?? "QEMU gave no reason; see its log."
+        let reason = reply?.errorText ?? "QEMU reported no reason. Check the QEMU log."
         guard isRelayed, let words = MemoryStreams.words(in: folder) else { return reason }
-        return "\(reason) The relay says: \(words)"
+        return "\(reason) Relay message: \(words)"
     }
 
     /// Waits until a transfer that was cancelled or failed has ended, so that the guest may be resumed.
@@ -195,7 +195,7 @@ struct QEMUTransfer: Sendable {
 
     struct GoesOn: Error, CustomStringConvertible {
         var status: QMPMigrationStatus
-        var description: String { "QEMU does not end the transfer; it says \"\(status.name)\"." }
+        var description: String { "QEMU did not stop the transfer. Its status is \"\(status.name)\"." }
     }
 }
 

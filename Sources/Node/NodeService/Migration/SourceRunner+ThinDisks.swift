@@ -16,7 +16,7 @@ extension SourceRunner {
             tell(.transferFailed("\(error)"))
         } catch is CancellationError {
         } catch {
-            tools.logger.notice("thin disks are written by way of another node", metadata: ["vm": "\(order.vm)", "reason": "\(error)"])
+            tools.logger.notice("writing thin disks through the destination node", metadata: ["vm": "\(order.vm)", "reason": "\(error)"])
             tell(.mapsRefused)
         }
     }
@@ -25,7 +25,7 @@ extension SourceRunner {
     func borrowDisks(_ epoch: UInt64) async {
         guard let begun = await ask(.begin, epoch) else { return }
         guard let way = begun.way else {
-            return tell(.destinationGone(returnedEpoch: begun.returnedEpoch, "it cannot lend its way to the disks."))
+            return tell(.destinationGone(returnedEpoch: begun.returnedEpoch, "the destination cannot export the disks to the source."))
         }
         var problem: String?
         do {
@@ -33,11 +33,11 @@ extension SourceRunner {
         } catch let error as DiskHeld {
             // What this QEMU has of the disk cannot be written any more. The owner starts the machine from what lies there.
             return tell(.destinationGone(returnedEpoch: nil, "\(error)"))
-        } catch { problem = "Its thin disks could not be written by way of \(order.destination): \(error)" }
+        } catch { problem = "Failed to write the thin disks through \(order.destination): \(error)" }
         await MemoryStreams.end(.disks, in: local.process.folder)
         guard let ended = await ask(.end, epoch) else { return }
         guard let returned = ended.returnedEpoch else {
-            return tell(.destinationGone(returnedEpoch: nil, "it did not give the machine back."))
+            return tell(.destinationGone(returnedEpoch: nil, "the destination did not return ownership of the VM."))
         }
         tell(.disksReturned(epoch: returned, problem: problem))
     }
@@ -45,7 +45,7 @@ extension SourceRunner {
     /// - Returns: nil when the destination has no answer; then that is told.
     private func ask(_ loan: ResumeRequest.Loan, _ epoch: UInt64) async -> ResumeReply? {
         let end = ContinuousClock.now + timeouts.resuming
-        var reason = "It does not answer."
+        var reason = "The node does not respond."
         while !Task.isCancelled, ContinuousClock.now < end {
             do {
                 return try await tools.peer.resumeIncoming(ResumeRequest(migration: id, epoch: epoch, frames: [], loan: loan))

@@ -170,7 +170,7 @@ package actor SourceRunner {
     private func watchProcess() async {
         while !Task.isCancelled {
             if await local.process.hasEnded(within: .seconds(1)) {
-                tell(.sourceDied("QEMU of \(order.vm) on \(tools.node) ended: \(local.process.lastWords())"))
+                tell(.sourceDied("The QEMU process of \(order.vm) on \(tools.node) exited: \(local.process.lastWords())"))
                 return
             }
         }
@@ -196,7 +196,7 @@ package actor SourceRunner {
             try await transfer.keep(to: cap, among: count)
             transfer.sharers = count
         } catch {
-            tools.logger.info("the bandwidth is not shared yet", metadata: ["id": "\(id)", "reason": "\(error)"])
+            tools.logger.info("failed to apply the shared bandwidth limit", metadata: ["id": "\(id)", "reason": "\(error)"])
         }
     }
 
@@ -210,7 +210,7 @@ package actor SourceRunner {
         switch effect {
         case .prepareBothEnds(let blackout): await prepareBothEnds(allowedBlackout: blackout)
         case .waitForDestination:
-            publish("\(order.destination) receives as many machines as it may at a time; waiting for its turn.")
+            publish("Waiting: \(order.destination) has reached its limit of concurrent incoming migrations.")
             await pause(for: .milliseconds(100))
             tell(.admitted)
         case .stopGuest:
@@ -227,10 +227,10 @@ package actor SourceRunner {
                 "Copying the memory that changed during the last pass. The downtime limit is now \(Int(blackout.milliseconds)) ms."
             await attempt { try await self.transfer.allow(blackout: blackout) }
         case .throttleEarlier:
-            account.note = "The guest changes memory faster than the link carries it: its vCPUs are slowed down."
+            account.note = "The guest changes memory faster than the link can transfer it. Throttling its vCPUs."
             await attempt { try await self.transfer.throttleEarlier() }
         case .startPostCopy:
-            account.note = "Slowing the guest down was not enough: it switches over now and fetches the rest of its memory afterwards."
+            account.note = "Throttling was not enough. The VM switches over now and fetches its remaining memory afterward (post-copy)."
             await attempt { try await self.transfer.startPostCopy() }
         case .continueSwitchover:
             await tools.pausePoint.wait(at: "pre-switchover")
@@ -256,7 +256,7 @@ package actor SourceRunner {
                 default: tell(.transferCancelled)
                 }
             } catch {
-                tell(.transferFailed("It could not be cancelled: \(error)"))
+                tell(.transferFailed("Failed to cancel the transfer: \(error)"))
             }
         case .discardDestination: await discardDestination()
         case .keepMachine(let epoch):
@@ -310,7 +310,7 @@ package actor SourceRunner {
             let dirty = compression.needsDirtyRate ? try? await local.dirtyBytesPerSecond() : nil
             let cacheBytes = compression.cacheBytes(dirtyBytesPerSecond: dirty)
             if let dirty, cacheBytes != nil {
-                publish("The guest changes \(dirty >> 20) MiB/s, which is much for the link: only what has changed in a page is sent.")
+                publish("The guest changes \(dirty >> 20) MiB/s, which is high for this link. Sending only the changed parts of each page.")
             }
             return .success(try await transfer.prepare(order: order, allowedBlackout: allowedBlackout, cacheBytes: cacheBytes))
         } catch { return .failure(error) }
@@ -321,7 +321,7 @@ package actor SourceRunner {
         guard rules.maySend else { return }
         transfer.isStarting = true
         defer { transfer.isStarting = false }
-        guard let way = transfer.way else { return tell(.transferFailed("The destination gave no address.")) }
+        guard let way = transfer.way else { return tell(.transferFailed("The destination did not provide an address.")) }
         await local.set(.migrating)
         await attempt {
             let way = try way.get()
@@ -334,7 +334,7 @@ package actor SourceRunner {
     /// migration"). Only a guest that goes on leaves it: for an instant, in which a disk that refused refuses again.
     private func leaveLastTransfer() async throws {
         guard try await local.monitor.execute(.queryStatus).status == .postMigrate else { return }
-        guard await tools.mayRun() else { throw APIError(.refused, "\(order.vm) may not go on on \(tools.node) now.") }
+        guard await tools.mayRun() else { throw APIError(.refused, "\(order.vm) is not allowed to resume on \(tools.node) now.") }
         try await local.monitor.execute(.cont)
         try await local.monitor.execute(.stop)
     }
@@ -354,7 +354,8 @@ package actor SourceRunner {
         case .written: tell(.ownershipWritten)
         case .notWritten(let reason): tell(.ownershipNotWritten(reason))
         case .unknown(let reason):
-            account.note = "Whether ownership was written is not certain (\(reason)): \(order.destination) is told to take the machine."
+            account.note =
+                "The result of the ownership change is unknown (\(reason)). Requesting that \(order.destination) take over the VM."
             tell(.ownershipUnknown)
         }
     }
@@ -389,7 +390,7 @@ package actor SourceRunner {
             do {
                 let reply = try await tools.peer.resumeIncoming(ResumeRequest(migration: id, epoch: epoch, frames: first))
                 if let returned = reply.returnedEpoch {
-                    return tell(.destinationGone(returnedEpoch: returned, "its QEMU ended before the machine ran there."))
+                    return tell(.destinationGone(returnedEpoch: returned, "QEMU exited on the destination before the VM resumed there."))
                 }
                 switchover.noteResumed()
                 await switchover.frames.begin(cut: switchover.cut, sent: first.count, reply: reply)
@@ -402,10 +403,10 @@ package actor SourceRunner {
                 }
                 return tell(.destinationGone(returnedEpoch: nil, error.message))
             } catch {
-                publish("\(order.destination) owns \(order.vm) and does not answer; trying again. (\(error.message))")
+                publish("\(order.destination) owns \(order.vm) and does not respond. Retrying. (\(error.message))")
             }
             if ContinuousClock.now > end {
-                return tell(.destinationGone(returnedEpoch: nil, "\(order.destination) owns the machine and does not answer."))
+                return tell(.destinationGone(returnedEpoch: nil, "\(order.destination) owns the VM and does not respond."))
             }
             await pause(for: .milliseconds(200))
         }
@@ -421,18 +422,19 @@ package actor SourceRunner {
         guard !transfer.isRecovering else { return }
         transfer.isRecovering = true
         defer { transfer.isRecovering = false }
-        publish("The migration link broke while memory was fetched; trying to go on.")
+        publish("The migration link failed during post-copy. Trying to recover.")
         while !Task.isCancelled, rules.phase == .postCopy {
             do {
                 let ready = try await tools.peer.recoverIncoming(id)
                 try await transfer.recover(to: ready, at: order.destination, from: local.process.folder)
                 if try await transfer.hasRecovered(within: Self.recoveryPatience) { return }
-                tools.logger.info("post-copy is not recovered yet: the destination did not take the connection", metadata: ["id": "\(id)"])
+                tools.logger.info(
+                    "post-copy has not recovered yet: the destination did not accept the connection", metadata: ["id": "\(id)"])
             } catch {
                 if let state = try? await tools.peerWithShortTimeout.incomingState(id), state.phase == .failed || state.phase == .unknown {
-                    return tell(.destinationLost("QEMU on \(order.destination) ended before it had all of the memory."))
+                    return tell(.destinationLost("QEMU on \(order.destination) exited before it received all memory."))
                 }
-                tools.logger.info("post-copy is not recovered yet", metadata: ["id": "\(id)", "error": "\(error)"])
+                tools.logger.info("post-copy has not recovered yet", metadata: ["id": "\(id)", "error": "\(error)"])
             }
             await pause(for: .milliseconds(500))
         }
@@ -443,10 +445,10 @@ package actor SourceRunner {
 
     private func discardDestination() async {
         do {
-            try await tools.peerWithShortTimeout.discardIncoming(id, reason: "The source keeps the machine.")
+            try await tools.peerWithShortTimeout.discardIncoming(id, reason: "The VM remains on the source node.")
         } catch {
             // The supervisor tells it again until it has heard.
-            tools.logger.warning("the destination could not be told to discard its copy", metadata: ["id": "\(id)", "error": "\(error)"])
+            tools.logger.warning("failed to request that the destination discard its copy", metadata: ["id": "\(id)", "error": "\(error)"])
         }
     }
 
@@ -463,7 +465,7 @@ package actor SourceRunner {
             } else if await tools.mayRun() {
                 try await local.run()
             } else {
-                machine.standstill = "\(tools.node) has no quorum now."
+                machine.standstill = "\(tools.node) has no quorum."
                 try await local.pause()
             }
         } catch {
@@ -471,9 +473,9 @@ package actor SourceRunner {
             if let silence = error as? QMPError, silence.isSilence {
                 await local.noteSilenceAfterTransfer(silence)
             } else {
-                await local.set(.paused, note: "It could not be resumed after a migration that failed: \(error)")
+                await local.set(.paused, note: "The VM could not be resumed after a failed migration: \(error)")
             }
-            tools.logger.error("the machine could not be resumed", metadata: ["vm": "\(order.vm)", "error": "\(error)"])
+            tools.logger.error("failed to resume the VM", metadata: ["vm": "\(order.vm)", "error": "\(error)"])
         }
     }
 

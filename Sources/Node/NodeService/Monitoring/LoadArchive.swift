@@ -204,7 +204,7 @@ actor LoadArchive {
             try work()
             hasFailed = false
         } catch {
-            if !hasFailed { logger.warning("the load is not kept", metadata: ["file": "\(path)", "reason": "\(error)"]) }
+            if !hasFailed { logger.warning("failed to save the load history", metadata: ["file": "\(path)", "reason": "\(error)"]) }
             (hasFailed, file) = (true, nil)
         }
     }

@@ -11,7 +11,7 @@ actor LoadMeter {
 
     init(of node: NodeName) {
         self.node = node
-        outcome = .failure(APIError(.busy, "\(node) has just started, and has not measured yet. Ask again in a moment.", node: node))
+        outcome = .failure(APIError(.busy, "\(node) has just started and has no measurements yet. Try again in a moment.", node: node))
     }
 
     /// - Throws: Why nothing is known.

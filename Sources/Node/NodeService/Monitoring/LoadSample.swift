@@ -33,7 +33,7 @@ extension LoadSample {
     static func take(_ machines: [MeasuredMachine], _ exports: [DataPathStatus.Export]?) throws -> LoadSample {
         let memory = try HostFacts.memoryBytes()
         guard let processors = KernelCounters.processors(in: try text(of: "/proc/stat")) else {
-            throw CocoaError(.fileReadCorruptFile, userInfo: [NSDebugDescriptionErrorKey: "/proc/stat has no line cpu"])
+            throw CocoaError(.fileReadCorruptFile, userInfo: [NSDebugDescriptionErrorKey: "/proc/stat has no cpu line"])
         }
         let interfaces = KernelCounters.interfaces(in: try text(of: "/proc/net/dev"))
         let exports = exports.map { Dictionary(grouping: $0) { DataPathFolder.machine(ofExport: $0.name) } }

@@ -51,9 +51,9 @@ struct NodeMetrics {
 
     private func addNode(to text: inout MetricsText) {
         let name = node.rawValue
-        text.add(.gauge, "apus_node_info", "The version of Apus that the node runs.", [(["node": name, "version": version], 1)])
+        text.add(.gauge, "apus_node_info", "Apus version of the node.", [(["node": name, "version": version], 1)])
         text.add(
-            .gauge, "apus_cluster_open", "Whether the node is in a partition that may run machines: with quorum.",
+            .gauge, "apus_cluster_open", "Whether the node is in a partition that has quorum and can run VMs.",
             isOpen.map { [(["node": name], $0 ? 1 : 0)] } ?? [])
         text.add(
             .gauge, "apus_node_isolated", "Whether the node has no quorum and keeps its VMs running.",
@@ -63,44 +63,44 @@ struct NodeMetrics {
             isKVMWorking.map { [(["node": name], $0 ? 1 : 0)] } ?? [])
         guard let last = load?.last else { return }
         text.add(
-            .counter, "apus_node_cpu_seconds_total", "Time of all processors of the host together.",
+            .counter, "apus_node_cpu_seconds_total", "Total time of all CPUs of the host, by mode.",
             [("busy", last.processors.busy), ("idle", last.processors.idle)].map { mode, ticks in
                 (["node": name, "mode": mode], Double(ticks) / KernelCounters.ticksPerSecond)
             })
-        text.add(.gauge, "apus_node_memory_bytes", "Memory of the host.", [(["node": name], Double(last.memoryBytes))])
+        text.add(.gauge, "apus_node_memory_bytes", "Total memory of the host.", [(["node": name], Double(last.memoryBytes))])
         text.add(
-            .gauge, "apus_node_memory_available_bytes", "Memory that a new machine could have.",
+            .gauge, "apus_node_memory_available_bytes", "Host memory available for new VMs.",
             [(["node": name], Double(last.memoryAvailableBytes))])
     }
 
     private func addMachines(to text: inout MetricsText) {
         text.add(
-            .gauge, "apus_machine_state", "What a machine is doing: 1 for the state that it is in. Told by its owner.",
+            .gauge, "apus_machine_state", "State of a VM, reported by its owner: 1 for the current state.",
             machines.map {
                 (["machine": $0.machine.name.rawValue, "owner": $0.owner?.rawValue ?? "", "state": $0.state.rawValue], 1)
             })
         text.add(
-            .gauge, "apus_machine_vcpus", "Processors of a machine.",
+            .gauge, "apus_machine_vcpus", "Number of vCPUs of a VM.",
             machines.map { (["machine": $0.machine.name.rawValue], Double($0.machine.definition.vcpus)) })
         text.add(
-            .gauge, "apus_machine_memory_bytes", "Memory that a machine was given.",
+            .gauge, "apus_machine_memory_bytes", "Configured memory of a VM.",
             machines.map { (["machine": $0.machine.name.rawValue], Double($0.machine.definition.memoryMiB) * 1_048_576) })
     }
 
     private static let usage: [(UsageCounts.Figure, name: String, help: String)] = [
-        (.processorTicks, "cpu_seconds_total", "Processor time that a machine's QEMU took on this node."),
-        (.receivedBytes, "network_receive_bytes_total", "What a guest received from its networks."),
-        (.sentBytes, "network_transmit_bytes_total", "What a guest sent to its networks."),
-        (.reads, "disk_reads_completed_total", "Reads of a machine's disks."),
-        (.readBytes, "disk_read_bytes_total", "What a machine read from its disks."),
-        (.writes, "disk_writes_completed_total", "Writes to a machine's disks."),
-        (.writtenBytes, "disk_written_bytes_total", "What a machine wrote to its disks."),
+        (.processorTicks, "cpu_seconds_total", "CPU time used by the QEMU process of a VM on this node."),
+        (.receivedBytes, "network_receive_bytes_total", "Bytes received by the network adapters of a VM."),
+        (.sentBytes, "network_transmit_bytes_total", "Bytes sent by the network adapters of a VM."),
+        (.reads, "disk_reads_completed_total", "Completed read requests on the disks of a VM."),
+        (.readBytes, "disk_read_bytes_total", "Bytes read from the disks of a VM."),
+        (.writes, "disk_writes_completed_total", "Completed write requests on the disks of a VM."),
+        (.writtenBytes, "disk_written_bytes_total", "Bytes written to the disks of a VM."),
     ]
 
     private func addUsage(to text: inout MetricsText) {
         let used = (load?.machines ?? [:]).sorted { $0.key < $1.key }
         text.add(
-            .gauge, "apus_machine_memory_resident_bytes", "Memory of the host that a machine's QEMU takes.",
+            .gauge, "apus_machine_memory_resident_bytes", "Resident host memory of the QEMU process of a VM.",
             used.map { (["machine": $0.key.rawValue], Double($0.value.residentBytes)) })
         for (figure, name, help) in Self.usage {
             let unit = figure == .processorTicks ? KernelCounters.ticksPerSecond : 1
@@ -122,22 +122,22 @@ struct NodeMetrics {
             ["node": node.rawValue, "disk": disk.disk.rawValue, "volume": volumes[disk.disk] ?? ""]
         }
         text.add(
-            .gauge, "apus_disk_oldest_request_seconds", "For how long the oldest request of this node's machines has waited for a disk.",
+            .gauge, "apus_disk_oldest_request_seconds", "Age of the oldest pending request from the VMs of this node to a shared disk.",
             used.map { (labels($0), Double($0.oldestMilliseconds ?? 0) / 1_000) })
         text.add(
-            .gauge, "apus_disk_fenced", "Whether this node was fenced from a disk that its machines use.",
+            .gauge, "apus_disk_fenced", "Whether this node is fenced from a shared disk that its VMs use.",
             used.map { (labels($0), $0.state == .refused ? 1 : 0) })
     }
 
     private func addMigrations(to text: inout MetricsText) {
         text.add(
-            .counter, "apus_migrations_total", "Migrations that left this node, by how they ended.",
+            .counter, "apus_migrations_total", "Outgoing migrations of this node, by outcome.",
             MigrationOutcome.allCases.map { outcome -> (MetricsText.Labels, Double) in
                 (["node": node.rawValue, "outcome": outcome.rawValue], Double(migrations[outcome] ?? 0))
             })
         guard let lastBlackoutMilliseconds else { return }
         text.add(
-            .gauge, "apus_migration_last_blackout_seconds", "For how long the last machine that left this node was paused.",
+            .gauge, "apus_migration_last_blackout_seconds", "Downtime (blackout) of the last outgoing migration of this node.",
             [(["node": node.rawValue], lastBlackoutMilliseconds / 1_000)])
     }
 }
@@ -149,11 +149,11 @@ extension NodeMetrics.Cluster {
             addNodes(of: report, to: &text)
         }
         text.add(
-            .gauge, "apus_machine_should_run", "Whether the cluster is to keep a machine running.",
+            .gauge, "apus_machine_should_run", "Whether the desired state of a VM is running.",
             machines.sorted { $0.key < $1.key }.map { (["machine": $0.key.rawValue], $0.value == .running ? 1 : 0) })
         text.add(
             .gauge, "apus_machine_last_backup_timestamp_seconds",
-            "When a machine that a plan backs up was as its newest backup has it; 0 for none.",
+            "Unix time of the newest backup of a VM in a backup plan, or 0 if the VM has no backup.",
             backups.sorted { $0.key < $1.key }.map { (["machine": $0.key.rawValue], Double($0.value.rawValue) / 1_000) })
         addDisks(to: &text)
     }
@@ -161,28 +161,29 @@ extension NodeMetrics.Cluster {
     private func addVotes(of report: ClusterStatusReport, to text: inout MetricsText) {
         let labels: MetricsText.Labels = ["cluster": report.cluster]
         text.add(
-            .gauge, "apus_cluster_votes_present", "Votes of the nodes and the witness that are there.",
+            .gauge, "apus_cluster_votes_present", "Current votes of the online nodes and the witness.",
             [(labels, Double(report.votesPresent))])
-        text.add(.gauge, "apus_cluster_votes_needed", "Votes without which nothing runs.", [(labels, Double(report.votesNeeded))])
-        text.add(.gauge, "apus_cluster_votes_configured", "All votes.", [(labels, Double(report.votesTotal))])
+        text.add(.gauge, "apus_cluster_votes_needed", "Votes required for quorum.", [(labels, Double(report.votesNeeded))])
+        text.add(.gauge, "apus_cluster_votes_configured", "Total configured votes.", [(labels, Double(report.votesTotal))])
         text.add(
-            .gauge, "apus_cluster_warnings", "Warnings that `apus cluster status` shows.", [(labels, Double(report.warnings.count))])
+            .gauge, "apus_cluster_warnings", "Number of warnings in `apus cluster status`.", [(labels, Double(report.warnings.count))])
     }
 
     private func addNodes(of report: ClusterStatusReport, to text: inout MetricsText) {
         text.add(
-            .gauge, "apus_node_up", "Whether the cluster sees a node.",
+            .gauge, "apus_node_up", "Whether a node is online in the cluster.",
             report.nodes.map { (["node": $0.name.rawValue], $0.isPresent ? 1 : 0) })
         text.add(
-            .gauge, "apus_node_state", "What a node is to the cluster: 1 for the state that it is in.",
+            .gauge, "apus_node_state", "Cluster state of a node: 1 for the current state.",
             report.nodes.map { (["node": $0.name.rawValue, "state": $0.state.rawValue], 1) })
         text.add(
-            .gauge, "apus_node_machines", "Machines that a node owns, running or not.",
+            .gauge, "apus_node_machines", "Number of VMs that a node owns, running or not.",
             report.nodes.map { (["node": $0.name.rawValue], Double($0.machines)) })
         guard let shortages = report.shortages else { return }
         let counts = Dictionary(shortages.map { ($0.node, $0.count) }) { $1 }
         text.add(
-            .gauge, "apus_node_loss_stranded_machines", "Machines that would stay down if this node were lost, for want of room elsewhere.",
+            .gauge, "apus_node_loss_stranded_machines",
+            "Number of VMs that the other nodes lack the capacity to restart if this node fails.",
             report.nodes.map { (["node": $0.name.rawValue], Double(counts[$0.name] ?? 0)) })
     }
 
@@ -191,7 +192,7 @@ extension NodeMetrics.Cluster {
         func labels(_ disk: SharedDiskStatus) -> MetricsText.Labels { ["disk": disk.id.rawValue, "volume": disk.content.volume ?? ""] }
         text.add(.gauge, "apus_disk_size_bytes", "Size of a shared disk.", disks.map { (labels($0), Double($0.byteCount)) })
         text.add(
-            .gauge, "apus_disk_free_bytes", "Room of a volume that no machine has.",
+            .gauge, "apus_disk_free_bytes", "Unallocated space on a volume.",
             disks.compactMap { disk in disk.freeByteCount.map { (labels(disk), Double($0)) } })
         text.add(
             .gauge, "apus_disk_extents", "Allocated extents of a volume.",

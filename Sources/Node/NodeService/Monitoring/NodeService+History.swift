@@ -18,11 +18,11 @@ extension NodeService {
 
     private func loadHistory(ofNode subject: String, hours: Int) async throws(APIError) -> LoadHistory {
         guard let name = try? NodeName(subject), peers.nodes.contains(where: { $0.name == name }) || name == node else {
-            throw APIError(.notFound, "\"\(subject.prefix(60))\" is no node, nor the identifier of a machine or volume.", node: node)
+            throw APIError(.notFound, "\"\(subject.prefix(60))\" is not a node name, a VM ID or a volume ID.", node: node)
         }
         if name == node { return try await ownLoadHistory(of: LoadMeans.node, hours: UInt64(hours)) }
         guard let peer = peers.client(of: name, waiting: .seconds(5)) else {
-            throw APIError(.unreachable, "\(name) is not known.", node: node)
+            throw APIError(.unreachable, "The address of \(name) is not known.", node: node)
         }
         return try await peer.ownLoadHistory(of: LoadMeans.node, hours: UInt64(hours))
     }

@@ -51,7 +51,7 @@ extension HostNetworks {
         try await gate.run { () async throws in
             guard let before = try await IPRoute.interfaces().first(where: { $0.name == uplink }),
                 let network = await self.wishes?.networks.first(where: { $0.uplink == uplink })
-            else { throw APIError(.invalid, "No network has an uplink \(uplink) on this host. See: apus network list") }
+            else { throw APIError(.invalid, "No network uses the uplink \(uplink) on this host. See: apus network list") }
             if let problem = try await self.plan(taking: uplink).networks[network.name.rawValue]?.problem {
                 throw APIError(.refused, problem)
             }
@@ -69,7 +69,10 @@ extension HostNetworks {
                 await pause(for: .seconds(1))
             }
             try await self.undo(before)
-            throw APIError(.failed, "\(problem ?? "The others were not reached within 30 s afterwards.") \(uplink) is as it was before.")
+            throw APIError(
+                .failed,
+                "\(problem ?? "The other nodes were unreachable for 30 s after the change.") The previous configuration of "
+                    + "\(uplink) was restored.")
         }
     }
 
@@ -77,13 +80,13 @@ extension HostNetworks {
     func undoUnproven() async {
         do {
             try await gate.run { () async throws in if let before = try self.orders.read().unproven { try await self.undo(before) } }
-        } catch { logger.error("an uplink is not what it was before an order that broke off", metadata: ["reason": "\(error)"]) }
+        } catch { logger.error("failed to roll back an interrupted uplink change", metadata: ["reason": "\(error)"]) }
     }
 
     private func undo(_ before: HostInterface) async throws {
         try await IPRoute.run(NetworkPlan.steps(restoring: before, on: IPRoute.interfaces()))
         try orders.change { $0.unproven = nil }
-        logger.warning("an uplink has its addresses back", metadata: ["uplink": "\(before.name)"])
+        logger.warning("restored the addresses of an uplink", metadata: ["uplink": "\(before.name)"])
         await follow(anew: true)
     }
 }

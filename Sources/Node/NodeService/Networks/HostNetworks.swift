@@ -104,7 +104,7 @@ package actor HostNetworks {
         }
         await isolate(&next)
         for (network, problem) in next.problems where look?.problems[network] != problem {
-            logger.warning("a network is not reached", metadata: ["network": "\(network)", "reason": "\(problem)"])
+            logger.warning("a network is unavailable", metadata: ["network": "\(network)", "reason": "\(problem)"])
         }
         look = next
         return steps
@@ -130,7 +130,7 @@ package actor HostNetworks {
         do throws(APIError) {
             try await IPRoute.run(NetworkPlan(wishes, on: host, taken: taken).steps.filter(isDeletion))
             host = try await IPRoute.interfaces()
-        } catch { logger.warning("bridges that nobody needs are not removed yet", metadata: ["reason": "\(error.message)"]) }
+        } catch { logger.warning("failed to remove unused bridges", metadata: ["reason": "\(error.message)"]) }
         return failures
     }
 
@@ -148,7 +148,9 @@ package actor HostNetworks {
             try await IPRoute.output(of: ["nft", "-f", "-"], given: "table \(table)\ndelete table \(table)\n" + anew)
         } catch {
             for network in next.wishes.isolated.keys {
-                (next.ways[network], next.problems[network]) = (nil, "Its guests cannot be kept from each other. \(error.message)")
+                (next.ways[network], next.problems[network]) = (
+                    nil, "Failed to isolate the VMs on this network from each other. \(error.message)"
+                )
             }
         }
     }
@@ -270,16 +272,19 @@ package actor HostNetworks {
         func refusal(_ message: String) -> APIError { APIError(.refused, message, node: node) }
         guard let way = look?.ways[network] else {
             throw refusal(
-                look?.problems[network].map { "\(node) does not reach the network \(network). \($0)" }
+                look?.problems[network].map { "The network \(network) is not available on \(node). \($0)" }
                     ?? "There is no network \(network). See: apus network list")
         }
         if adapter.vlans != nil, way.vlan == nil {
-            throw refusal("On \(node) the network \(network) is the bridge \(way.bridge), which has no other VLANs for \(machine).")
+            throw refusal(
+                "On \(node), the network \(network) uses the bridge \(way.bridge), which cannot provide additional VLANs to "
+                    + "\(machine).")
         }
         let isLocal = look?.wishes.networks.first { $0.name == network }?.uplink == nil
         if isLocal, await registry.state?.machines[machine]?.policy?.possibleOwners != [node] {
             throw refusal(
-                "The network \(network) has no uplink, so it is for machines that stay on one node. Keep \(machine) on \(node): apus vm set \(machine) owners=\(node)"
+                "The network \(network) has no uplink, so only VMs that are restricted to one node can use it. "
+                    + "Restrict \(machine) to \(node): apus vm set \(machine) owners=\(node)"
             )
         }
         return way

@@ -34,12 +34,12 @@ package enum IPRoute {
                     input: .string(input), output: .string(limit: 64 << 20), error: .string(limit: 1 << 20))
                 if ended.terminationStatus.isSuccess { return .success(ended.standardOutput) }
                 let said = ended.standardError.split(separator: "\n").prefix(2).joined(separator: " ")
-                return .failure(APIError(.failed, "`\(words.joined(separator: " "))` says: \(said)"))
+                return .failure(APIError(.failed, "`\(words.joined(separator: " "))` failed: \(said)"))
             } catch { return .failure(APIError(.failed, "\(words[0]) cannot be run: \(error)")) }
         }
         if let outcome = await Task(operation: { await task.value(until: .now + patience) }).value { return try outcome.get() }
         task.cancel()
-        throw APIError(.timeout, "\(words[0]) has no answer after \(patience.components.seconds) s.")
+        throw APIError(.timeout, "\(words[0]) timed out after \(patience.components.seconds) s.")
     }
 
     static func interfaces() async throws(APIError) -> [HostInterface] {
@@ -55,7 +55,7 @@ package enum IPRoute {
                 return interface
             }
         } catch {
-            throw APIError(.failed, "What `ip` says of the host's interfaces is not understood: \(error)")
+            throw APIError(.failed, "Cannot parse the interface list from `ip`: \(error)")
         }
     }
 

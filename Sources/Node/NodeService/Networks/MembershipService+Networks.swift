@@ -13,7 +13,8 @@ extension MembershipService: NetworkOperations {
         let nodes = try await nodeStatuses()
         return known.values.sorted { $0.name < $1.name }.map { network in
             let reach = nodes.map { node in
-                let silence = NetworkReach(problem: node.facts == nil ? "It does not answer." : "It does not know of it yet.")
+                let silence = NetworkReach(
+                    problem: node.facts == nil ? "The node does not respond." : "The node has not applied this network yet.")
                 return (node.name.rawValue, node.facts?.networks?[network.name.rawValue] ?? silence)
             }
             return NetworkStatus(network: network, machines: state.users(of: network.name), nodes: Dictionary(uniqueKeysWithValues: reach))
@@ -57,7 +58,7 @@ extension MembershipService: NetworkOperations {
             }
             if networks == nil { networks = await host.reach() }
             return HostNetworkReport(node: node, steps: steps.map { $0.joined(separator: " ") }, networks: networks ?? [:])
-        } catch { throw translate(error, while: "Changing the host's network") }
+        } catch { throw translate(error, while: "Changing the host network configuration") }
     }
 
     /// The nodes that answer on the cluster network and on that for migrations, and the shared disks that do.

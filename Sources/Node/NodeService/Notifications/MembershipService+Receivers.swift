@@ -16,7 +16,8 @@ extension MembershipService: NotificationOperations {
         var receiver = request.receiver
         if request.keepsSecret == true {
             guard let former = try await memberView().state.receivers?[receiver.name]?.receiver, former.sharesSecret(with: receiver) else {
-                throw error(.invalid, "The secret or password of \(receiver.name) was for another place. Give it again.")
+                throw error(
+                    .invalid, "The stored secret or password of \(receiver.name) belongs to a different destination. Specify it again.")
             }
             receiver.secret = former.secret
         }
@@ -44,8 +45,10 @@ extension MembershipService: NotificationOperations {
         let (receiver, state) = (try await receiver(name), try await memberView().state)
         let event = ClusterEvent(
             id: 0, time: WallTime(Date()), node: member?.nodeID, kind: .noted, severity: .information, cause: nil,
-            sentence: "This is a test: \(name) is told of events by \(node).")
-        guard let test = state.notification(of: event) else { throw error(.refused, "\(node) does not know its cluster yet. Try again.") }
+            sentence: "This is a test notification from \(node) to the receiver \(name).")
+        guard let test = state.notification(of: event) else {
+            throw error(.refused, "The cluster configuration is not available on \(node) yet. Try again.")
+        }
         do throws(DeliveryError) {
             let answer = try await NotificationSender(folder: configuration.directories.runtime).send(test, to: receiver)
             return ReceiverAnswer(node: node, answer: answer, problem: nil)
@@ -54,7 +57,7 @@ extension MembershipService: NotificationOperations {
 
     private func receiver(_ name: ReceiverName) async throws(APIError) -> NotificationReceiver {
         guard let record = try await memberView().state.receivers?[name] else {
-            throw error(.notFound, "There is no receiver \(name) of notifications. See: apus events notify")
+            throw error(.notFound, "There is no notification receiver \(name). See: apus events notify")
         }
         return record.receiver
     }

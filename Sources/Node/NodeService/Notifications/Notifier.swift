@@ -55,7 +55,8 @@ actor Notifier {
             schedule.ended(order, problem: nil, now: now)
             turns.put(())
         } catch {
-            logger.warning("a notification was not sent", metadata: ["receiver": "\(receiver)", "event": "\(event)", "reason": "\(error)"])
+            logger.warning(
+                "failed to send a notification", metadata: ["receiver": "\(receiver)", "event": "\(event)", "reason": "\(error)"])
             schedule.ended(order, problem: "\(error)", now: now)
         }
     }
@@ -66,7 +67,7 @@ actor Notifier {
         guard !reports.isEmpty else { return }
         // What did not get there is asked for again.
         let outcome = await context.engine.order(.recordDeliveries(reports: reports), requestedBy: nil, within: .seconds(1))
-        if outcome != .applied { logger.info("it is not written down yet what was sent", metadata: ["reason": "\(outcome)"]) }
+        if outcome != .applied { logger.info("failed to record notification deliveries", metadata: ["reason": "\(outcome)"]) }
     }
 
     private var now: Duration { ContinuousClock.now - start }

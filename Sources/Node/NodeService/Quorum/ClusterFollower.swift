@@ -89,7 +89,7 @@ actor ClusterFollower: MachinePart {
                     nextComparison = .now + .seconds(1)
                     comparisons.put(())
                 }
-                if phase != before { logger.notice("machines here", metadata: ["standing": "\(phase)"]) }
+                if phase != before { logger.notice("the quorum state for local VMs changed", metadata: ["standing": "\(phase)"]) }
                 if phase == .open, before == .open, await !areHeld { continue }
                 for keeper in roster.all.values { steps.addTask { await keeper.follow(phase) } }
                 // Until all is well, time alone changes what is to be done.
@@ -125,7 +125,7 @@ actor ClusterFollower: MachinePart {
                     startsAll = true
                 }
                 // Not before: what had to be ended here may still want to write. Not later: a QEMU reads from its disks before it is ready.
-                await noting("serve machines") { try await volumes?.serve { try await self.endForeign() } }
+                await noting("serve VM disks") { try await volumes?.serve { try await self.endForeign() } }
                 await noting("resume suspended VMs") { try await tools.heartbeat.resumeGuests { _ = try await self.endForeign() } }
                 // Starts are not waited for here: they wait for what this loop decides.
                 tools.gate.ownerChanges.put(())
@@ -168,9 +168,9 @@ actor ClusterFollower: MachinePart {
         do {
             try tools.store.save(stored)
             if roster.add(MachineKeeper(stored, tools: tools), as: inLog.name) {
-                logger.notice("taken over from the configuration", metadata: ["vm": "\(inLog.name)"])
+                logger.notice("adopted a VM from the cluster configuration", metadata: ["vm": "\(inLog.name)"])
             }
-        } catch { logger.error("state not saved", metadata: ["vm": "\(inLog.name)", "error": "\(error)"]) }
+        } catch { logger.error("failed to save the VM state", metadata: ["vm": "\(inLog.name)", "error": "\(error)"]) }
     }
 
     /// The same for one that an operator has just given to this node.
@@ -255,7 +255,7 @@ actor ClusterFollower: MachinePart {
         while isNewEpoch, ContinuousClock.now < end, await registry.state?.nodes[id]?.presence != .up {
             guard await pause(for: .milliseconds(10)) else { return }
         }
-        await noting("register at the volumes") {
+        await noting("register with the volumes") {
             try await volumes.register(
                 exceptFor: { Set(await self.roster.askAll { await $0.ownSessions }.values.joined()) },
                 after: { try await self.endForeign() })

@@ -56,7 +56,8 @@ extension MachinePart {
             guard ContinuousClock.now < end, await isDeciding, await pause(for: .milliseconds(50)) else {
                 throw error(
                     .refused,
-                    "\(node) cannot \(doing): its partition of the cluster has no quorum, or has not decided yet. See: apus cluster status")
+                    "\(node) cannot \(doing): its cluster partition has no quorum, or quorum is still being established. See: "
+                        + "apus cluster status")
             }
         }
     }

@@ -57,7 +57,7 @@ struct ReplicatedOwnership: MachineRegistry {
                 return record
             case .contradiction(let what):
                 guard ContinuousClock.now < end else {
-                    throw APIError(.refused, "\(what) Nothing of \(machine.name) runs until that is settled.", node: node)
+                    throw APIError(.refused, "\(what) \(machine.name) cannot run until this conflict is resolved.", node: node)
                 }
             }
             try await Task.sleep(for: .milliseconds(5))
@@ -85,7 +85,8 @@ struct ReplicatedOwnership: MachineRegistry {
             guard ContinuousClock.now < end else {
                 // Not a refusal: the source asks again, and goes on doing so.
                 throw APIError(
-                    .unreachable, "The configuration on \(node) does not say yet that \(machine.name) belongs to it.", node: node)
+                    .unreachable, "The cluster configuration on \(node) does not list that node as the owner of \(machine.name) yet.",
+                    node: node)
             }
             try await Task.sleep(for: .milliseconds(1))
         }
@@ -95,13 +96,13 @@ struct ReplicatedOwnership: MachineRegistry {
     /// What the log says, if it is open and all of it is here.
     private func record(of machine: VirtualMachine) async throws(APIError) -> OwnershipRecord {
         guard let view = await engine.view, view.standing.isCurrent else {
-            throw APIError(.unreachable, "\(node) has no quorum now, so it does not know who may run \(machine.name).", node: node)
+            throw APIError(.unreachable, "\(node) has no quorum and cannot determine the owner of \(machine.name).", node: node)
         }
         guard let inLog = view.state.machines[machine.name], inLog.machine.definition.id == machine.definition.id else {
-            throw APIError(.refused, "The cluster has no machine \(machine.name) any more; it was deleted.", node: node)
+            throw APIError(.refused, "VM \(machine.name) was deleted from the cluster.", node: node)
         }
         guard let owner = view.state.nodes[inLog.owner]?.name else {
-            throw APIError(.refused, "\(machine.name) belongs to a node that is no member any more.", node: node)
+            throw APIError(.refused, "The owner of \(machine.name) is no longer a cluster member.", node: node)
         }
         return OwnershipRecord(vmID: machine.definition.id, owner: owner, epoch: inLog.epoch)
     }
@@ -110,14 +111,18 @@ struct ReplicatedOwnership: MachineRegistry {
         for tries in 1... {
             switch await storage.writeOwnership(record, in: machine.ownershipSlot) {
             case .written:
-                logger.notice("the ownership record follows the log", metadata: ["vm": "\(machine.name)", "epoch": "\(record.epoch)"])
+                logger.notice(
+                    "updated the ownership record from the configuration log",
+                    metadata: ["vm": "\(machine.name)", "epoch": "\(record.epoch)"])
                 return
             case .notWritten(let reason):
-                throw APIError(.unreachable, "\(node) cannot write who owns \(machine.name) on the shared disk: \(reason)", node: node)
+                throw APIError(
+                    .unreachable, "\(node) cannot write the ownership record of \(machine.name) on the shared disk: \(reason)", node: node)
             case .unknown(let reason):
                 if try await storage.resolveOwnership(machine.ownershipSlot, of: machine.definition.id) == record { return }
                 guard tries < 3 else {
-                    throw APIError(.unreachable, "Who owns \(machine.name) could not be written on the shared disk: \(reason)", node: node)
+                    throw APIError(
+                        .unreachable, "Failed to write the ownership record of \(machine.name) on the shared disk: \(reason)", node: node)
                 }
             }
         }
@@ -132,18 +137,20 @@ struct ReplicatedOwnership: MachineRegistry {
         if let other = others?.map(\.name).min() {
             throw APIError(
                 .refused,
-                "\(machine.name) and \(other) have the same ownership slot, so only one can be kept. Look which of the two has its "
-                    + "data, and delete the other one: apus vm delete \(other)", node: node)
+                "\(machine.name) and \(other) have the same ownership slot, so only one can be kept. "
+                    + "Check which VM has the correct data, and delete the other: apus vm delete \(other)", node: node)
         }
         var record = found
         while let last = try await storage.restoreOwnership(record, in: machine.ownershipSlot) {
-            logger.notice("the epoch follows the slot", metadata: ["vm": "\(machine.name)", "epoch": "\(record.epoch)", "slot": "\(last)"])
+            logger.notice(
+                "advancing the epoch to match the ownership slot",
+                metadata: ["vm": "\(machine.name)", "epoch": "\(record.epoch)", "slot": "\(last)"])
             record.epoch += 1
             guard case .written = await change(machine, to: node, epoch: record.epoch, .reconciliation) else {
-                throw APIError(.unreachable, "Who owns \(machine.name) could not be written anew. Try again.", node: node)
+                throw APIError(.unreachable, "Failed to rewrite the ownership record of \(machine.name). Try again.", node: node)
             }
         }
-        logger.notice("the ownership record was written anew", metadata: ["vm": "\(machine.name)", "epoch": "\(record.epoch)"])
+        logger.notice("rewrote the ownership record", metadata: ["vm": "\(machine.name)", "epoch": "\(record.epoch)"])
         return record
     }
 
@@ -160,7 +167,7 @@ struct ReplicatedOwnership: MachineRegistry {
         switch await storage.writeOwnership(successor, in: machine.ownershipSlot) {
         case .written:
             logger.info(
-                "a machine changed hands",
+                "VM ownership changed",
                 metadata: [
                     "vm": "\(machine.name)", "to": "\(successor.owner)", "epoch": "\(successor.epoch)", "log": "\(committed - began)",
                     "disk": "\(ContinuousClock.now - committed)",
@@ -178,12 +185,14 @@ struct ReplicatedOwnership: MachineRegistry {
         switch await change(machine, to: next.owner, epoch: next.epoch, next.owner == node ? .reconciliation : .migration) {
         case .written: break
         case .notWritten(let reason), .unknown(let reason):
-            throw APIError(.unreachable, "Who owns \(machine.name) could not be changed: \(reason)", node: node)
+            throw APIError(.unreachable, "Failed to change the owner of \(machine.name): \(reason)", node: node)
         }
         if next.owner == node {
             try await bringForward(next, of: machine)
         } else if case .notWritten(let reason) = await storage.writeOwnership(next, in: machine.ownershipSlot) {
-            logger.warning("the ownership record is left to its new owner", metadata: ["vm": "\(machine.name)", "reason": "\(reason)"])
+            logger.warning(
+                "failed to write the ownership record, the new owner will write it",
+                metadata: ["vm": "\(machine.name)", "reason": "\(reason)"])
         }
         return next
     }
@@ -205,11 +214,11 @@ struct ReplicatedOwnership: MachineRegistry {
         while !Task.isCancelled {
             if let view = await engine.view, let from = view.state.node(named: node)?.id, let to = view.state.node(named: owner)?.id {
                 let isPresent = view.standing.ring.contains(to)
-                guard isPresent || uncertain != nil else { return .notWritten("\(owner) is not there any more.") }
+                guard isPresent || uncertain != nil else { return .notWritten("\(owner) is no longer online.") }
                 let change = OwnerChange(
                     machine: machine.name, from: from, to: isPresent ? to : from, epoch: epoch, cause: isPresent ? cause : .reconciliation)
                 switch await engine.order(.changeOwner(change: change), requestedBy: Requester.name, within: Self.answer) {
-                case .applied: return isPresent ? .written : .notWritten("\(owner) is not there any more.")
+                case .applied: return isPresent ? .written : .notWritten("\(owner) is no longer online.")
                 case .rejected(let reason):
                     if let now = await engine.view?.state.machines[machine.name], now.owner == to, now.epoch == epoch { return .written }
                     return .notWritten(reason)
@@ -217,7 +226,7 @@ struct ReplicatedOwnership: MachineRegistry {
                 case .unknown(let reason):
                     if uncertain == nil {
                         logger.warning(
-                            "it is not known whether a machine changed hands; it runs nowhere until it is",
+                            "the result of an ownership change is unknown, the VM cannot run until it is known",
                             metadata: ["vm": "\(machine.name)", "to": "\(owner)", "epoch": "\(epoch)", "reason": "\(reason)"])
                     }
                     uncertain = reason
@@ -225,7 +234,7 @@ struct ReplicatedOwnership: MachineRegistry {
                     await pause(for: Self.reflection)
                 }
             } else if uncertain == nil {
-                return .notWritten("\(node) does not know the configuration of the cluster now.")
+                return .notWritten("The cluster configuration is not available on \(node).")
             }
             // Ends early when the service stops, which the loop's condition sees.
             await pause(for: .milliseconds(100))
@@ -244,7 +253,7 @@ struct ReplicatedOwnership: MachineRegistry {
     func add(_ machine: VirtualMachine, _ record: OwnershipRecord) async throws {
         try await takeIntoUse(machine)
         guard let owner = try await currentState().node(named: record.owner)?.id else {
-            throw APIError(.refused, "\(record.owner) is no member of the cluster.", node: node)
+            throw APIError(.refused, "\(record.owner) is not a member of the cluster.", node: node)
         }
         let isTaken = { @Sendable (state: ClusterState) in state.machines[machine.name] == nil && state.isRoomTaken(of: machine) }
         try await settle(.addMachine(machine: machine, owner: owner, epoch: record.epoch), isTaken: isTaken) {
@@ -265,7 +274,7 @@ struct ReplicatedOwnership: MachineRegistry {
         let state = try await currentState()
         guard let inLog = state.machines[machine.name], inLog.machine.definition.id == machine.definition.id else { return }
         guard state.nodes[inLog.owner]?.name == node else {
-            throw APIError(.refused, "Another node owns \(machine.name) by now. Ask again.", node: node)
+            throw APIError(.refused, "Another node now owns \(machine.name). Try again.", node: node)
         }
         if inLog.desired == .running { try await want(.stopped, of: machine.name, requestedBy: requestedBy) }
         var machine = inLog.machine
@@ -287,7 +296,7 @@ struct ReplicatedOwnership: MachineRegistry {
     /// The configuration, if it is open and all of it is here.
     private func currentState() async throws(APIError) -> ClusterState {
         guard let view = await engine.view, view.standing.isCurrent else {
-            throw APIError(.unreachable, "\(node) has no quorum now, so it does not know which machines there are.", node: node)
+            throw APIError(.unreachable, "\(node) has no quorum and cannot list the VMs of the cluster.", node: node)
         }
         return view.state
     }

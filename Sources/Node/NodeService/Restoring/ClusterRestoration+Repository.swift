@@ -70,13 +70,15 @@ extension ClusterRestoration {
         let (name, id) = (former.name, former.machine.definition.id)
         let end = ContinuousClock.now + Self.cleanupLimit
         while try await state().machines[name]?.machine.isIncomplete == true {
-            guard ContinuousClock.now < end else { throw APIError(.timeout, "An incomplete VM has its name. See: apus vm show \(name)") }
+            guard ContinuousClock.now < end else {
+                throw APIError(.timeout, "An incomplete VM has the same name. See: apus vm show \(name)")
+            }
             try await Task.sleep(for: .milliseconds(500))
         }
         if try await !state().knownMachines.contains(where: { $0.id == id }) {
             guard !backups.isEmpty else { return false }
             guard let found = try await machines.firstComplete(of: backups.filter { !$0.isDamaged }) else {
-                throw APIError(.failed, "All its backups are damaged or incomplete. See: apus backup list \(name)")
+                throw APIError(.failed, "All backups of the VM are damaged or incomplete. See: apus backup list \(name)")
             }
             await report("Restoring \(name) from backup \(found.kept.summary).")
             _ = try await machines.maker.create(name, from: found, volume: nil, isLazy: false)

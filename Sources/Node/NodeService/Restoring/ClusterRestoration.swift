@@ -52,7 +52,7 @@ struct ClusterRestoration: Sendable {
     func state() async throws(APIError) -> ClusterState {
         guard let view = await machines.registry.view, view.standing.isCurrent else {
             throw APIError(
-                .unreachable, "This node has no quorum now. Order it again when `apus cluster status` says that changes are accepted.")
+                .unreachable, "This node has no quorum. Repeat the command when `apus cluster status` shows that the cluster has quorum.")
         }
         return view.state
     }
@@ -81,7 +81,7 @@ struct ClusterRestoration: Sendable {
         do { done = try await access.takeOver(plan.volumes, from: backup.cluster.id) } catch let failure as FenceFailure {
             throw APIError(.refused, "\(failure) Nothing was restored.")
         }
-        for (label, what) in done.sorted(by: { $0.key < $1.key }) { await report("\(label): taken over; \(what)") }
+        for (label, what) in done.sorted(by: { $0.key < $1.key }) { await report("\(label): taken over, \(what)") }
     }
 
     private func carryOut(_ plan: RestorePlan, _ report: @Sendable (String) async -> Void) async throws {
@@ -104,7 +104,7 @@ struct ClusterRestoration: Sendable {
                 try await order(.planMachine(machine: machine.name, definition: planned)) { $0.machines[machine.name]?.planned == planned }
             }
         }
-        if !plan.machines.isEmpty { await report("\(plan.machines.count) machines are in the configuration") }
+        if !plan.machines.isEmpty { await report("VMs added to the configuration: \(plan.machines.count)") }
     }
 
     private func add(_ machine: ClusterMachine, to owner: NodeID) async throws {
@@ -140,7 +140,8 @@ struct ClusterRestoration: Sendable {
             }
             try await order(.changeBackups(change: .setPlan(plan: plan, adoptedOwners: []))) { $0.backups?.plans[plan.name]?.plan == plan }
             restored.append(
-                "The backup plan \(plan.name) is restored. It prunes the former cluster's backups only after: apus backup add \(plan.name) --adopt"
+                "The backup plan \(plan.name) is restored. It prunes the backups of the original cluster only after you run: "
+                    + "apus backup add \(plan.name) --adopt"
             )
         }
         return (restored, missing)
@@ -194,7 +195,7 @@ struct ClusterRestoration: Sendable {
         var problems: [String] = []
         for (_, alike) in Dictionary(grouping: toStart(try await state()), by: \.rank).sorted(by: { $0.key < $1.key }) {
             problems += await alike.map(\.name).mapAtOnce(start).values.compactMap(\.self)
-            await report("\(alike.count) machines were told to start")
+            await report("VMs requested to start: \(alike.count)")
         }
         return problems.sorted()
     }
@@ -220,21 +221,21 @@ struct ClusterRestoration: Sendable {
     private func summary(_ plan: RestorePlan, _ started: [String]?) async throws -> [String] {
         let state = try await state()
         let here = backup.machines.count { state.machines[$0.name]?.machine.definition.id == $0.machine.definition.id }
-        var sentences = ["\(here) of the \(backup.machines.count) machines of the cluster \(backup.cluster.name) are here."]
+        var sentences = ["\(here) of the \(backup.machines.count) VMs of the cluster \(backup.cluster.name) are restored."]
         if let started {
             sentences += started
         } else if case let off = toStart(state).count, off > 0 {
-            sentences.append("\(off) of them ran when the backup was made, and are off. To start them: apus cluster restore FILE --start")
+            sentences.append("Stopped VMs that were running at backup time: \(off). To start them, run: apus cluster restore FILE --start")
         }
         for (label, names) in plan.waiting.sorted(by: { $0.key < $1.key }) {
             sentences.append(
-                "The volume \(label) is not seen, and \(Self.list(names.map(\.rawValue))) wait for it. Let the nodes see it, then: apus cluster "
-                    + "restore FILE")
+                "The volume \(label) is not visible, so these VMs are not restored yet: \(Self.list(names.map(\.rawValue))). "
+                    + "Give the nodes access to the volume, then run: apus cluster restore FILE")
         }
         let left = plan.left.sorted { $0.key < $1.key }.map { "\($0): \($1)" }
-        if !left.isEmpty { sentences.append("Not restored, and their disks are as they were: \(Self.list(left)).") }
+        if !left.isEmpty { sentences.append("These VMs were not restored, and their disks are unchanged: \(Self.list(left)).") }
         if !plan.onlyOnDisks.isEmpty {
-            sentences.append("On the volumes, but not in the backup, and left as they are: \(Self.list(plan.onlyOnDisks)).")
+            sentences.append("These VMs are on the volumes but not in the backup, and were left unchanged: \(Self.list(plan.onlyOnDisks)).")
         }
         return sentences
     }

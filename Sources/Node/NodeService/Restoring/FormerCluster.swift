@@ -26,25 +26,26 @@ struct FormerCluster {
         let witness = await witness()
         let before = await Self.heartbeats(witness, ids)
         // Ends early when cancelled, and then nothing has moved yet.
-        do { try await Task.sleep(for: Self.patience) } catch { throw APIError(.timeout, "The request was cancelled.") }
+        do { try await Task.sleep(for: Self.patience) } catch { throw APIError(.timeout, "The request was canceled.") }
         let moving = await Self.heartbeats(witness, ids).filter { before[$0.key] != $0.value }.keys.sorted()
         let answering = await nodes
         guard answering.isEmpty else {
-            throw refusal("its certificates are shown by \(answering.map(\.rawValue).joined(separator: ", "))")
+            throw refusal("its certificates are still presented by \(answering.map(\.rawValue).joined(separator: ", "))")
         }
         guard moving.isEmpty else {
             let names = moving.map { id in backup.nodes.first { $0.id == id }?.name.rawValue ?? "node \(id)" }
-            throw refusal("heartbeats are written to its witness by \(names.joined(separator: ", "))")
+            throw refusal("its witness still receives heartbeats from \(names.joined(separator: ", "))")
         }
-        let looked = witness == nil ? "" : ", and no heartbeat moves on its witness"
-        return "No node of the former cluster \(backup.cluster.name) answers\(looked)."
+        let looked = witness == nil ? "" : ", and its witness receives no heartbeats"
+        return "No node of the original cluster \(backup.cluster.name) responds\(looked)."
     }
 
     private func refusal(_ sign: String) -> APIError {
         APIError(
             .refused,
-            "The cluster \(backup.cluster.name) is still there: \(sign). Two clusters that write to one disk destroy what is on it, so nothing was "
-                + "changed. Switch its nodes off for good, or end it with `apus cluster destroy \(backup.cluster.name)`, then order this again."
+            "The cluster \(backup.cluster.name) is still running: \(sign). Nothing was changed, because two clusters that "
+                + "write to one disk corrupt its data. Power off its nodes permanently, or destroy it with `apus cluster destroy "
+                + "\(backup.cluster.name)`, then repeat this command."
         )
     }
 

@@ -40,7 +40,7 @@ struct DataPathProcess: DiskPath {
         if let running = DetachedProgram.running(record: folder.processRecord) {
             // Machines wait for their disks meanwhile.
             if running.isOutdated || !running.wasStarted(with: arguments) {
-                logger.notice("the data path starts anew: there is another version of it, or node.yaml names another SAN")
+                logger.notice("restarting the data path: its version or the SAN settings in node.yaml changed")
                 await running.end()
                 try start()
             }

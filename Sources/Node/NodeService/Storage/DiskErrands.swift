@@ -42,5 +42,5 @@ actor DiskErrands<Purpose: Hashable & Sendable> {
 /// A disk has not answered yet, and goes on being asked.
 struct DiskIsSlow: Error, CustomStringConvertible {
     // The same text as long as it lasts: it is told once.
-    var description: String { "it does not answer now, and is waited for" }
+    var description: String { "the disk has not responded yet" }
 }

@@ -65,7 +65,7 @@ final class KernelDiskPath: DiskPath {
     func close(_ machine: UUID) {
         _ = state.withLock { $0.closed.insert(machine) }
         do { try MappedDevice.hideAll(beginningWith: Self.prefix(machine)) } catch {
-            logger.warning("a disk is still open to the user of a machine that has ended", metadata: ["reason": "\(error)"])
+            logger.warning("failed to revoke disk access from the user of a stopped VM", metadata: ["reason": "\(error)"])
         }
         session.note([], of: machine)
     }
@@ -86,7 +86,7 @@ final class KernelDiskPath: DiskPath {
             for (export, device) in session.copiedDevices { await look(at: device, export) }
             for machine in state.withLock({ $0.closed }) {
                 do { try await removeDevices(of: machine) } catch {
-                    logger.info("devices of a machine are removed later", metadata: ["reason": "\(error)"])
+                    logger.info("failed to remove the devices of a VM, will retry later", metadata: ["reason": "\(error)"])
                 }
             }
             await pause(for: .milliseconds(500))
@@ -99,12 +99,12 @@ final class KernelDiskPath: DiskPath {
             var copy = DataPathStatus.Export.Copy()
             do throws(DeviceMapperError) { copy.byteCount = try await device.copiedByteCount() } catch {
                 copy.problem = error.problem
-                logger.warning("a disk is not copied any more", metadata: ["device": "\(device.name)", "reason": "\(error)"])
+                logger.warning("stopped copying a disk", metadata: ["device": "\(device.name)", "reason": "\(error)"])
                 // All that was answered is in the old place. What the guest wrote since waits until there is no other.
                 var old = device
                 old.copy = nil
                 do { try await make(old) } catch {
-                    logger.error("a disk cannot go on without its copy yet", metadata: ["device": "\(device.name)", "reason": "\(error)"])
+                    logger.error("failed to detach a disk from its copy", metadata: ["device": "\(device.name)", "reason": "\(error)"])
                     return
                 }
             }
@@ -305,7 +305,7 @@ final class KernelDiskSession: ServingSession {
 
     struct NoDevice: Error, CustomStringConvertible {
         var disk: DiskID
-        var description: String { "This node has no block device for \(disk), or is not registered there yet." }
+        var description: String { "This node has no block device for \(disk), or is not registered with that disk yet." }
     }
 
     /// Until cancelled. That a path is dead must not hide that this node was fenced.
@@ -344,7 +344,7 @@ final class KernelDiskSession: ServingSession {
         }
         // It may have registered anew while the disk was slow.
         guard isNews else { return }
-        logger.error("this node was fenced: its registration is gone", metadata: ["disk": "\(disk)"])
+        logger.error("this node was fenced: its registration was removed", metadata: ["disk": "\(disk)"])
         changes.note(status)
     }
 }

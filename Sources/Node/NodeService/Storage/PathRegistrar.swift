@@ -32,7 +32,7 @@ actor PathRegistrar {
     private func extend(_ registration: PathRegistration, at lun: LogicalUnitNumber) async {
         defer { busy.remove(lun) }
         for path in transport.unregisteredPaths(of: lun).sorted() {
-            var problem = "the host's own registration is gone"
+            var problem = "the registration of the host was removed"
             do {
                 if try await registration.extend(to: transport.through(path), of: lun, host: transport) {
                     failing.remove(path)

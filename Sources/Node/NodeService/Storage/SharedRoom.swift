@@ -20,21 +20,21 @@ struct SharedRoom: MachinePart {
     }
 
     func initializeDisk(_ request: InitializeDiskRequest) async throws(APIError) -> SharedDiskStatus {
-        try await requireQuorum(to: "initialise a disk")
+        try await requireQuorum(to: "initialize a disk")
         guard peers.isCoordinator else { return try await coordinator().initializeDisk(request) }
         do {
             try await requireUnused(request.disk)
             let status = try await storage.initialize(request.disk, label: request.label, cluster: peers.cluster, force: request.force)
             try await registry.takeIntoUse(status, requestedBy: requester)
             return status
-        } catch { throw translate(error, while: "Initialising \(request.disk)") }
+        } catch { throw translate(error, while: "Initializing \(request.disk)") }
     }
 
     func allocate(_ request: AllocationRequest) async throws(APIError) -> VirtualMachine {
         try await requireQuorum(to: "write volume metadata")
         guard peers.isCoordinator else { return try await coordinator().allocate(request) }
         do { return try await toItsEnd { try await storage.allocate(request, in: registry) } } catch {
-            throw translate(error, while: "Allocating room for \(request.definition.name)")
+            throw translate(error, while: "Allocating space for \(request.definition.name)")
         }
     }
 
@@ -44,10 +44,10 @@ struct SharedRoom: MachinePart {
         if let inLog = await registry.state?.machines[machine.name]?.machine, inLog.definition.id == machine.definition.id,
             inLog.isIncomplete != true
         {
-            throw error(.refused, "\(machine.name) still has its room. Delete it with: apus vm delete \(machine.name)")
+            throw error(.refused, "\(machine.name) still has space allocated. Delete it with: apus vm delete \(machine.name)")
         }
         do { try await toItsEnd { try await storage.release(machine, in: registry) } } catch {
-            throw translate(error, while: "Releasing the room of \(machine.name)")
+            throw translate(error, while: "Freeing the space of \(machine.name)")
         }
     }
 
@@ -56,7 +56,7 @@ struct SharedRoom: MachinePart {
         try await requireQuorum(to: "write volume metadata")
         guard peers.isCoordinator else { return try await coordinator().changeRoom(order) }
         do { return try await toItsEnd { try await storage.carryOut(order, in: registry) } } catch {
-            throw translate(error, while: "Changing who has which room")
+            throw translate(error, while: "Changing the space allocation")
         }
     }
 
@@ -66,19 +66,20 @@ struct SharedRoom: MachinePart {
         if state.witness.witness == .disk(id: id) {
             throw error(
                 .refused,
-                "\(id) is the witness of the cluster. Choose another disk, or another witness first: apus cluster quorum set --witness")
+                "\(id) is the witness of the cluster. Choose another disk, or change the witness first: "
+                    + "apus cluster quorum set --witness")
         }
         let machines = state.machines.values.filter { $0.machine.disks.contains(id) }.map(\.name.rawValue).sorted()
         let images = (state.images ?? [:]).filter { $0.value.extent.disk == id }.map { "the image \($0.key)" }.sorted()
         let users = machines + images
         guard users.isEmpty else {
-            throw error(.refused, "\(id) is used by \(users.joined(separator: ", ")). Delete or move that first.")
+            throw error(.refused, "\(id) is used by \(users.joined(separator: ", ")). Delete or move that data first.")
         }
     }
 
     private func coordinator() throws(APIError) -> any OperatorOperations & PeerOperations {
         guard let client = peers.client(of: peers.coordinator) else {
-            throw error(.unreachable, "The coordinator \(peers.coordinator) is not among the nodes of this one's configuration.")
+            throw error(.unreachable, "The coordinator \(peers.coordinator) is not in the node list of this node.")
         }
         return client
     }

@@ -21,12 +21,12 @@ struct SilentVolumes {
             since[disk.disk] = nil
             return EventNote(
                 node: node, severity: .information, cause: nil,
-                sentence: "The volume \(volume) answers \(name) again, after \((now - began).components.seconds) s.")
+                sentence: "\(name) can access the volume \(volume) again after \((now - began).components.seconds) s.")
         }
         guard disk.openCount > 0, silence >= Self.patience else { return nil }
         since[disk.disk] = now - silence
         return EventNote(
-            node: node, severity: .warning, cause: problem ?? "A request has had no answer for \(silence.components.seconds) s.",
-            sentence: "\(name) does not reach the volume \(volume). Machines there wait for their disks.")
+            node: node, severity: .warning, cause: problem ?? "A request has been pending for \(silence.components.seconds) s.",
+            sentence: "\(name) cannot access the volume \(volume). VMs on that node are waiting for their disks.")
     }
 }

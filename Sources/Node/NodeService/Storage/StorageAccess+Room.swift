@@ -35,7 +35,7 @@ extension StorageAccess {
                 return Self.machine(definition, allotment)
             } catch let failure as IncompleteAllotment {
                 do { try await release(Self.machine(definition, failure.allotment), in: registry) } catch {
-                    logger.error("room stays allocated", metadata: ["vm": "\(definition.name)", "error": "\(error)"])
+                    logger.error("failed to free allocated space", metadata: ["vm": "\(definition.name)", "error": "\(error)"])
                 }
                 throw failure.cause
             }
@@ -63,7 +63,7 @@ extension StorageAccess {
         if let label {
             guard let volume = found.volumes.values.first(where: { $0.label == label }) else {
                 let known = found.volumes.values.map(\.label).sorted().joined(separator: ", ")
-                throw APIError(.notFound, "There is no volume \(label); there is: \(known.isEmpty ? "none" : known).", node: name)
+                throw APIError(.notFound, "There is no volume \(label). Available volumes: \(known.isEmpty ? "none" : known).", node: name)
             }
             guard known[volume.disk.id]?.isDraining != true else {
                 throw APIError(
@@ -80,7 +80,8 @@ extension StorageAccess {
             }
             throw APIError(
                 .refused,
-                "There is no Cluster Shared Volume yet. See the disks with: apus disk list, then: apus disk init DISK --label NAME",
+                "The cluster has no volume yet. List the shared disks with `apus disk list`, then run: "
+                    + "apus disk init DISK --label NAME",
                 node: name)
         }
         return volume
@@ -113,7 +114,7 @@ extension StorageAccess {
     /// - Parameter byteCount: nil for all that the extents have.
     func bytes(of extents: [Extent], byteCount: UInt64? = nil) async throws -> StoredBytes {
         guard let export = DataPathExport(extents, byteCount: byteCount) else {
-            throw APIError(.failed, "Its extents are on different disks.", node: name)
+            throw APIError(.failed, "The extents are on different shared disks.", node: name)
         }
         // The flush after a large copy can take much longer than a query.
         return StoredBytes(disk: try await volume(export.disk, covering: extents).disk.patient, export: export)

@@ -62,7 +62,7 @@ extension StorageAccess {
 
     private func machine(_ name: VMName, in registry: any MachineRegistry) async throws -> VirtualMachine {
         guard let machine = await registry.state?.machines[name]?.machine else {
-            throw APIError(.notFound, "There is no virtual machine \(name).", node: self.name)
+            throw APIError(.notFound, "There is no VM \(name).", node: self.name)
         }
         return machine
     }
@@ -174,7 +174,7 @@ extension StorageAccess {
             do { return try await body() } catch let error as VolumeError where error.isWantOfRoom {
                 let deleted = await registry.state?.deletedMachines?.first { $0.machine.disks.contains(disk) }
                 guard let deleted else { throw error }
-                logger.notice("a deleted machine's room is needed", metadata: ["vm": "\(deleted.machine.name)"])
+                logger.notice("purging a deleted VM to free up space", metadata: ["vm": "\(deleted.machine.name)"])
                 try await discard(deleted.machine.definition.id, in: registry)
             }
         }

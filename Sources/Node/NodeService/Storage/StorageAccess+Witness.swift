@@ -37,7 +37,7 @@ extension StorageAccess: WitnessPreparation {
             if force { try await endReservations(on: disk, cluster: cluster) }
             // It begins without a copy of the configuration; who holds it first writes one.
             _ = try await WitnessVolume.initialize(disk, cluster: cluster, clusterName: name.rawValue, number: number, force: force)
-        } catch { throw error as? APIError ?? APIError(.failed, "The witness \(id) cannot be initialised: \(error)") }
+        } catch { throw error as? APIError ?? APIError(.failed, "The witness \(id) cannot be initialized: \(error)") }
     }
 
     private func clear(_ id: DiskID, cluster: UUID) async throws(APIError) {

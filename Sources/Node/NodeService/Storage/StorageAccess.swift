@@ -59,7 +59,7 @@ package actor StorageAccess {
                 if try await connected().inventory.hasSlowDisks { _ = try await surveyAgain() }
                 complained = false
             } catch {
-                if !complained { logger.warning("the SAN cannot be reached; trying again every second", metadata: ["error": "\(error)"]) }
+                if !complained { logger.warning("the SAN is unreachable, retrying every second", metadata: ["error": "\(error)"]) }
                 complained = true
             }
             await pause(about: .seconds(1))
@@ -105,7 +105,7 @@ package actor StorageAccess {
     /// The target with this node's credentials.
     private func sanTarget() throws -> ISCSITarget {
         guard let configuration else {
-            throw APIError(.refused, "\(node) is not configured with a SAN; add san: to its node.yaml.", node: node)
+            throw APIError(.refused, "\(node) has no SAN configured. Add san: to its node.yaml.", node: node)
         }
         var credentials: ISCSITarget.Credentials?
         if let user = configuration.user, let file = configuration.secretFile {
@@ -136,7 +136,7 @@ package actor StorageAccess {
         let earlier = link.flatMap { ($0.session as AnyObject) === (session as AnyObject) ? $0 : nil }
         let inventory = try await SharedDiskInventory.take(of: session, knowing: earlier?.inventory)
         for problem in inventory.problems where earlier?.inventory.problems.contains(problem) != true {
-            logger.warning("a logical unit cannot be used", metadata: ["problem": "\(problem)"])
+            logger.warning("a LUN cannot be used", metadata: ["problem": "\(problem)"])
         }
         var volumes: [DiskID: ClusterSharedVolume] = [:]
         for item in inventory.items {
@@ -172,7 +172,7 @@ package actor StorageAccess {
     func volume(_ disk: DiskID) async throws -> ClusterSharedVolume {
         if let volume = try await connected().volumes[disk] { return volume }
         if let volume = try await surveyAgain().volumes[disk] { return volume }
-        throw APIError(.notFound, "\(node) sees no Cluster Shared Volume on disk \(disk). See: apus disk list", node: node)
+        throw APIError(.notFound, "\(node) finds no volume on disk \(disk). See: apus disk list", node: node)
     }
 
     // MARK: Disks
@@ -204,11 +204,11 @@ package actor StorageAccess {
     private func initializeAlone(_ id: DiskID, label: String, cluster: String, force: Bool) async throws -> SharedDiskStatus {
         let disk = try await rescan(id)
         if try await connected().volumes.values.contains(where: { $0.label == label && $0.disk.id != id }) {
-            throw APIError(.refused, "Another volume is labelled \(label) already; choose another label.", node: node)
+            throw APIError(.refused, "Another volume already has the label \(label). Choose another label.", node: node)
         }
         _ = try await ClusterSharedVolume.initialize(disk, label: label, cluster: cluster, force: force)
         guard let status = try await surveyAgain().inventory.statuses.first(where: { $0.id == id }) else {
-            throw APIError(.failed, "\(id) was initialised and cannot be seen any more.", node: node)
+            throw APIError(.failed, "\(id) was initialized but is no longer visible.", node: node)
         }
         return status
     }
@@ -279,7 +279,7 @@ package actor StorageAccess {
             guard let image = images[name] else {
                 throw APIError(
                     .refused,
-                    "\(machine.name) has the image \(name) in a drive, which the cluster does not have any more. "
+                    "A CD-ROM drive of \(machine.name) uses the image \(name), which is no longer in the image library. "
                         + "Empty the drive: apus vm set \(machine.name) cdrom=empty", node: node)
             }
             exports[name.attachmentKey] = DataPathExport([image.extent], byteCount: image.wholeByteCount, isReadOnly: true)
@@ -290,7 +290,7 @@ package actor StorageAccess {
     /// No QEMU of the machine is here any more.
     nonisolated func detached(_ machine: UUID) {
         do { try dataPath?.close(machine) } catch {
-            logger.warning("the exports of a machine cannot be removed", metadata: ["machine": "\(machine)", "reason": "\(error)"])
+            logger.warning("failed to remove the disk exports of a VM", metadata: ["machine": "\(machine)", "reason": "\(error)"])
         }
     }
 
@@ -313,7 +313,8 @@ package actor StorageAccess {
     /// - Throws: Also when its slot has no record of it.
     package func readOwnership(_ slot: OwnershipSlot, of vm: UUID) async throws -> OwnershipRecord {
         guard let record = try await findOwnership(slot, of: vm) else {
-            throw APIError(.refused, "Slot \(slot.index) of disk \(slot.disk) holds no record of this machine; it was deleted.", node: node)
+            throw APIError(
+                .refused, "Slot \(slot.index) of disk \(slot.disk) has no ownership record of this VM. The VM was deleted.", node: node)
         }
         return record
     }
@@ -322,7 +323,7 @@ package actor StorageAccess {
     func findOwnership(_ slot: OwnershipSlot, of vm: UUID) async throws -> OwnershipRecord? {
         let record: OwnershipRecord?
         do { record = try await volume(slot.disk).readOwnership(slot) } catch VolumeError.disk(let error) where link?.session.loss != nil {
-            logger.info("the session to the SAN died while ownership was read; once more", metadata: ["error": "\(error)"])
+            logger.info("the SAN session failed while reading an ownership record, retrying", metadata: ["error": "\(error)"])
             record = try await volume(slot.disk).readOwnership(slot)
         }
         return record?.vmID == vm ? record : nil
@@ -362,14 +363,15 @@ package actor StorageAccess {
         switch await writeOwnership(record, in: slot) {
         case .written: return
         case .notWritten(let reason), .unknown(let reason):
-            throw APIError(.failed, "Ownership could not be written on disk \(slot.disk): \(reason)", node: node)
+            throw APIError(.failed, "Failed to write the ownership record on disk \(slot.disk): \(reason)", node: node)
         }
     }
 
     /// Finds out what became of a write whose outcome is not known; see ``RecordAuthority``.
     func resolveOwnership(_ slot: OwnershipSlot, of vm: UUID) async throws -> OwnershipRecord {
         guard let record = try await volume(slot.disk).resolveAmbiguousWrite(slot), record.vmID == vm else {
-            throw APIError(.refused, "Slot \(slot.index) of disk \(slot.disk) holds no record of this machine; it was deleted.", node: node)
+            throw APIError(
+                .refused, "Slot \(slot.index) of disk \(slot.disk) has no ownership record of this VM. The VM was deleted.", node: node)
         }
         return record
     }

@@ -29,19 +29,21 @@ extension VolumeAccess {
         if let holder = try await reservations.reservation(until: soon).holder {
             let key = NodeReservationKey(rawValue: holder.key.rawValue)
             guard key.belongs(to: place.cluster), holder.type == PersistentReservations.type else {
-                throw FenceFailure("It is reserved by something else, with key \(key).")
+                throw FenceFailure("The volume is reserved by another system with key \(key).")
             }
             return
         }
-        guard let own = key(at: disk.id) else { throw FenceFailure("\(place.state.name(of: place.node)) is not registered there yet.") }
+        guard let own = key(at: disk.id) else {
+            throw FenceFailure("\(place.state.name(of: place.node)) is not registered with the volume yet.")
+        }
         let keys = try await reservations.keys(until: soon).keys
         let absent = place.state.nodes.values.filter { node in
             node.presence == .up && !keys.contains { place.isKey($0, of: node.id) }
         }.map(\.name.rawValue).sorted()
         guard absent.isEmpty else {
             throw FenceFailure(
-                "It is not reserved: machines on \(absent.joined(separator: ", ")) have sessions of their own to it, until they are started "
-                    + "anew or moved."
+                "The volume is not reserved: VMs on \(absent.joined(separator: ", ")) use their own iSCSI sessions until they "
+                    + "are restarted or migrated."
             )
         }
         let end = ContinuousClock.now + DiskPatience.change
@@ -67,7 +69,7 @@ extension VolumeAccess {
         }
         let (node, loss) = (order.node, order.loss)
         guard let victim = place.state.nodes[node], victim.lossIndex == loss, (victim.presence == .up) == order.isUp else {
-            throw FenceFailure("\(place.state.name(of: place.node)) knows something else of \(place.state.name(of: node)).")
+            throw FenceFailure("\(place.state.name(of: place.node)) has a different state recorded for \(place.state.name(of: node)).")
         }
         let problems = await atEach(place.disks.filter { volumes.contains($0.id) }, place) { [errands] disk in
             let victim = Victim(node: node, disk: disk.id, loss: loss)
@@ -80,12 +82,15 @@ extension VolumeAccess {
         }
         let keys = removed.sorted().map(\.description).joined(separator: ", ")
         if labels.isEmpty { return "The cluster has no volume." }
-        return keys.isEmpty ? "It is not registered at \(labels)." : "Its registration \(keys) was removed from \(labels)."
+        return keys.isEmpty
+            ? "The node is not registered with \(labels)." : "The registration \(keys) of the node was removed from \(labels)."
     }
 
     private func fence(_ victim: Victim, from disk: SharedDisk, _ place: Place) async throws {
         try await reserve(disk, place)
-        guard let own = key(at: disk.id) else { throw FenceFailure("\(place.state.name(of: place.node)) is not registered there.") }
+        guard let own = key(at: disk.id) else {
+            throw FenceFailure("\(place.state.name(of: place.node)) is not registered with the volume.")
+        }
         let reservations = place.reservations(disk)
         let proof = try await reservations.fence(
             where: { place.isKey($0, of: victim.node) }, key: ReservationKey(own), knowing: fences[victim],
@@ -95,9 +100,9 @@ extension VolumeAccess {
                 let (now, then) = (await context.engine.view?.state.nodes[victim.node], place.state.nodes[victim.node])
                 return now?.presence == then?.presence && now?.lossIndex == then?.lossIndex
             })
-        guard let proof else { throw FenceFailure("It came back meanwhile.") }
+        guard let proof else { throw FenceFailure("The node rejoined the cluster during fencing.") }
         guard try await reservations.reservation(until: .now + DiskPatience.question).holder?.type == PersistentReservations.type else {
-            throw FenceFailure("It is not reserved any more.")
+            throw FenceFailure("The volume is no longer reserved.")
         }
         // Of earlier losses nothing is needed any more.
         fences = fences.filter { $0.key.node != victim.node || $0.key.loss == victim.loss }

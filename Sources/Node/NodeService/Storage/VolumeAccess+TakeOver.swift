@@ -26,7 +26,7 @@ extension VolumeAccess {
     ///   gone, and the former cluster reserves the volumes anew.
     func takeOver(_ volumes: [DiskID: String], from former: UUID) async throws -> [String: String] {
         guard let member = context.member, let link = try await storage.servedLink() else {
-            throw FenceFailure("This node is no member of a cluster, or does not reach the volumes.")
+            throw FenceFailure("This node is not a cluster member, or cannot access the volumes.")
         }
         var done: [String: String] = [:]
         var taken: [Taken] = []
@@ -42,7 +42,8 @@ extension VolumeAccess {
                 let keys = try await Self.keys(volume.reservations, until: .now + DiskPatience.question)
                 guard let back = keys.first(where: { $0.belongs(to: former) }) else { continue }
                 throw FenceFailure(
-                    "The former cluster is still there: its node number \(back.node?.rawValue ?? 0) registered at the volume \(volume.label) again."
+                    "The original cluster is still running: its node with ID \(back.node?.rawValue ?? 0) registered with the volume "
+                        + "\(volume.label) again."
                 )
             }
             return done
@@ -57,20 +58,20 @@ extension VolumeAccess {
     ) async throws -> String {
         let end = ContinuousClock.now + DiskPatience.change
         guard try await Self.areSupported(reservations, until: end) else {
-            return "its array has no reservations, so only your word keeps the former cluster out"
+            return "but the array does not support persistent reservations, so the original cluster is not fenced and must stay off"
         }
         let found = try await Self.keys(reservations, until: end)
         if let stranger = found.first(where: { !$0.belongs(to: former) && !$0.belongs(to: member.clusterID) }) {
             throw FenceFailure(
-                "Another cluster is registered at the volume \(label), with the key \(stranger). If that has the machines by now, use its backup; if "
-                    + "nothing uses the volume any more, remove the key at the array.")
+                "Another cluster is registered with the volume \(label), with key \(stranger). If that cluster now runs the VMs, "
+                    + "use its backup. If the volume is no longer in use, remove the key on the storage array.")
         }
         let old = Set(found.filter { $0.belongs(to: former) })
         let holder = try await reservations.reservation(until: end).holder.map { NodeReservationKey(rawValue: $0.key.rawValue) }
         if old.isEmpty, holder?.belongs(to: member.clusterID) == true {
             // By an earlier order, which may not have come as far as this.
             try await reservations.barrier(until: end)
-            return "it is reserved for this cluster already"
+            return "already reserved for this cluster"
         }
         let key = ReservationKey(NodeReservationKey(cluster: member.clusterID, node: member.nodeID, epoch: try nextEpoch()))
         try await reservations.registerIgnoringExisting(key, until: end)
@@ -82,7 +83,7 @@ extension VolumeAccess {
         if try await reservations.reservation(until: end).holder == nil { try await reservations.reserve(key, until: end) }
         // What was sent before may be on its way.
         try await reservations.barrier(until: end)
-        return old.isEmpty ? "nobody was registered there" : "registrations of the former cluster that were removed: \(old.count)"
+        return old.isEmpty ? "no registrations found" : "registrations of the original cluster removed: \(old.count)"
     }
 
     static func areSupported(

@@ -176,7 +176,7 @@ actor VolumeAccess {
         let reasons = Dictionary(uniqueKeysWithValues: disks.compactMap { disk in busy[disk.lun].map { (disk.id, $0) } })
         for (disk, reason) in reasons.sorted(by: { $0.key < $1.key }) where held[disk] == nil {
             logger.notice(
-                "this node does not register at a volume before all has ended that was asked of it",
+                "waiting for pending requests to complete before registering with a volume",
                 metadata: ["volume": "\(place.name(disk))", "reason": "\(reason)"])
         }
         held = reasons
@@ -213,7 +213,7 @@ actor VolumeAccess {
         }
         registration.keys.merge(keys) { _, new in new }
         logger.notice(
-            "registered at the volumes",
+            "registered with the volumes",
             metadata: [
                 "keys": "\(Set(keys.values.map(\.description)).sorted().joined(separator: ", "))",
                 "volumes": "\(keys.keys.map { place.name($0) }.sorted().joined(separator: ", "))",
@@ -261,7 +261,7 @@ actor VolumeAccess {
             guard case .conflict = error else { throw error }
             // Or the old key is of another session, or of some of the paths.
             guard try await reservations.keys(until: .now + DiskPatience.question).keys.contains(where: { place.isKey($0, of: place.node) })
-            else { throw FenceFailure("This node was fenced there while it registered.") }
+            else { throw FenceFailure("This node was fenced from the volume during registration.") }
             try await reservations.registerIgnoringExisting(new, until: end)
         }
     }
@@ -304,7 +304,7 @@ actor VolumeAccess {
         guard try await Self.areSupported(reservations, until: end) else { return }
         let keys = try await reservations.keys(until: end).keys
         if let foreign = keys.first(where: { !NodeReservationKey(rawValue: $0.rawValue).belongs(to: place.cluster) }) {
-            throw FenceFailure("Another system is registered at \(disk.id) with key \(foreign). Do not unmap the LUN from that system.")
+            throw FenceFailure("Another system is registered with \(disk.id) using key \(foreign). Do not unmap the LUN from that system.")
         }
         try await storage.endReservations(on: disk, cluster: place.cluster)
     }

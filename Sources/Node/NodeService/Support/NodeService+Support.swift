@@ -33,6 +33,6 @@ extension NodeService: SupportOperations {
                 .name("timeout"), arguments: ["--kill-after=2", "30", "sh", "-c", command], input: .none, output: .string(limit: 1 << 16),
                 error: .string(limit: 1 << 16))
             return result.standardError + result.standardOutput
-        } catch { return "Not there: \(error)" }
+        } catch { return "Not available: \(error)" }
     }
 }

@@ -12,7 +12,7 @@ extension ClusterTask {
         let hasFailed = record.map { $0.outcome != .completed } ?? false
         self.init(
             id: migration.id, kind: .migration, subject: order.vm.rawValue, node: order.destination,
-            title: "Moving \(order.vm) to \(order.destination)", step: record == nil ? progress.phase.words : nil,
+            title: "Migrating \(order.vm) to \(order.destination)", step: record == nil ? progress.phase.words : nil,
             fraction: record == nil ? min(max(sent, 0), 1) : nil,
             startedAt: record?.startedAt ?? now.addingTimeInterval(-progress.elapsedMilliseconds / 1_000),
             endedAt: record.map { $0.startedAt.addingTimeInterval($0.totalMilliseconds / 1_000) }, outcome: record?.outcome.ofTask,
@@ -70,14 +70,14 @@ extension MigrationOutcome {
 extension MigrationPhase {
     fileprivate var words: String {
         switch self {
-        case .queued: "It waits for others"
-        case .preparing: "It is being prepared"
-        case .transferring: "Memory is sent"
-        case .preSwitchover, .deviceState, .committing, .resuming: "It switches over"
-        case .postCopy: "It runs there, and fetches the rest of its memory"
-        case .completed: "It has moved"
-        case .failed: "It has failed"
-        case .cancelled: "It was cancelled"
+        case .queued: "Queued"
+        case .preparing: "Preparing"
+        case .transferring: "Transferring memory"
+        case .preSwitchover, .deviceState, .committing, .resuming: "Switching over"
+        case .postCopy: "Running on the destination, fetching the remaining memory"
+        case .completed: "Completed"
+        case .failed: "Failed"
+        case .cancelled: "Canceled"
         }
     }
 }
@@ -86,7 +86,7 @@ extension ClusterChange.Kind {
     /// - Parameter subject: ``ClusterChange/subject``.
     fileprivate func title(of subject: String) -> String {
         switch self {
-        case .createCluster: "Forming the cluster \(subject)"
+        case .createCluster: "Creating cluster \(subject)"
         case .addNode: "Adding \(subject)"
         case .evictNode: "Evicting \(subject)"
         case .stopNode: "Stopping \(subject)"
@@ -96,10 +96,10 @@ extension ClusterChange.Kind {
         case .resumeNode: "Resuming \(subject)"
         case .confirmNodeOff: "Confirming that \(subject) is off"
         case .fenceNode: "Fencing \(subject)"
-        case .destroyCluster: "Ending the cluster \(subject)"
+        case .destroyCluster: "Destroying cluster \(subject)"
         case .setWitness: "Changing the witness"
-        case .shutDownCluster: "Shutting down all machines of \(subject)"
-        case .restoreCluster: "Restoring what the cluster \(subject) had"
+        case .shutDownCluster: "Shutting down all VMs of \(subject)"
+        case .restoreCluster: "Restoring cluster \(subject)"
         }
     }
 }

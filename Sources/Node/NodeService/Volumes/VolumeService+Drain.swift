@@ -26,14 +26,14 @@ extension VolumeService {
             for content in try await state(to: "drain a volume").contents(of: disk.id) {
                 let now = try await state(to: "drain a volume")
                 guard now.disks[disk.id]?.isDraining == true, !Task.isCancelled else {
-                    throw error(.refused, "The drain of \(label) was cancelled.")
+                    throw error(.refused, "The drain of \(label) was canceled.")
                 }
                 do { try await move(content, from: disk.id, to: destination, in: now) } catch { problems[content] = "\(error)" }
             }
         }
         let remaining = try await state(to: "drain a volume").contents(of: disk.id)
         guard remaining.isEmpty else {
-            let lines = remaining.prefix(10).map { "\n  \($0): \(problems[$0] ?? "It changed during the drain.")" }.joined()
+            let lines = remaining.prefix(10).map { "\n  \($0): \(problems[$0] ?? "The data changed during the drain.")" }.joined()
             throw error(.failed, "Volume \(label) is not empty. Correct the following, then repeat the command:" + lines)
         }
         await record("Volume \(label) is drained.")
@@ -76,7 +76,7 @@ extension VolumeService {
             if machine.ownershipSlot.disk == disk { try await sharedRoom.change(.moveOwnership(machine: id, volume: destination)) }
         case .transfer(let id, let node):
             guard let transfer = state.transfer(id), mayEnd(transfer, in: state) else {
-                throw error(.busy, "Wait for \(node), or start it.")
+                throw error(.busy, "Wait for \(node) to finish the transfer, or start that node if it is down.")
             }
             try await end(transfer)
         }
@@ -134,7 +134,7 @@ extension VolumeService {
             for transfer in state.transfers ?? [] where mayEnd(transfer, in: state) {
                 guard transfer.node == registry.nodeID || state.nodes[transfer.node] == nil && peers.isCoordinator else { continue }
                 do { try await end(transfer) } catch {
-                    logger.info("cannot end an interrupted transfer yet", metadata: ["error": "\(error)"])
+                    logger.info("cannot clean up an interrupted transfer yet", metadata: ["error": "\(error)"])
                 }
             }
         }

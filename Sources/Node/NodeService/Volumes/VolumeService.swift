@@ -78,14 +78,14 @@ actor VolumeService: MachinePart, VolumeOperations {
             case .reopenImages(let id): try await keeper(of: id).reopenImages()
             case .release(let id): if let disk = try await storage.surveyAgain().inventory.disk(id) { try await access?.release(disk) }
             }
-        } catch { throw translate(error, while: "The volume operation failed") }
+        } catch { throw translate(error, while: "The volume operation") }
     }
 
     private func keeper(of id: UUID) async throws(APIError) -> MachineKeeper {
         guard let name = await registry.state?.machines.values.first(where: { $0.machine.definition.id == id })?.name,
             let keeper = roster[name]
         else {
-            throw error(.refused, "The VM has left \(node). Try again.")
+            throw error(.refused, "The VM is no longer on \(node). Try again.")
         }
         return keeper
     }

@@ -16,7 +16,7 @@ import VMDefinitions
 extension MachineKeeper {
     func change(_ request: ChangeMachineRequest) async throws(APIError) {
         try await withTurn(for: .change) { () async throws(APIError) in
-            guard !isMigrating else { throw error(.refused, "\(name) is being migrated. Change it when that is done.") }
+            guard !isMigrating else { throw error(.refused, "\(name) is being migrated. Change it after the migration.") }
             do {
                 // With some disks reverted and some not, none may come or go.
                 _ = try await finishReverting()
@@ -28,11 +28,11 @@ extension MachineKeeper {
     private func carryOut(_ request: ChangeMachineRequest) async throws {
         let name = name
         guard let inLog = await registry.state?.machines[name] else {
-            throw error(.refused, "With a fixed list of nodes a machine cannot be changed. Delete it and create it anew.")
+            throw error(.refused, "A VM cannot be changed with a fixed list of nodes. Delete it and create it again.")
         }
         let current = inLog.machine.definition
         if let basis = request.basis, basis != inLog.planned ?? current {
-            throw error(.refused, "Somebody else changed \(name) meanwhile. Look at it again: apus vm show \(name)")
+            throw error(.refused, "\(name) was changed by another request. Review its settings and try again. See: apus vm show \(name)")
         }
         var wanted = try await choosingProcessor(
             await withKnownFilters(request.definition), current: inLog.planned ?? current)
@@ -75,7 +75,7 @@ extension MachineKeeper {
     private func check(_ wanted: VMDefinition, named new: VMName, _ machine: VirtualMachine, isRunning: Bool) async throws {
         let current = machine.definition
         guard wanted.id == current.id else {
-            throw error(.invalid, "The uuid of \(current.name) is \(current.id) and stays so. Leave it out, or clone the machine.")
+            throw error(.invalid, "The UUID of \(current.name) is \(current.id) and cannot be changed. Omit uuid, or clone the VM.")
         }
         var renamed = wanted
         renamed.name = new
@@ -86,21 +86,21 @@ extension MachineKeeper {
             if (old.isThin == true) != (disk.isThin == true) {
                 throw error(
                     .invalid,
-                    "Disk \(disk.name) of \(current.name) is \(old.isThin == true ? "thin" : "thick") and stays so. Add another one, and copy "
-                        + "within the guest.")
+                    "Disk \(disk.name) of \(current.name) is \(old.isThin == true ? "thin" : "thick") and cannot be converted. "
+                        + "Add another disk and copy the data inside the guest.")
             }
             guard disk.byteCount < old.byteCount else { continue }
             throw error(
                 .invalid,
-                "Disk \(disk.name) of \(current.name) has \(old.byteCount >> 20) MiB, and what its guest wrote may lie anywhere: "
-                    + "it can only grow. Add a smaller one and copy within the guest.")
+                "Disk \(disk.name) of \(current.name) is \(old.byteCount >> 20) MiB and can only grow, because shrinking could "
+                    + "destroy guest data. Add a smaller disk and copy the data inside the guest.")
         }
         if new != current.name, isRunning {
-            throw error(.refused, "\(current.name) runs, and keeps its name as long. Stop it first: apus vm stop \(current.name)")
+            throw error(.refused, "\(current.name) cannot be renamed while it is running. Stop it first with: apus vm stop \(current.name)")
         }
         let others = await machineStatuses().map(\.machine)
         if new != current.name, others.contains(where: { $0.name == new }) {
-            throw error(.refused, "There is a virtual machine \(new) already. Choose another name.")
+            throw error(.refused, "A VM named \(new) already exists. Choose another name.")
         }
         if let conflict = macConflict(of: wanted, among: others) { throw error(.refused, "\(conflict)") }
     }
@@ -111,7 +111,7 @@ extension MachineKeeper {
         let needsVariables = wanted.firmware == .uefi && machine.firmwareVariables == nil
         if needsVariables { missing[VirtualMachine.firmwareVariablesName] = UEFIFirmware().variablesByteCount }
         let larger = missing.isEmpty ? machine : try await sharedRoom.change(.extend(machine: machine.name, disks: missing)).machine
-        guard let larger else { throw error(.failed, "\(machine.name) got no room.") }
+        guard let larger else { throw error(.failed, "Failed to allocate space for \(machine.name).") }
         // Also what was left over from a change that broke off: nobody knows what is there.
         for disk in wanted.disks {
             let old = machine.writtenDisk(disk.name)
@@ -171,7 +171,7 @@ extension MachineKeeper {
         try tools.store.remove(name)
         do { _ = try await sharedRoom.change(.tidy(machine: new)) } catch {
             // They get their names when the volume is written the next time.
-            logger.info("the extents keep their names for now", metadata: ["vm": "\(new)", "reason": "\(error)"])
+            logger.info("failed to rename the extents, will retry later", metadata: ["vm": "\(new)", "reason": "\(error)"])
         }
     }
 
@@ -186,7 +186,7 @@ extension MachineKeeper {
         }
         if var planned = inLog.planned {
             do { try await record(planned, of: inLog.machine) } catch let problem as FirmwareVariablesError {
-                tell(name, "The firmware of \(name) trusts no newer keys of Microsoft: \(problem)", .warning)
+                tell(name, "Failed to add the newer Microsoft Secure Boot keys to the firmware of \(name): \(problem)", .warning)
                 planned.secureBootKeys = nil
                 try await record(planned, of: inLog.machine)
             }
@@ -201,8 +201,8 @@ extension MachineKeeper {
         let machine = stored.machine
         guard registry.needsQuorum, !local.follows(machine) else { return }
         do { try await followDefinition() } catch {
-            logger.error("a machine does not follow its definition", metadata: ["vm": "\(name)", "reason": "\(error)"])
-            tell(name, "\(name) has other devices than it should: \(error) It gets them when it is started the next time.", .warning)
+            logger.error("failed to apply the definition to a running VM", metadata: ["vm": "\(name)", "reason": "\(error)"])
+            tell(name, "The devices of \(name) do not match its definition: \(error) The change takes effect at the next start.", .warning)
             local.noteFollowed(machine)
         }
     }

@@ -17,7 +17,7 @@ extension MachineKeeper {
 
     func takeSnapshot(_ request: SnapshotRequest) async throws(APIError) -> MachineSnapshot {
         try await withTurn(for: .change) { () async throws(APIError) in
-            guard !isMigrating else { throw error(.refused, "\(name) is being migrated. Take it when that is done.") }
+            guard !isMigrating else { throw error(.refused, "\(name) is being migrated. Take the snapshot after the migration.") }
             do {
                 let machine = try await finishSnapshots()
                 try requireThin(machine)
@@ -25,7 +25,7 @@ extension MachineKeeper {
                     let disks = (known.disks ?? []).joined(separator: ", ")
                     throw error(
                         .refused,
-                        "\(name) has a snapshot \(known.name) already, of \(disks). Choose another name, or delete that one: "
+                        "\(name) already has a snapshot \(known.name) of \(disks). Choose another name, or delete that snapshot: "
                             + "apus vm snapshot delete \(name) \(known.name)")
                 }
                 try await makeRoomForSnapshot(machine)
@@ -36,13 +36,14 @@ extension MachineKeeper {
                         try await remove(request.name)
                         try await mark(nil)
                     } catch {
-                        logger.info("half of a snapshot is removed later", metadata: ["vm": "\(name)", "reason": "\(error)"])
+                        logger.info(
+                            "failed to remove an incomplete snapshot, will retry later", metadata: ["vm": "\(name)", "reason": "\(error)"])
                     }
                     throw error
                 }
                 try await mark(nil)
                 guard let snapshot = try await list().first(where: { $0.name == request.name }) else {
-                    throw error(.failed, "The snapshot was taken, and cannot be found.")
+                    throw error(.failed, "The snapshot was taken but cannot be found.")
                 }
                 return snapshot
             } catch { throw translate(error, while: "Taking a snapshot of \(name)") }
@@ -57,7 +58,7 @@ extension MachineKeeper {
 
     func deleteSnapshot(_ snapshot: SnapshotName) async throws(APIError) {
         try await withTurn(for: .change) { () async throws(APIError) in
-            guard !isMigrating else { throw error(.refused, "\(name) is being migrated. Delete it when that is done.") }
+            guard !isMigrating else { throw error(.refused, "\(name) is being migrated. Delete the snapshot after the migration.") }
             do {
                 // Of one that was half made nothing is left then, which is what is wanted.
                 let isPartial = stored.machine.partialSnapshot == snapshot
@@ -75,15 +76,15 @@ extension MachineKeeper {
 
     func revert(to snapshot: SnapshotName) async throws(APIError) {
         try await withTurn(for: .change) { () async throws(APIError) in
-            guard local == nil else { throw error(.refused, "\(name) is not stopped. Stop it first: apus vm stop \(name)") }
+            guard local == nil else { throw error(.refused, "\(name) is not stopped. Stop it first with: apus vm stop \(name)") }
             do {
                 var machine = try await finishSnapshots()
                 guard let kept = try await list().first(where: { $0.name == snapshot }) else { throw unknown(snapshot) }
                 guard machine.definition.disks.contains(where: { kept.disks?.contains($0.name) == true }) else {
                     throw error(
                         .refused,
-                        "\(name) has no disk of its snapshot \(snapshot) any more. Put one back first, with its size: "
-                            + "apus vm set \(name) disk.\(kept.disks?.first ?? "root")=SIZE,thin")
+                        "\(name) no longer has any disk of snapshot \(snapshot). First add one of the disks again with its original "
+                            + "size: apus vm set \(name) disk.\(kept.disks?.first ?? "root")=SIZE,thin")
                 }
                 // The configuration has it first: with some disks reverted and some not, no node may start the machine.
                 machine.reverting = snapshot
@@ -91,7 +92,7 @@ extension MachineKeeper {
                 _ = try await finishReverting()
                 tell(
                     name,
-                    (["\(name) was reverted to its snapshot \(snapshot)."] + [kept.remark(for: machine)].compactMap(\.self))
+                    (["\(name) was reverted to snapshot \(snapshot)."] + [kept.remark(for: machine)].compactMap(\.self))
                         .joined(separator: " "))
             } catch { throw translate(error, while: "Reverting \(name)") }
         }
@@ -104,9 +105,9 @@ extension MachineKeeper {
         guard stored.machine.partialSnapshot != nil, stored.machine.isIncomplete != true, queue.turns.isFree, !isMigrating else { return }
         do throws(APIError) {
             try await withTurn(for: .change) { () async throws(APIError) in
-                do { _ = try await finishSnapshots() } catch { throw translate(error, while: "Removing half of a snapshot") }
+                do { _ = try await finishSnapshots() } catch { throw translate(error, while: "Removing an incomplete snapshot") }
             }
-        } catch { logger.info("half of a snapshot is not removed yet", metadata: ["vm": "\(name)", "reason": "\(error)"]) }
+        } catch { logger.info("cannot remove an incomplete snapshot yet", metadata: ["vm": "\(name)", "reason": "\(error)"]) }
     }
 
     /// Removes a snapshot that some disks have and others do not, and ends a revert. Safe to repeat.
@@ -127,7 +128,7 @@ extension MachineKeeper {
         var machine = stored.machine
         guard let snapshot = machine.reverting, local == nil else { return machine }
         guard let kept = try await list().first(where: { $0.name == snapshot }) else {
-            throw error(.failed, "\(machine.name) is being reverted to its snapshot \(snapshot), and none of its disks has that.")
+            throw error(.failed, "\(machine.name) is being reverted to snapshot \(snapshot), but none of its disks contains that snapshot.")
         }
         // Others came later, or were taken out: nothing of them is lost.
         for disk in machine.definition.disks where kept.disks?.contains(disk.name) == true {
@@ -180,7 +181,8 @@ extension MachineKeeper {
         if !others.isEmpty, let local, try await local.hasStrangeDisks() {
             throw error(
                 .refused,
-                "The guest of \(machine.name) still has a disk that was taken out. Unmount it there and try again, or stop the machine first."
+                "The guest of \(machine.name) still uses a disk that was removed. "
+                    + "Unmount the disk in the guest and try again, or stop the VM first."
             )
         }
         return others.map(\.name)
@@ -209,8 +211,8 @@ extension MachineKeeper {
                 .refused,
                 thick.isEmpty
                     ? "\(machine.name) has no disk."
-                    : "\(machine.name) has thick disks, which keep no snapshots: \(thick.joined(separator: ", ")). Back it up instead: "
-                        + "apus vm backup \(machine.name) FOLDER")
+                    : "\(machine.name) has thick disks, which do not support snapshots: \(thick.joined(separator: ", ")). "
+                        + "Back it up instead: apus vm backup \(machine.name) DIRECTORY")
         }
     }
 

@@ -16,7 +16,7 @@ extension MachineKeeper {
             try await bringTPMState(of: local)
             await local.note(.settledTPM, isMet: true)
         } catch {
-            logger.error("what a TPM keeps is not on its volume yet", metadata: ["vm": "\(name)", "reason": "\(error)"])
+            logger.error("failed to save the TPM state to the volume", metadata: ["vm": "\(name)", "reason": "\(error)"])
         }
     }
 

@@ -18,24 +18,27 @@ extension MachineKeeper {
                 // Where a disk goes there is only as much room as it had when that began.
                 queue.turns.endCopy()
                 try await endMoves()
-                tell(name, "Disks of \(name) stay where they are: they need more room, and get it only there. Move them again.", .warning)
+                tell(
+                    name,
+                    "The disk move of \(name) was canceled because its thin disks had to grow on the source volume. Move the disks again.",
+                    .warning)
             }
             let needed = filling.mapValues { ThinRoom.next(after: $0.room, for: $0.disk.byteCount) }
             guard let machine = try await sharedRoom.change(.extend(machine: name, disks: needed)).machine else { return false }
             try update { $0.machine = machine }
             try await followDefinition()
-            if since.full != nil { tell(name, "The disks of \(name) have room again.") }
+            if since.full != nil { tell(name, "The disks of \(name) have free space again.") }
             since.full = nil
             return true
         } catch {
             since.nextRoom = .now + Self.pauseWhenFull
             guard since.full == nil else { return false }
             since.full = .now
-            logger.error("a thin disk gets no more room", metadata: ["vm": "\(name)", "reason": "\(error)"])
+            logger.error("failed to grow a thin disk", metadata: ["vm": "\(name)", "reason": "\(error)"])
             tell(
                 name,
-                "A thin disk of \(name) needs more room and gets none: \(error) When it is full, \(name) stands still, and goes on by itself as "
-                    + "soon as there is room. Delete what is not needed on its volume, or make the volume larger.", .warning)
+                "A thin disk of \(name) cannot grow: \(error) When the disk is full, \(name) pauses, and resumes automatically "
+                    + "when space is available. Free up space on the volume, or grow the volume.", .warning)
             return false
         }
     }

@@ -45,7 +45,7 @@ final class LocalChannel: MachineChannel {
 
     func close() async {
         await register.remove(self)
-        await end(.failed("It was closed here."))
+        await end(.failed("The node closed the connection."))
     }
 
     /// Whoever uses it is told so.
@@ -57,7 +57,7 @@ final class LocalChannel: MachineChannel {
     private func reason() async -> ChannelEnding {
         if let known = ending.withLock({ $0 }) { return known }
         // Nobody will hear it.
-        if Task.isCancelled { return .failed("Nobody waits for it any more.") }
+        if Task.isCancelled { return .failed("The client disconnected.") }
         return await explain()
     }
 }

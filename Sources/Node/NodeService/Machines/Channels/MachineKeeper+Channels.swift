@@ -10,10 +10,10 @@ extension MachineKeeper {
         // A service that has just begun may not have found it yet.
         if local == nil { await look() }
         guard let local, !local.process.hasEnded else {
-            throw error(.refused, "\(name) does not run. Start it with: apus vm start \(name)")
+            throw error(.refused, "\(name) is not running. Start it with: apus vm start \(name)")
         }
         guard kind != .screen || stored.machine.definition.vnc else {
-            throw error(.refused, "\(name) has no display: its definition says `vnc: false`. Its serial port can be used.")
+            throw error(.refused, "\(name) has no display because its definition sets `vnc: false`. Use the serial console instead.")
         }
         return try await local.channels.open(kind) { await self.ending(of: local) }
     }
@@ -27,10 +27,10 @@ extension MachineKeeper {
             if let owner = record?.owner, owner != node { return .moved }
             if self.local !== local, queue.turns.isFree, !isMigrating {
                 let isAtRest = !stored.shouldRun || stored.awaitsNode == true
-                return isAtRest ? .stopped : .failed(rest.note ?? "QEMU ended, and was started again.")
+                return isAtRest ? .stopped : .failed(rest.note ?? "QEMU exited and was restarted.")
             }
             guard await pause(for: .milliseconds(50)) else { break }
         }
-        return .failed("QEMU ended.")
+        return .failed("QEMU exited.")
     }
 }

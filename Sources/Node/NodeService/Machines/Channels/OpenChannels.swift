@@ -27,12 +27,13 @@ actor OpenChannels {
     /// - Parameter explain: Why QEMU ended the connection.
     func open(_ kind: MachineChannelKind, explain: @escaping @Sendable () async -> ChannelEnding) async throws(APIError) -> LocalChannel {
         guard channels.values.count(where: { $0.kind == kind }) + opening[kind, default: 0] < Self.mostOpen else {
-            throw APIError(.busy, "\(Self.mostOpen) look at the \(kind.noun) of \(machine) already, and no more may. Close one.")
+            throw APIError(
+                .busy, "The \(kind.noun) of \(machine) already has the maximum of \(Self.mostOpen) connections. Close one and try again.")
         }
         guard FileManager.default.fileExists(atPath: kind.socket(in: folder)) else {
             throw APIError(
                 .refused,
-                "\(machine) was started without a way to its \(kind.noun). It gets one when it is next started, or moved to another node.")
+                "\(machine) was started without access to its \(kind.noun). Restart or migrate the VM to enable access.")
         }
         opening[kind, default: 0] += 1
         defer { opening[kind, default: 0] -= 1 }
@@ -43,7 +44,7 @@ actor OpenChannels {
                 case .screen: try await ByteStream.connect(to: folder.vncSocket)
                 case .serial: try await serialPort.join()
                 }
-        } catch { throw APIError(.failed, "QEMU does not let anybody in to the \(kind.noun) of \(machine): \(error).") }
+        } catch { throw APIError(.failed, "Cannot connect to the \(kind.noun) of \(machine) in QEMU: \(error).") }
         let channel = LocalChannel(kind, port, in: self, explain: explain)
         channels[channel.id] = channel
         if let ending { await channel.end(ending) }
@@ -63,7 +64,7 @@ extension MachineChannelKind {
     fileprivate var noun: String {
         switch self {
         case .screen: "screen"
-        case .serial: "serial port"
+        case .serial: "serial console"
         }
     }
 

@@ -43,7 +43,7 @@ final class BackupFiles: Sendable {
         try await calls.run { [folder] in try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true) }
         let path = path(of: nil)
         guard try await calls.run({ access(path, F_OK) != 0 }) else {
-            throw APIError(.refused, "\(folder) has a backup of \(machine.name) already. Choose another folder.")
+            throw APIError(.refused, "\(folder) already contains a backup of \(machine.name). Choose another directory.")
         }
         let definition = try await NewImageFile.make(path: path, byteCount: 0, calls: calls)
         state.withLock { $0.definition = definition }
@@ -64,9 +64,9 @@ final class BackupFiles: Sendable {
         guard let definition = file else { preconditionFailure("the files in \(folder) were not made") }
         for image in images.values { try await image.settle() }
         let options = images.sorted { $0.key < $1.key }.map { "--image \($0.key)=\($0.value.path)" }.joined(separator: " ")
-        let drives = media.isEmpty ? "" : "# In its CD-ROM drives was \(media.map(\.rawValue).joined(separator: ", ")).\n"
+        let drives = media.isEmpty ? "" : "# The CD-ROM drives contained: \(media.map(\.rawValue).joined(separator: ", ")).\n"
         let text = """
-            # \(machine.name), as it was on \(date.formatted(.iso8601)). Have it back with:
+            # Backup of \(machine.name) from \(date.formatted(.iso8601)). Restore it with:
             #   apus vm create \(definition.path) \(options)
 
             """

@@ -24,7 +24,9 @@ extension MachineKeeper {
             // Another node leads the cluster by now, and asks for it again.
             if plan != nil, other.plan == plan, let outcome = await other.task.value(until: nil) { return try outcome.get() }
             throw error(
-                .refused, "\(name) is being backed up already, to \(other.folder). Wait, or end that with: apus vm backup \(name) --cancel")
+                .refused,
+                "\(name) is already being backed up to \(other.folder). Wait, or cancel the backup with: "
+                    + "apus vm backup \(name) --cancel")
         }
         let (name, progress) = (name, DiskProgress())
         let task = Task {
@@ -37,7 +39,10 @@ extension MachineKeeper {
         copies.backups.append(Backup(machine: name, folder: folder, plan: plan, progress: progress, task: task))
         // Ends early when whoever asked is gone, or its time is over.
         if let outcome = await task.value(until: nil) { return try outcome.get() }
-        throw error(.timeout, "\(name) is still being backed up, and will be. See how far it is with: apus vm show \(name)")
+        throw error(
+            .timeout,
+            "The backup of \(name) is still in progress and continues in the background. Check the progress with: " + "apus vm show \(name)"
+        )
     }
 
     func cancelBackup() async throws(APIError) {
@@ -49,14 +54,14 @@ extension MachineKeeper {
         backup.task.cancel()
         _ = await backup.task.value
         if copies.backups.first(where: { $0.id == backup.id })?.problem == nil {
-            throw error(.refused, "The backup of \(name) in \(backup.folder) was whole before it could be ended.")
+            throw error(.refused, "The backup of \(name) in \(backup.folder) completed before it could be canceled.")
         }
     }
 
     /// Says of one that was cancelled who did that, and not what it was just doing.
     func explain(_ problem: APIError) -> APIError {
         guard let by = copies.backups.last?.cancelledBy else { return problem }
-        return error(.refused, "The backup of \(name) was ended by \(by).")
+        return error(.refused, "The backup of \(name) was canceled by \(by).")
     }
 
     private func noteEnd(_ result: Result<MachineBackup, APIError>) {
@@ -64,12 +69,12 @@ extension MachineKeeper {
         copies.backups[index].endedAt = Date()
         if case .failure(let problem) = result {
             copies.backups[index].problem = problem.message
-            logger.warning("not backed up", metadata: ["vm": "\(name)", "reason": "\(problem)"])
+            logger.warning("backup failed", metadata: ["vm": "\(name)", "reason": "\(problem)"])
             // This service ends, and the next one finds the note and tells of it.
             if Task.isCancelled, copies.backups[index].cancelledBy == nil { return }
             // Of a plan's the cluster is told by whoever made it.
             if copies.backups[index].plan != nil { return }
-            tell(name, "There is no backup of \(name) in \(copies.backups[index].folder): \(problem.message)", .warning)
+            tell(name, "The backup of \(name) to \(copies.backups[index].folder) failed: \(problem.message)", .warning)
         }
         note { $0.backup = nil }
     }
@@ -90,21 +95,21 @@ extension MachineKeeper {
     /// After a restart of the service: what the one before did not finish is no backup.
     func endInterruptedBackup() async {
         guard let folder = stored.backup else { return }
-        var rest: String? = "Nothing of it is left."
+        var rest: String? = "The partial files were removed."
         do {
             // It had only not been noted any more.
             if try await BackupFiles(of: stored.machine.definition, in: folder).clearAway() { rest = nil }
-        } catch { rest = "What is left of it has \(NewImageFile.ending) behind its names, and can be removed: \(error)" }
+        } catch { rest = "The partial files end in \(NewImageFile.ending) and can be deleted. Automatic cleanup failed: \(error)" }
         // The next one may be under way.
         if copies.backups.isEmpty { note { $0.backup = nil } }
         guard let rest else { return }
-        tell(name, "The node service on \(node) ended while \(name) was backed up to \(folder): there is no backup. \(rest)", .warning)
+        tell(name, "The backup of \(name) to \(folder) failed because the node service on \(node) stopped. \(rest)", .warning)
     }
 
     private func backUp(to folder: String, _ progress: DiskProgress) async throws(APIError) -> MachineBackup {
         let date = Date()
         let files = try await withTurn(for: .copy) { () async throws(APIError) in
-            guard !isMigrating else { throw error(.refused, "\(name) is being migrated. Back it up when that is done.") }
+            guard !isMigrating else { throw error(.refused, "\(name) is being migrated. Back it up after the migration.") }
             copies.progress = progress
             defer { copies.progress = nil }
             let machine = local?.machine ?? stored.machine
@@ -118,7 +123,7 @@ extension MachineKeeper {
                         try await files.make()
                         try await copy(local, to: files.images, progress)
                     }
-                    guard isCopied != nil else { throw error(.refused, "\(name) was ended while it was copied.") }
+                    guard isCopied != nil else { throw error(.refused, "\(name) was powered off while its disks were being copied.") }
                 } else {
                     try await files.make()
                     try await copy(machine, to: files.images, progress)

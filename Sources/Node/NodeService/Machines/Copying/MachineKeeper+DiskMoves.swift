@@ -17,7 +17,9 @@ extension MachineKeeper {
         try await withDiskMove { progress in
             let known = stored.machine.definition.disks.map(\.name)
             if let unknown = request.disks?.first(where: { !known.contains($0) }) {
-                throw error(.notFound, "\(name) has no disk \(unknown). It has: \(known.isEmpty ? "none" : known.joined(separator: ", ")).")
+                throw error(
+                    .notFound, "\(name) has no disk \(unknown). Available disks: \(known.isEmpty ? "none" : known.joined(separator: ", "))."
+                )
             }
             try await moveDisks(request, progress)
         }
@@ -43,7 +45,7 @@ extension MachineKeeper {
     /// Switches the CD-ROM drives to the current location of their images. The guest sees no media change.
     func reopenImages() async throws(APIError) {
         try await withTurn(for: .change) { () async throws(APIError) in
-            guard !isMigrating else { throw error(.refused, "\(name) is being migrated. Try again when that is done.") }
+            guard !isMigrating else { throw error(.refused, "\(name) is being migrated. Try again after the migration.") }
             guard let local else { return }
             do {
                 let attachments = try await storage.attachments(
@@ -55,8 +57,8 @@ extension MachineKeeper {
 
     private func withDiskMove(_ body: (DiskProgress) async throws -> Void) async throws(APIError) {
         try await withTurn(for: .copy) { () async throws(APIError) in
-            guard !isMigrating else { throw error(.refused, "\(name) is being migrated. Move its disks when that is done.") }
-            guard registry.needsQuorum else { throw error(.refused, "With a fixed list of nodes disks stay where they are.") }
+            guard !isMigrating else { throw error(.refused, "\(name) is being migrated. Move its disks after the migration.") }
+            guard registry.needsQuorum else { throw error(.refused, "Disks cannot be moved with a fixed list of nodes.") }
             let progress = DiskProgress()
             copies.progress = progress
             defer { copies.progress = nil }
@@ -74,8 +76,8 @@ extension MachineKeeper {
         let sizes = request.isCompacted == true ? try await neededRoom(of: request.disks ?? known) : [:]
         let order = RoomOrder.move(machine: name, disks: request.disks ?? known, volume: request.volume, sizes: sizes.isEmpty ? nil : sizes)
         guard let machine = try await sharedRoom.change(order).machine, let moves = machine.moves else {
-            let already = request.isCompacted == true ? " already, and need the room that they have" : " already"
-            throw error(.refused, "These disks of \(name) are on \(request.volume)\(already).")
+            let already = request.isCompacted == true ? " and cannot be compacted further" : ""
+            throw error(.refused, "These disks of \(name) are already on \(request.volume)\(already).")
         }
         try update { $0.machine = machine }
         let disks = Set(moves.keys)
@@ -101,7 +103,7 @@ extension MachineKeeper {
                 }
                 isOvertaken = isCopied == nil
                 if isOvertaken {
-                    throw error(.refused, "\(name) was ended or needed room while its disks were copied. They are where they were.")
+                    throw error(.refused, "\(name) was powered off or a thin disk had to grow during the copy. The disks were not moved.")
                 }
             } else {
                 try await copyStopped(disks, of: machine, compacting: Set(sizes.keys), progress)
@@ -115,7 +117,7 @@ extension MachineKeeper {
         tell(
             name,
             "\(disks.count == 1 ? "A disk" : "\(disks.count) disks") of \(name) "
-                + (sizes.isEmpty ? "went to the volume \(request.volume)." : "gave \(saved) MiB of room back."))
+                + (sizes.isEmpty ? "moved to the volume \(request.volume)." : "released \(saved) MiB after compaction."))
         await clearAwayMoves()
     }
 
@@ -134,7 +136,8 @@ extension MachineKeeper {
     private func neededRoom(of disks: [String]) async throws -> [String: UInt64] {
         let machine = stored.machine
         guard local == nil else {
-            throw error(.refused, "\(machine.name) runs, and its thin disks can give room back only while it is off. Shut it down first.")
+            throw error(
+                .refused, "\(machine.name) is running. Thin disks can be compacted only while the VM is stopped. Shut it down first.")
         }
         var sizes: [String: UInt64] = [:]
         for disk in machine.definition.disks where disk.isThin == true && disks.contains(disk.name) {
@@ -196,7 +199,7 @@ extension MachineKeeper {
     func clearAwayMoves() async {
         do { try await endMoves() } catch {
             // ``tidyRoom(_:)`` finds it again.
-            logger.info("a move of disks is cleared away later", metadata: ["vm": "\(name)", "reason": "\(error)"])
+            logger.info("failed to clean up a disk move, will retry later", metadata: ["vm": "\(name)", "reason": "\(error)"])
         }
     }
 
@@ -224,7 +227,9 @@ extension StorageAccess {
         var end = ContinuousClock.now + .seconds(60)
         while true {
             let copies = try await copies(of: names)
-            if let problem = copies.lazy.compactMap(\.problem).first { throw APIError(.failed, "Not copied: \(problem).", node: name) }
+            if let problem = copies.lazy.compactMap(\.problem).first {
+                throw APIError(.failed, "Failed to copy the disks: \(problem).", node: name)
+            }
             let done = copies.reduce(0) { $0 + $1.byteCount }
             progress(done)
             // Each says the last byte only when the rest is durable.
@@ -232,7 +237,7 @@ extension StorageAccess {
             if copies.count == names.count {
                 end = .now + .seconds(60)
             } else if ContinuousClock.now > end {
-                throw APIError(.failed, "The data path of \(name) does not copy them; its log says why.", node: name)
+                throw APIError(.failed, "The data path on \(name) did not start copying the disks. Check the apus-diskd log.", node: name)
             }
             try await Task.sleep(for: .milliseconds(100))
         }
@@ -243,7 +248,9 @@ extension StorageAccess {
         let names = disks.map { DataPathFolder.exportName(machine, disk: $0) }
         let end = ContinuousClock.now + .seconds(30)
         while try await !copies(of: names).isEmpty {
-            guard ContinuousClock.now < end else { throw APIError(.timeout, "The data path of \(name) does not end copying.", node: name) }
+            guard ContinuousClock.now < end else {
+                throw APIError(.timeout, "Timed out waiting for the data path on \(name) to stop copying.", node: name)
+            }
             try await Task.sleep(for: .milliseconds(20))
         }
     }

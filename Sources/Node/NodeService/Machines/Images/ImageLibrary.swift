@@ -43,8 +43,8 @@ actor ImageLibrary: MachinePart {
     private static func note(_ file: FileUpload) -> String {
         let size = try? FileManager.default.attributesOfItem(atPath: file.path)[.size] as? UInt64
         let received = size.flatMap(\.self) ?? 0
-        return "It is being loaded: "
-            + (file.byteCount > 0 ? "\(min(received * 100 / file.byteCount, 100)) %." : "\(received >> 20) MiB are there.")
+        return "Downloading: "
+            + (file.byteCount > 0 ? "\(min(received * 100 / file.byteCount, 100))%." : "\(received >> 20) MiB received.")
     }
 
     private func status(of name: ImageName, _ image: LibraryImage, in state: ClusterState) -> ImageStatus {
@@ -52,8 +52,8 @@ actor ImageLibrary: MachinePart {
         if image.digest == nil {
             let maker = image.maker.map { state.name(of: $0) } ?? "a node"
             note =
-                underWay[name].map { "It is being added: \(Int(($0.progress.fraction ?? 0) * 100)) %." }
-                ?? "It is not whole: \(maker) adds it, or was interrupted."
+                underWay[name].map { "Adding the image: \(Int(($0.progress.fraction ?? 0) * 100))%." }
+                ?? "The image is incomplete: \(maker) is still adding it or was interrupted."
         }
         return ImageStatus(
             name: name, volume: state.volumes[image.extent.disk] ?? "", byteCount: image.byteCount, digest: image.digest,
@@ -63,15 +63,16 @@ actor ImageLibrary: MachinePart {
     func add(_ request: AddImageRequest) async throws(APIError) -> ImageStatus {
         let name = request.name
         guard name.rawValue.utf8.count <= LibraryImage.maximumNameLength else {
-            throw error(.invalid, "An image's name has at most \(LibraryImage.maximumNameLength) characters. Choose a shorter one.")
+            throw error(.invalid, "An image name can have at most \(LibraryImage.maximumNameLength) characters. Choose a shorter name.")
         }
         let webFile = WebFile(request.path)
         guard webFile != nil || request.path.hasPrefix("/") else {
-            throw error(.invalid, "Name the image by its full path on \(node), or by its address: https://...")
+            throw error(.invalid, "Specify the image as an absolute path on \(node) or as a URL: https://...")
         }
         if await registry.state?.images?[name] != nil || underWay[name] != nil {
             throw error(
-                .refused, "There is an image \(name) already. Choose another name, or remove that one first: apus image remove \(name)")
+                .refused,
+                "An image named \(name) already exists. Choose another name, or remove that image first: apus image remove \(name)")
         }
         let addition = Addition()
         underWay[name] = addition
@@ -106,9 +107,9 @@ actor ImageLibrary: MachinePart {
         do {
             file = try await DiskImage.open(request.path, unpackingIn: configuration.directories.state) { progress.note(unpacked: $0) }
         } catch { throw self.error(.invalid, "\(error)") }
-        guard file.byteCount > 0 else { throw error(.invalid, "\(request.path) holds nothing.") }
+        guard file.byteCount > 0 else { throw error(.invalid, "\(request.path) is empty.") }
         let order = RoomOrder.makeImage(name: name, byteCount: file.byteCount, volume: request.volume, maker: node)
-        guard var image = try await sharedRoom.change(order).image else { throw error(.failed, "\(name) got no room.") }
+        guard var image = try await sharedRoom.change(order).image else { throw error(.failed, "Failed to allocate space for \(name).") }
         do {
             progress.begin(total: image.extent.byteCount + file.byteCount * 2)
             let bytes = try await storage.bytes(of: [image.extent])
@@ -125,12 +126,12 @@ actor ImageLibrary: MachinePart {
         } catch {
             let cause = translate(error, while: "Adding \(name)")
             do { try await sharedRoom.change(.removeImage(name: name)) } catch {
-                logger.error("what was made of an image is removed later", metadata: ["image": "\(name)", "error": "\(error)"])
+                logger.error("failed to remove an incomplete image, will retry later", metadata: ["image": "\(name)", "error": "\(error)"])
             }
             throw cause
         }
         await uploads.finish(request.path)
-        guard let state = await registry.state else { throw error(.unreachable, "\(node) has no quorum any more.") }
+        guard let state = await registry.state else { throw error(.unreachable, "\(node) has lost quorum.") }
         return status(of: name, image, in: state)
     }
 
@@ -160,7 +161,7 @@ actor ImageLibrary: MachinePart {
         await uploads.tidy()
         guard let state = await registry.state, let id = registry.nodeID else { return }
         for (name, image) in state.images ?? [:] where image.digest == nil && image.maker == id && underWay[name] == nil {
-            await sharedRoom.finish("an image that was not whole", name.rawValue, .removeImage(name: name))
+            await sharedRoom.finish("an incomplete image", name.rawValue, .removeImage(name: name))
         }
     }
 }
@@ -171,10 +172,10 @@ extension MachinePart {
         let name: ImageName
         do { name = try ImageName(text) } catch {
             throw self.error(
-                .invalid, "\"\(text)\" is neither the full path of an image on \(node) nor the name of one that the cluster keeps.")
+                .invalid, "\"\(text)\" is neither an absolute path on \(node) nor the name of an image in the image library.")
         }
         guard let image = await registry.state?.images?[name], image.digest != nil else {
-            throw error(.notFound, "The cluster keeps no image \(name). See: apus image list, or name a file with its full path.")
+            throw error(.notFound, "The image library has no image \(name). Specify a file by its absolute path, or see: apus image list")
         }
         return try await storage.bytes(of: [image.extent], byteCount: image.wholeByteCount)
     }

@@ -50,7 +50,7 @@ actor UploadFolder {
             try DurableFile.replace(folder(of: id) + "/" + Self.about, with: Array(try JSONEncoder().encode(request)))
         } catch {
             try? FileManager.default.removeItem(atPath: folder(of: id))
-            throw self.error(.failed, "The upload cannot begin: \(error)")
+            throw self.error(.failed, "Failed to start the upload: \(error)")
         }
         return FileUpload(id: id, path: file(request, id), byteCount: request.byteCount, receivedByteCount: 0)
     }
@@ -58,10 +58,11 @@ actor UploadFolder {
     func add(_ id: UUID, from offset: UInt64, _ bytes: Data) throws(APIError) -> FileUpload {
         guard var upload = read(id)?.upload else { throw unknown }
         guard offset <= upload.receivedByteCount else {
-            throw error(.refused, "Only \(upload.receivedByteCount) bytes of this file are there. Go on from these.")
+            throw error(
+                .refused, "Only \(upload.receivedByteCount) bytes of this file have been received. Resume the upload from that offset.")
         }
         guard UInt64(bytes.count) <= upload.byteCount, offset <= upload.byteCount - UInt64(bytes.count) else {
-            throw error(.invalid, "This is more than the \(upload.byteCount) bytes that the file was said to have.")
+            throw error(.invalid, "The data exceeds the declared file size of \(upload.byteCount) bytes.")
         }
         try requireRoom(for: 0)
         do {
@@ -110,7 +111,7 @@ actor UploadFolder {
 
     /// The request, as it was.
     private static let about = "about.json"
-    private var unknown: APIError { error(.notFound, "\(node) does not know this upload, or has given it up. Begin it again.") }
+    private var unknown: APIError { error(.notFound, "The upload does not exist on \(node) or has expired. Start the upload again.") }
 
     private func ids() -> [UUID] {
         ((try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []).sorted().compactMap { UUID(uuidString: $0) }
@@ -139,9 +140,9 @@ actor UploadFolder {
         let (needed, free) = (byteCount >> 20, room >> 20)
         throw error(
             .refused,
-            "\(node) has \(free) MiB for this in \(DurableFile.folder(of: path)), and "
-                + (needed > 0 ? "\(needed) MiB are needed. " : "that is full. ")
-                + "Make room there, ask another node, or put the file elsewhere on \(node) and name it by its path.")
+            "\(node) has \(free) MiB available for uploads in \(DurableFile.folder(of: path)), and "
+                + (needed > 0 ? "\(needed) MiB are needed. " : "the file system is full. ")
+                + "Free up space there, use another node, or copy the file to another directory on \(node) and specify its path.")
     }
 
     private func quoted(_ name: String) -> String { "\"\(name.prefix(60).filter { !$0.isNewline })\"" }

@@ -72,7 +72,7 @@ struct WebFile: Sendable {
     }
 
     private static func lastLine(_ text: String) -> String {
-        text.split(whereSeparator: \.isNewline).last.map(String.init) ?? "curl said nothing"
+        text.split(whereSeparator: \.isNewline).last.map(String.init) ?? "curl reported no error message"
     }
 }
 
@@ -82,8 +82,8 @@ enum WebFileError: Error, CustomStringConvertible {
 
     var description: String {
         switch self {
-        case .tooLong(let room): "The file is longer than the \(room >> 20) MiB that are left for it on this node."
-        case .refused(let reason): "The file cannot be loaded: \(reason)"
+        case .tooLong(let room): "The file is larger than the \(room >> 20) MiB available on this node."
+        case .refused(let reason): "Failed to download the file: \(reason)"
         }
     }
 }

@@ -136,7 +136,7 @@ extension LocalMachine {
         let isRunning = try await monitor.execute(.queryStatus).running
         guard isRunning, try await monitor.isAgentThere else {
             try await work()
-            return isRunning ? "It has no agent: install qemu-guest-agent in it." : "It stood still."
+            return isRunning ? "The VM has no guest agent. Install qemu-guest-agent in the guest." : "The VM was paused."
         }
         let socket = process.folder.agentSocket
         let refusal = await GuestAgent.freeze(at: socket)
@@ -144,7 +144,7 @@ extension LocalMachine {
         // Windows thaws by itself after ten seconds, and says so now.
         let late = await toItsEnd { await GuestAgent.thaw(at: socket) }
         try outcome.get()
-        return refusal ?? late.map { "Its guest was not thawed as it should be, and may write nothing now. \($0)" }
+        return refusal ?? late.map { "Failed to thaw the guest file systems. The guest may be unable to write. \($0)" }
     }
 
     /// A service that died in the middle of a backup may have left the guest frozen.
@@ -184,7 +184,7 @@ extension LocalMachine {
         let ids = Set(copies.map(\.target))
         while true {
             let jobs = try await monitor.execute(.queryJobs).filter { ids.contains($0.id) }
-            guard jobs.count == ids.count else { throw CopyFailure(reason: "somebody else ended that") }
+            guard jobs.count == ids.count else { throw CopyFailure(reason: "another operation canceled the copy job") }
             let (done, all) = jobs.reduce((0.0, 0.0)) { ($0.0 + Double($1.current), $0.1 + Double($1.total)) }
             if all > 0 { progress(done / all) }
             if let error = jobs.lazy.compactMap(\.error).first { throw CopyFailure(reason: Self.explain(error)) }
@@ -196,7 +196,7 @@ extension LocalMachine {
     /// What a view says whose filter has given up (block/copy-before-write.c, `cbw_snapshot_read_lock`).
     private static func explain(_ error: String) -> String {
         error == String(cString: strerror(EACCES))
-            ? "where they go failed, or took nothing for \(patience) s, and the guest was not to wait any longer" : error
+            ? "the destination failed or accepted no data for \(patience) s, so the copy was aborted to unblock the guest" : error
     }
 
     /// Ends copies that go on, and removes what they consist of: also those of a service that died, and of an earlier version. Safe to repeat.
@@ -251,7 +251,9 @@ extension LocalMachine {
         while true {
             let jobs = try await monitor.execute(.queryJobs).filter { $0.id.hasPrefix(DiskCopy.prefix) }
             if jobs.isEmpty { return }
-            guard ContinuousClock.now < end else { throw CopyFailure(reason: "QEMU does not end an earlier copy. Try again in a moment") }
+            guard ContinuousClock.now < end else {
+                throw CopyFailure(reason: "QEMU has not stopped an earlier copy job. Try again in a moment")
+            }
             for job in jobs {
                 // Refused when it has just ended by itself, or is gone.
                 if job.status == .concluded {
@@ -270,5 +272,5 @@ extension LocalMachine {
 /// A copy of a disk that was not made.
 struct CopyFailure: Error, CustomStringConvertible {
     var reason: String
-    var description: String { "Its disks were not copied: \(reason)." }
+    var description: String { "Failed to copy the disks: \(reason)." }
 }

@@ -142,6 +142,7 @@ extension LocalMachine {
 struct DeviceHeld: Error, CustomStringConvertible {
     var device: String
     var description: String {
-        "The guest does not let go of \(device): it may be in use there, or the guest does not listen yet. Unmount it in the guest, and try again."
+        "The guest did not release \(device). The device may be in use, or the guest may still be booting. "
+            + "Unmount it in the guest and try again."
     }
 }

@@ -119,5 +119,5 @@ extension LocalMachine {
 /// A disk that its QEMU reads by way of another node, to which the connection broke: it cannot go back from there.
 struct DiskHeld: Error, CustomStringConvertible {
     var disk: String
-    var description: String { "The connection broke by which its disk \(disk) was being written." }
+    var description: String { "The connection failed while disk \(disk) was being written." }
 }

@@ -103,7 +103,7 @@ package actor LocalMachine {
     /// The machine stays here after a transfer that failed, and QEMU does not answer: see ``isHeldByTransfer``.
     func noteSilenceAfterTransfer(_ error: QMPError) {
         isHeldByTransfer = true
-        set(.unknown, note: "A migration failed, and QEMU has not answered since. The guest goes on as soon as it does. \(error)")
+        set(.unknown, note: "A migration failed, and QEMU has not responded since. The guest resumes when QEMU responds. \(error)")
     }
 
     /// Sets the steering of its multiqueue taps. A failure is only logged: it can cost frames or throughput, but must not stop a migration.
@@ -255,9 +255,9 @@ package actor LocalMachine {
         _ = try? await monitor.quit(within: .milliseconds(500))
         if await !process.hasEnded(within: .seconds(1)) {
             do { try await process.kill() } catch {
-                logger.error("QEMU does not end", metadata: ["vm": "\(machine.name)", "error": "\(error)"])
+                logger.error("failed to stop QEMU", metadata: ["vm": "\(machine.name)", "error": "\(error)"])
                 isEnding = true
-                set(.ioError, note: "It was ended, and is not gone yet. \(error)")
+                set(.ioError, note: "The VM was powered off, but its QEMU process has not exited yet. \(error)")
                 throw error
             }
         }

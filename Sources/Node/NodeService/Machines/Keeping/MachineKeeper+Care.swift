@@ -11,7 +11,7 @@ import SwitchoverFrames
 /// Looking after the machine: gathering what ``MachineLife`` needs to know.
 extension MachineKeeper {
     /// How a note begins that is gone with its cause.
-    private static let ownerUnknown = "It is not known who may run it: "
+    private static let ownerUnknown = "Cannot determine the owner of the VM: "
     /// How often a machine is looked at that is off, and is to be.
     static let restInterval = Duration.seconds(10)
 
@@ -84,7 +84,7 @@ extension MachineKeeper {
 
     /// Ends the connection that a silent QEMU waits for.
     private func free(_ local: LocalMachine) async {
-        do { try await local.monitor.breakMigrationConnections() } catch { log("QEMU does not end a transfer that was given up", error) }
+        do { try await local.monitor.breakMigrationConnections() } catch { log("failed to stop an aborted migration in QEMU", error) }
     }
 
     /// Whether a QEMU is there that does not answer, or was killed and is not gone yet.
@@ -192,9 +192,11 @@ extension MachineKeeper {
     /// - Returns: Whether that is so. What is in dispute is told, and looked at again within a second.
     private func settle(_ life: MachineLife) async -> Bool {
         if let dispute = life.dispute {
-            if quorum.dispute == nil { tell(name, "What is known of \(name) does not agree. \(dispute)", problem: dispute) }
+            if quorum.dispute == nil { tell(name, "The ownership information of \(name) is inconsistent. \(dispute)", problem: dispute) }
             if rest.note != dispute {
-                logger.warning("log and disk disagree", metadata: ["vm": "\(name)", "step": "\(life.next)", "because": "\(dispute)"])
+                logger.warning(
+                    "the configuration log and the ownership record disagree",
+                    metadata: ["vm": "\(name)", "step": "\(life.next)", "because": "\(dispute)"])
             }
             (quorum.dispute, quorum.settledIn, rest.note) = (dispute, nil, dispute)
             await carryOut(life)
@@ -250,15 +252,15 @@ extension MachineKeeper {
         let began = since.waitsForMemory ?? .now
         since.waitsForMemory = began
         guard ContinuousClock.now - began > SourceMigration.Deadline.postCopyStalled * 2 else { return }
-        do { try await loseMemory(local, because: "Its source sent nothing for two minutes.") } catch {
-            logger.error("state not saved", metadata: ["vm": "\(name)", "error": "\(error)"])
+        do { try await loseMemory(local, because: "The source node sent no data for two minutes.") } catch {
+            logger.error("failed to save the VM state", metadata: ["vm": "\(name)", "error": "\(error)"])
         }
     }
 
     /// A guest that writes without end to its console must not fill the node's runtime folder.
     private func shortenConsole(of local: LocalMachine) {
         do { _ = try local.process.folder.shortenSerialLog(beyond: 4 << 20, keeping: 1 << 20) } catch {
-            logger.warning("the console's log cannot be shortened", metadata: ["vm": "\(name)", "error": "\(error)"])
+            logger.warning("failed to truncate the serial console log", metadata: ["vm": "\(name)", "error": "\(error)"])
         }
     }
 
@@ -267,7 +269,9 @@ extension MachineKeeper {
         case .running: await local.set(.running)
         case .ioError:
             // What QEMU said when it happened says more.
-            if await local.state != .ioError { await local.set(.ioError, note: "A disk refused a request; the guest waits for it.") }
+            if await local.state != .ioError {
+                await local.set(.ioError, note: "A disk request failed. The guest is paused until the disk recovers.")
+            }
         case .paused: await local.set(.paused)
         case .shutdown: await local.set(.stopped, note: "The guest shut down.")
         case .broken(let why): await local.set(.crashed, note: why.sentence(of: name))

@@ -28,9 +28,10 @@ extension MachineKeeper {
         let runs = local != nil
         remember(
             .failed, owner: node, isRunning: runs,
-            "The node service on \(node) ended during the migration. \(name) \(runs ? "runs on \(node) as before" : "belongs to \(node)").")
+            "The node service on \(node) stopped during the migration. "
+                + "\(name) \(runs ? "is still running on \(node)" : "remains assigned to \(node)").")
         if let destination = stored.destination, let peer = peers.client(of: destination, waiting: .seconds(1)) {
-            do { try await peer.discardIncoming(migration, reason: "The source keeps the machine.") } catch { return }
+            do { try await peer.discardIncoming(migration, reason: "The VM remains on the source node.") } catch { return }
         }
         note {
             $0.outgoing = nil
@@ -59,10 +60,11 @@ extension MachineKeeper {
             // QEMU cannot go back from here (migration.json, postcopy-active): wait for the destination, or know that it has nothing.
             guard let state, state.phase == .failed || state.phase == .unknown else { return try await recoverPostCopy(local) }
             let reason =
-                "The node service on \(node) ended during post-copy, and \(stored.destination.map { "\($0)" } ?? "the destination") lost the machine."
+                "The node service on \(node) stopped during post-copy, and the VM failed on "
+                + "\(stored.destination.map { "\($0)" } ?? "the destination")."
             remember(
                 .lost, owner: node, isRunning: false,
-                "The memory of \(name) is lost: \(reason) Its disk is intact. Start it again with: apus vm start \(name)")
+                "The memory state of \(name) was lost: \(reason) Its disks are intact. Start it again with: apus vm start \(name)")
             return try await loseMemory(local, because: reason)
         }
         // A migration that was told to have left the machine here is not finished after all: it only waited for quorum.
@@ -71,7 +73,7 @@ extension MachineKeeper {
             let successor = OwnershipRecord(vmID: record.vmID, owner: destination, epoch: record.epoch + 1)
             if case .written = await registry.handOver(stored.machine, to: successor) {
                 // The next look finds a record that names the destination.
-                logger.notice("a migration whose service had died is finished", metadata: ["vm": "\(name)"])
+                logger.notice("completing a migration that a node service restart interrupted", metadata: ["vm": "\(name)"])
             }
             return
         }
@@ -96,7 +98,7 @@ extension MachineKeeper {
         do {
             try await transfer.recover(to: peer.recoverIncoming(migration), at: destination, from: folder)
             _ = try await transfer.hasRecovered(within: SourceRunner.recoveryPatience)
-        } catch { logger.info("post-copy is not recovered yet", metadata: ["vm": "\(name)", "reason": "\(error)"]) }
+        } catch { logger.info("post-copy has not recovered yet", metadata: ["vm": "\(name)", "reason": "\(error)"]) }
     }
 
     /// Another node owns it. What stands here is the only copy until that node says that it runs.
@@ -111,14 +113,17 @@ extension MachineKeeper {
                     return
                 }
             } catch let error as APIError where error.code == .refused {
-                logger.info("the owner needs our copy no more", metadata: ["vm": "\(name)", "reason": "\(error.message)"])
+                logger.info(
+                    "the owner no longer needs the local copy of the VM", metadata: ["vm": "\(name)", "reason": "\(error.message)"])
             } catch {
-                rest.note = "\(record.owner) owns it and does not answer; what was sent to it is kept until it does."
+                rest.note =
+                    "\(record.owner) owns the VM and does not respond. This node keeps the migration state until the owner responds."
                 return
             }
             remember(
                 .completed, owner: record.owner, isRunning: true,
-                "The node service on \(node) ended during the migration, which was finished when it was back. \(name) runs on \(record.owner)."
+                "The node service on \(node) stopped during the migration and completed it after restarting. "
+                    + "\(name) is running on \(record.owner)."
             )
         }
         try await endQEMU()
@@ -130,7 +135,7 @@ extension MachineKeeper {
         await settleTPM(machine.local)
         _ = try await machine.run(frames: [])
         becomeOwner()
-        logger.notice("the record names this node: runs", metadata: ["vm": "\(name)"])
+        logger.notice("resumed an incoming VM that this node owns", metadata: ["vm": "\(name)"])
     }
 
     /// Drops what was received when the source says so, or when its record has moved on.

@@ -29,10 +29,10 @@ extension MachineKeeper {
         saveAgain()
         do {
             // Building it took a while.
-            try await requireQuorum(to: "start a machine")
+            try await requireQuorum(to: "start a VM")
             try await started.resizeThinDisks()
             guard await mayRun(since: epoch) else {
-                throw error(.refused, "\(name) got another owner while it was being started on \(node). See: apus vm show \(name)")
+                throw error(.refused, "\(name) was reassigned to another node while it was starting on \(node). See: apus vm show \(name)")
             }
             try await started.run()
         } catch {
@@ -93,8 +93,8 @@ extension MachineKeeper {
             logger.info("adopted", metadata: ["vm": "\(name)", "pid": "\(process.processID)"])
             // What the service before this one was copying. If that cannot be done now, whoever does something to the machine does it first.
             do { try await found.thawAfterCopy() } catch { log("a guest may still be frozen", error, .error) }
-            do { try await found.clearAwayCopies() } catch { log("a copy is not cleared away yet", error) }
-        } catch { logger.warning("a QEMU of ours cannot be reached", metadata: ["vm": "\(name)", "error": "\(error)"]) }
+            do { try await found.clearAwayCopies() } catch { log("failed to clean up a disk copy", error) }
+        } catch { logger.warning("cannot connect to a QEMU process", metadata: ["vm": "\(name)", "error": "\(error)"]) }
     }
 
     /// A QEMU that is there although no monitor leads to it.
@@ -104,7 +104,7 @@ extension MachineKeeper {
     var process: MachineProcess? { local?.process ?? unreachableProcess }
 
     func silence(of process: MachineProcess) -> String {
-        "The QEMU of \(name), process \(process.processID), does not answer. End it with: apus vm stop \(name) --force"
+        "The QEMU process of \(name) (PID \(process.processID)) does not respond. Power it off with: " + "apus vm stop \(name) --force"
     }
 
     /// Ends what runs here of the machine, without asking the guest, and returns when its process is gone.
@@ -129,8 +129,8 @@ extension MachineKeeper {
     func clearAway(_ local: LocalMachine) async -> String? {
         // What we ended needs no explanation.
         let words = local.process.lastWords()
-        let note = await local.isEnding ? nil : words.isEmpty ? "QEMU was killed." : "QEMU ended: \(words)"
-        logger.warning("QEMU ended", metadata: ["vm": "\(name)", "words": "\(words)"])
+        let note = await local.isEnding ? nil : words.isEmpty ? "QEMU was killed." : "QEMU exited: \(words)"
+        logger.warning("QEMU exited", metadata: ["vm": "\(name)", "words": "\(words)"])
         await local.detach()
         await clearAwayHost(of: local.machine)
         return note
@@ -143,7 +143,7 @@ extension MachineKeeper {
         await endShowing()
         copies.restoring = Restoring()
         storage.detached(machine.definition.id)
-        do { try folder.giveBack() } catch { log("what a machine left is still its user's", error) }
+        do { try folder.giveBack() } catch { log("failed to reset the owner of the runtime files of a VM", error) }
     }
 
     private func makeAdapters(of machine: VirtualMachine, for user: MachineUser, arePlugged: Bool) async throws {
@@ -163,7 +163,7 @@ extension MachineKeeper {
             since.unplugged = nil
         } catch {
             if since.unplugged == nil {
-                tell(name, "\(name) may be cut off from a network: \(error)", .warning)
+                tell(name, "\(name) may be disconnected from a network: \(error)", .warning)
             }
             since.unplugged = since.unplugged ?? .now
         }
@@ -172,16 +172,18 @@ extension MachineKeeper {
     /// A machine runs also where its node cannot keep it from sending from other addresses than its own; the history says so.
     func filterSenders(of machine: VirtualMachine, isNew: Bool = false) async {
         do { try await tools.senderFilters.keep(machine.definition, isNew: isNew) } catch {
-            log("a machine may send from any address", error)
+            log("failed to apply the anti-spoofing filter of a VM", error)
             guard await tools.senderFilters.isNews(error) else { return }
-            tell(name, "\(name) can send from addresses that are not its own, and so can others on \(node): \(error)", .warning)
+            tell(
+                name, "Anti-spoofing filters are not active on \(node), so \(name) and other VMs there can send from any address: \(error)",
+                .warning)
         }
     }
 
     private func removeAdapters(of machine: VirtualMachine) async {
-        do { try await tools.senderFilters.remove(machine.definition.id) } catch { log("a filter could not be removed", error) }
+        do { try await tools.senderFilters.remove(machine.definition.id) } catch { log("failed to remove an anti-spoofing filter", error) }
         for index in machine.definition.interfaces.indices {
-            do { try await machine.definition.tap(index).delete() } catch { log("an adapter could not be removed", error) }
+            do { try await machine.definition.tap(index).delete() } catch { log("failed to remove a network adapter", error) }
         }
     }
 

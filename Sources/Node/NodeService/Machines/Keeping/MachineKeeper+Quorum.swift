@@ -61,7 +61,8 @@ extension MachineKeeper {
         life.isLeaving = isMigrating || stored.outgoing != nil
         life.isArriving = stored.incoming != nil
         do { try await carryOut(life.next, local) } catch {
-            logger.error("a machine does not follow quorum", metadata: ["vm": "\(name)", "step": "\(life.next)", "reason": "\(error)"])
+            logger.error(
+                "failed to apply a quorum change to a VM", metadata: ["vm": "\(name)", "step": "\(life.next)", "reason": "\(error)"])
         }
     }
 
@@ -73,20 +74,22 @@ extension MachineKeeper {
             quorum.isHeld = true
             try await local.pause()
             rest.note = Self.withoutQuorum
-            tell(name, "\(name) was paused on \(node) at \(Self.clock), for want of quorum.", .warning)
-            logger.warning("machine paused for want of quorum", metadata: ["vm": "\(name)"])
+            tell(name, "\(name) was paused on \(node) at \(Self.clock) because the node lost quorum.", .warning)
+            logger.warning("VM paused for want of quorum", metadata: ["vm": "\(name)"])
         case .resume:
             guard await mayKeepRunning(since: stored.epoch) else { return }
             try await local.run()
             quorum.isHeld = false
             rest.note = nil
             let isIsolated = quorum.standing == .isolated
-            tell(name, "\(name) runs on: \(node) \(isIsolated ? "reaches its volumes" : "has quorum") again.", .information)
-            logger.notice("\(isIsolated ? "the storage heartbeat" : "quorum") is back: machine runs on", metadata: ["vm": "\(name)"])
+            tell(name, "\(name) resumed: \(node) \(isIsolated ? "can access its volumes" : "has quorum") again.", .information)
+            logger.notice(
+                "\(isIsolated ? "storage heartbeat" : "quorum") restored: the virtual machine runs on this node again",
+                metadata: ["vm": "\(name)"])
         case .end(let reason):
             try await withTurn(for: .endForQuorum, within: .seconds(2)) { () async throws(APIError) in
                 guard self.local != nil else { return }
-                logger.warning("machine stopped", metadata: ["vm": "\(name)", "reason": "\(reason)"])
+                logger.warning("virtual machine stopped", metadata: ["vm": "\(name)", "reason": "\(reason)"])
                 do { try await endQEMU() } catch { throw translate(error, while: "Stopping \(name)") }
                 rest.note = reason
                 tell(name, "\(name) was stopped on \(node) at \(Self.clock). \(reason)", .error)
@@ -160,13 +163,14 @@ extension MachineKeeper {
                 // At once: a QEMU that may say good-bye writes first what it knows of a thin disk.
                 do { try await process.kill() } catch { throw ForeignQEMU(machine: name, reason: "\(error)") }
                 let reason =
-                    inLog.map { "It belongs to \(state.name(of: $0.owner)) since this node was away." }
-                    ?? "It was deleted while this node was away."
-                tell(name, "\(name) was ended on \(node). \(reason)", .warning)
-                logger.warning("a machine that is not this node's any more was ended", metadata: ["vm": "\(name)", "reason": "\(reason)"])
+                    inLog.map { "The VM was reassigned to \(state.name(of: $0.owner)) while this node was out of the cluster." }
+                    ?? "The VM was deleted while this node was out of the cluster."
+                tell(name, "\(name) was powered off on \(node). \(reason)", .warning)
+                logger.warning(
+                    "the QEMU process of a VM that this node no longer owns was ended", metadata: ["vm": "\(name)", "reason": "\(reason)"])
                 // Whoever has his turn finds that it has ended; else the rest of it goes now.
                 await ifFree(for: .discard) {
-                    do { try await endQEMU() } catch { log("what is left of a machine goes later", error, .error) }
+                    do { try await endQEMU() } catch { log("failed to clean up a VM, will retry later", error, .error) }
                 }
             }
         }
@@ -238,7 +242,7 @@ extension MachineKeeper {
         guard isLasting, problem != inLog.problem else { return (order, nil) }
         let finding = ReconciliationFinding(
             machine: name, problem: problem,
-            sentence: problem == nil ? "\(name) is as it should be again." : "\(name) is not as it should be.",
+            sentence: problem == nil ? "\(name) is in its expected state again." : "\(name) is not in its expected state.",
             severity: overlap == nil ? nil : .error)
         return (order, finding)
     }
@@ -251,8 +255,8 @@ extension MachineKeeper {
         }
         if stored.awaitsNode == true { return nil }
         switch rest.state {
-        case .crashed, .lost: return rest.note ?? "It ended unexpectedly on \(node)."
-        default: return inLog.desired == .running && stored.shouldRun ? "It does not run on \(node). \(rest.note ?? "")" : nil
+        case .crashed, .lost: return rest.note ?? "The VM stopped unexpectedly on \(node)."
+        default: return inLog.desired == .running && stored.shouldRun ? "The VM is not running on \(node). \(rest.note ?? "")" : nil
         }
     }
 }
@@ -260,5 +264,7 @@ extension MachineKeeper {
 struct ForeignQEMU: Error, CustomStringConvertible {
     var machine: VMName
     var reason: String
-    var description: String { "\(machine) may run on another node by now, and its QEMU here is not gone yet: \(reason)" }
+    var description: String {
+        "\(machine) may already be running on another node, and its QEMU process on this node has not exited yet: \(reason)"
+    }
 }

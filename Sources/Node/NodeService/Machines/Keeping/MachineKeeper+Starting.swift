@@ -27,9 +27,9 @@ extension MachineKeeper {
     private func goOn(_ local: LocalMachine) async throws(APIError) {
         if await local.isEnding { throw error(.refused, "\(name) cannot be started yet. \(await local.note ?? "")") }
         let condition: QEMUCondition
-        do { condition = try await local.condition() } catch { throw translate(error, while: "Asking the QEMU of \(name)") }
+        do { condition = try await local.condition() } catch { throw translate(error, while: "Querying the QEMU process of \(name)") }
         switch condition {
-        case .running, .sending, .receiving, .received: throw error(.refused, "\(name) runs already.")
+        case .running, .sending, .receiving, .received: throw error(.refused, "\(name) is already running.")
         // What is being moved away is paused for another reason.
         case _ where isMigrating, .switchingOver, .sent, .postCopySource: throw error(.refused, "\(name) is being migrated.")
         case .paused, .ioError:
@@ -43,7 +43,8 @@ extension MachineKeeper {
             } catch { throw translate(error, while: "Resuming \(name)") }
             throw error(
                 .refused,
-                "A disk of \(name) still refuses what the guest sends, so the guest waits. It goes on by itself when the disk takes it again."
+                "A disk of \(name) still returns I/O errors, so the guest is paused. "
+                    + "The guest resumes automatically when the disk recovers."
             )
         case .shutdown, .broken: try await startAnew()
         }
@@ -62,8 +63,8 @@ extension MachineKeeper {
         guard memory.available >= needed else {
             throw error(
                 .refused,
-                "\(node) has \(memory.available) MiB of memory free, \(name) needs \(needed) MiB. "
-                    + "Its machines were promised \(memory.promised) of \(memory.total) MiB.")
+                "\(node) has \(memory.available) MiB of memory free, but \(name) needs \(needed) MiB. Committed memory: "
+                    + "\(memory.promised) of \(memory.total) MiB.")
         }
         let (name, requester, wasWanted) = (name, requester, stored.shouldRun)
         try await unlessEnded { () async throws in try await registry.want(.running, of: name, requestedBy: requester) }
@@ -85,16 +86,18 @@ extension MachineKeeper {
         do {
             if let result = try await yielding(wait) { return result }
         } catch { throw translate(error, while: "Starting \(name)") }
-        throw error(.refused, "\(name) was not started: it was ended meanwhile.")
+        throw error(.refused, "The start of \(name) was canceled because the VM was powered off.")
     }
 
     func stop(force: Bool) async throws(APIError) {
         let isBeingStarted = queue.turns.current?.purpose == .start
         try await withTurn(for: force ? .end : .shutDown) { () async throws(APIError) in
             guard process != nil || rest.state == .crashed || stored.shouldRun || isBeingStarted else {
-                throw error(.refused, "\(name) is stopped already.")
+                throw error(.refused, "\(name) is already stopped.")
             }
-            if isMigrating { throw error(.refused, "\(name) is being migrated. Cancel that first: apus vm migrate \(name) --cancel") }
+            if isMigrating {
+                throw error(.refused, "\(name) is being migrated. Cancel the migration first with: apus vm migrate \(name) --cancel")
+            }
             // What was sent elsewhere may be another node's by now.
             if stored.outgoing != nil { _ = try await ownedRecord() }
             if !force, let local, try await !shutDown(local) { return }
@@ -118,7 +121,8 @@ extension MachineKeeper {
             case .paused, .ioError:
                 throw error(
                     .refused,
-                    "The guest of \(name) stands still, so it cannot shut down. \(await local.note ?? "") End it with: apus vm stop \(name) --force"
+                    "The guest of \(name) is paused and cannot shut down. \(await local.note ?? "") Power it off with: "
+                        + "apus vm stop \(name) --force"
                 )
             default: try await local.askToShutDown()
             }
@@ -129,7 +133,8 @@ extension MachineKeeper {
             if Task.isCancelled { throw translate(CancellationError(), while: "Stopping \(name)") }
             throw error(
                 .timeout,
-                "\(name) did not shut down within 60 s; its guest may ignore the power button. End it with: apus vm stop \(name) --force")
+                "\(name) did not shut down within 60 s. The guest may be ignoring the ACPI power button. Power it off with: "
+                    + "apus vm stop \(name) --force")
         // Until whoever ends it is done.
         case nil: return try await withTurn(for: .look) { () async throws(APIError) in false }
         }
@@ -139,7 +144,9 @@ extension MachineKeeper {
     private func tellDesired(_ desired: DesiredState) async {
         guard tools.gate.mayStart else { return }
         do { try await registry.want(desired, of: name, requestedBy: requester) } catch {
-            logger.info("the configuration learns of it later", metadata: ["vm": "\(name)", "desired": "\(desired)", "reason": "\(error)"])
+            logger.info(
+                "failed to record the desired VM state, will retry later",
+                metadata: ["vm": "\(name)", "desired": "\(desired)", "reason": "\(error)"])
         }
     }
 
@@ -156,10 +163,10 @@ extension MachineKeeper {
         } catch {
             throw self.error(
                 .unreachable,
-                "Who may run \(name) stands on shared disk \(machine.ownershipSlot.disk), and \(node) cannot read it: \(error)")
+                "\(node) cannot read the ownership record of \(name) on shared disk \(machine.ownershipSlot.disk): \(error)")
         }
         record = read
-        guard read.owner == node else { throw error(.refused, "\(read.owner) owns \(name); \(node) must not run it.") }
+        guard read.owner == node else { throw error(.refused, "\(node) cannot run \(name) because \(read.owner) owns it.") }
         return read
     }
 
@@ -171,7 +178,7 @@ extension MachineKeeper {
             since.askedToShutDown.map({ ContinuousClock.now - $0 > .seconds(30) }) ?? true
         else { return }
         since.askedToShutDown = .now
-        do { try await local.askToShutDown() } catch { log("a guest cannot be asked to shut down", error) }
+        do { try await local.askToShutDown() } catch { log("failed to send a shutdown request to a guest", error) }
     }
 
     /// Its guest does not listen, and its host goes off in any case.
@@ -180,8 +187,10 @@ extension MachineKeeper {
             guard local != nil else { return }
             do {
                 try await endQEMU()
-                tell(name, "\(name) was ended on \(node): its guest did not shut down, and all hosts go off.", .warning)
-            } catch { logger.error("a machine cannot be ended", metadata: ["vm": "\(name)", "reason": "\(error)"]) }
+                tell(
+                    name, "\(name) was powered off on \(node) because the guest did not shut down in time for the cluster shutdown.",
+                    .warning)
+            } catch { logger.error("failed to power off a VM", metadata: ["vm": "\(name)", "reason": "\(error)"]) }
         }
     }
 
@@ -197,7 +206,7 @@ extension MachineKeeper {
     func endRest() async {
         if await mustRest {
             rest.state = .stopped
-            rest.note = "It is off until \(node) takes machines again: apus node resume \(node)"
+            rest.note = "The VM remains stopped until \(node) is resumed: apus node resume \(node)"
             return
         }
         since.askedToShutDown = nil
@@ -206,7 +215,7 @@ extension MachineKeeper {
             if stored.shouldRun { try await restart() }
         } catch {
             rest.note = "\(error)"
-            logger.error("a machine that waited for its node is not started yet", metadata: ["vm": "\(name)", "error": "\(error)"])
+            logger.error("failed to start a VM after its node was resumed", metadata: ["vm": "\(name)", "error": "\(error)"])
         }
     }
 

@@ -22,7 +22,7 @@ extension MachineKeeper {
         }
         do { try await carryOut(step, life) } catch {
             rest.note = "\(error)"
-            logger.error("a machine is not as it should be", metadata: ["vm": "\(name)", "step": "\(step)", "error": "\(error)"])
+            logger.error("failed to reconcile a VM", metadata: ["vm": "\(name)", "step": "\(step)", "error": "\(error)"])
         }
     }
 
@@ -52,10 +52,10 @@ extension MachineKeeper {
                 arrival = nil
             }
             try await endQEMU()
-            tell(name, "\(name) was ended on \(node). \(reason)", .warning)
+            tell(name, "\(name) was powered off on \(node). \(reason)", .warning)
         case .discard(let reason):
             try await endQEMU()
-            if [.running, .paused, .ioError].contains(life.qemu) { tell(name, "\(name) was ended on \(node). \(reason)", .warning) }
+            if [.running, .paused, .ioError].contains(life.qemu) { tell(name, "\(name) was powered off on \(node). \(reason)", .warning) }
             try await forget()
         case .forget: try await forget()
         case .claim: try await claim()
@@ -71,7 +71,9 @@ extension MachineKeeper {
     private func endAtRest(_ life: MachineLife) async throws {
         // Only its QEMU can bring a copy of its disks to an end.
         if local != nil, queue.turns.copy != nil { return }
-        if life.qemu == .running { tell(name, "\(name) was ended on \(node). It is to be stopped, by the configuration.", .warning) }
+        if life.qemu == .running {
+            tell(name, "\(name) was powered off on \(node) because its desired state in the cluster configuration is stopped.", .warning)
+        }
         try await endQEMU()
         rest.state = .stopped
         if stored.shouldRun {
@@ -100,7 +102,7 @@ extension MachineKeeper {
         }
         let hasMoreRoom = await giveRoom(local)
         guard since.diskRetry.isDue(at: ContinuousClock.now - began) || hasMoreRoom, try await local.retryDisk() else { return }
-        logger.notice("its disk takes writes again: the guest goes on", metadata: ["vm": "\(name)"])
+        logger.notice("the disk accepts writes again, resumed the guest", metadata: ["vm": "\(name)"])
     }
 
     // MARK: Starting it again
@@ -115,7 +117,8 @@ extension MachineKeeper {
         }
         if !notes.ranHere, let id = registry.nodeID, await registry.state?.nodes[id]?.quarantinedAt != nil {
             rest.note =
-                "\(node) was lost three times within an hour and starts nothing by itself until you agree: apus node resume \(node)"
+                "\(node) failed three times within an hour and is quarantined. "
+                + "It does not start VMs automatically until you resume it: apus node resume \(node)"
             return
         }
         // Whoever reads "stopped" meanwhile would start it.
@@ -124,9 +127,9 @@ extension MachineKeeper {
         if let count = attempts.crashed(at: Self.now()) {
             rest.state = .crashed
             rest.note =
-                "It crashed \(count) times within \(Int(StartAttempts.crashWindow.seconds)) s and is left stopped. "
+                "The VM crashed \(count) times within \(Int(StartAttempts.crashWindow.seconds)) s and remains stopped. "
                 + (breakdown.map { $0.sentence + " " } ?? "")
-                + "See \(breakdown == nil ? folder.log : folder.serialLog), then: apus vm start \(name)"
+                + "Check \(breakdown == nil ? folder.log : folder.serialLog), then run: apus vm start \(name)"
             return try update { $0.shouldRun = false }
         }
         // What came with a copy is as old as that: its disks may have grown since.
@@ -142,15 +145,15 @@ extension MachineKeeper {
         attempts.started(at: Self.now())
         rest.note = nil
         rest.state = .stopped
-        let why = breakdown.map { ". \($0.sentence)" } ?? ": it did not run, and is to."
-        tell(name, "\(name) was started again on \(node)\(why)", .warning)
+        let why = breakdown.map { ". \($0.sentence)" } ?? "."
+        tell(name, "\(name) restarted on \(node)\(why)", .warning)
     }
 
     private func startFailed(because error: any Error) async {
         let (pause, isNew) = attempts.failed(because: "\(error)", at: Self.now())
-        rest.note = "It cannot be started: \(error)"
+        rest.note = "The VM cannot be started: \(error)"
         since.nextLook = .now + pause
-        if isNew { logger.warning("a machine cannot be started yet", metadata: ["vm": "\(name)", "reason": "\(error)"]) }
+        if isNew { logger.warning("cannot start a VM yet", metadata: ["vm": "\(name)", "reason": "\(error)"]) }
         let elapsed = attempts.failing(at: Self.now())
         // Where it may not run it need not be tried for long.
         let isExcluded = await exclusion != nil
@@ -172,8 +175,8 @@ extension MachineKeeper {
             starting.machine.definition = machine.planned ?? machine.machine.definition
             guard let successor = place([starting], on: others, beside: state.machines.values).nodes[name] else { return }
             guard case .applied = try await give(machine, to: successor) else { return }
-            tell(name, "\(name) was given to \(state.name(of: successor)). \(rest.note ?? "")", .warning)
-        } catch { logger.warning("a machine cannot be given to another node", metadata: ["vm": "\(name)", "reason": "\(error)"]) }
+            tell(name, "\(name) was reassigned to \(state.name(of: successor)). \(rest.note ?? "")", .warning)
+        } catch { logger.warning("failed to reassign a VM to another node", metadata: ["vm": "\(name)", "reason": "\(error)"]) }
     }
 
     private func give(_ machine: ClusterMachine, to successor: NodeID) async throws -> OrderOutcome {
@@ -199,7 +202,7 @@ extension MachineKeeper {
     func startElsewhere(because exclusion: String) async throws(APIError) {
         guard registry.needsQuorum else { throw error(.refused, exclusion) }
         guard let state = await registry.state, var machine = state.machines[name], machine.epoch < .max, machine.owner == registry.nodeID
-        else { throw error(.refused, "\(name) is just changing nodes. Try again in a moment.") }
+        else { throw error(.refused, "\(name) is being transferred to another node. Try again in a moment.") }
         machine.desired = .running
         machine.machine.definition = machine.planned ?? machine.machine.definition
         do {
@@ -211,7 +214,7 @@ extension MachineKeeper {
             try await registry.want(.running, of: name, requestedBy: requester)
             switch try await give(machine, to: successor) {
             case .applied: break
-            case let outcome: throw error(.refused, "\(exclusion) It could not be given to \(state.name(of: successor)): \(outcome)")
+            case let outcome: throw error(.refused, "\(exclusion) Failed to reassign the VM to \(state.name(of: successor)): \(outcome)")
             }
         } catch { throw translate(error, while: "Starting \(name)") }
     }

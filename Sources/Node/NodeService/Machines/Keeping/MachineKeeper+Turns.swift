@@ -43,7 +43,7 @@ extension MachineKeeper {
         let (turn, _) = queue.turns.ask(for: purpose)
         queue.began[turn.id] = .now
         defer { end(turn) }
-        guard roster.add(self, as: name) else { throw error(.refused, "\(node) holds a machine called \(name) already.") }
+        guard roster.add(self, as: name) else { throw error(.refused, "\(node) already has a VM named \(name).") }
         return try await body()
     }
 
@@ -101,7 +101,7 @@ extension MachineKeeper {
         wakeCopier()
         guard !isForgotten else {
             end(turn)
-            throw error(.notFound, "There is no virtual machine \(name) on \(node) any more.")
+            throw error(.notFound, "VM \(name) is no longer on \(node).")
         }
         return turn
     }
@@ -154,23 +154,25 @@ extension MachineKeeper {
             case .create: "is being created"
             case .start: "is being started"
             case .shutDown: "is being shut down"
-            case .end, .endForQuorum: "is being ended"
-            case .move: "is about to be moved"
+            case .end, .endForQuorum: "is being powered off"
+            case .move: "is being prepared for migration"
             case .delete: "is being deleted"
             case .change: "is being changed"
             case .copy: "is being copied"
-            case .look: "is being looked after by the node itself"
-            case .receive: "is being received"
-            case .discard: "is being cleared away"
+            case .look: "is being reconciled"
+            case .receive: "is being received in a migration"
+            case .discard: "is being cleaned up"
             }
         let seconds = queue.began[other.id].map { (ContinuousClock.now - $0).components.seconds } ?? 0
         let advice =
             switch other.purpose {
-            case .shutDown: "Wait, or end it at once with: apus vm stop \(name) --force"
-            case .copy: "Try again when that is done. A backup can be ended with: apus vm backup \(name) --cancel"
-            default: "Try again when that is done."
+            case .shutDown: "Wait, or power it off with: apus vm stop \(name) --force"
+            case .copy:
+                "Try again when the operation has finished. If it is a backup, you can cancel the backup with: "
+                    + "apus vm backup \(name) --cancel"
+            default: "Try again when the operation has finished."
             }
-        return "\(name) \(what) on \(node), for \(seconds) s now. \(advice)"
+        return "\(name) \(what) on \(node) (for \(seconds) s so far). \(advice)"
     }
 
     /// What is so now: a QEMU that has ended is gone, and one from before a restart of this service is found again.
@@ -189,10 +191,12 @@ extension MachineKeeper {
                 throw error(.refused, silence(of: process))
             }
         }
-        guard stored.incoming == nil, isHere else { throw error(.refused, "\(name) is just changing nodes. Try again in a moment.") }
+        guard stored.incoming == nil, isHere else {
+            throw error(.refused, "\(name) is being transferred to another node. Try again in a moment.")
+        }
         if [.move, .change, .copy].contains(purpose), let restoringRefusal { throw error(.refused, restoringRefusal) }
         if !purpose.overtakes, let local {
-            do { try await local.clearAwayCopies() } catch { throw translate(error, while: "Clearing away a copy of \(name)") }
+            do { try await local.clearAwayCopies() } catch { throw translate(error, while: "Cleaning up a disk copy of \(name)") }
         }
     }
 }

@@ -113,7 +113,7 @@ actor MachineKeeper: MachinePart {
                 note = await local.note ?? note
             }
             if note == nil || copies.restoring.problem != nil { note = restoringNote ?? note }
-            if let copying = copies.progress?.fraction { note = "Its disks are copied: \(Int(copying * 100)) %." }
+            if let copying = copies.progress?.fraction { note = "Copying disks: \(Int(copying * 100))%." }
             if let making = copies.making { note = making.note }
             if stored.incoming != nil { state = .incoming }
             if record == nil, stored.incoming == nil, local == nil { state = .unknown }
@@ -139,7 +139,9 @@ actor MachineKeeper: MachinePart {
     }
 
     /// The same where a full disk must not keep the node from what has happened already.
-    func note(_ change: (inout StoredMachine) -> Void) { do { try update(change) } catch { log("state not saved", error, .error) } }
+    func note(_ change: (inout StoredMachine) -> Void) {
+        do { try update(change) } catch { log("failed to save the VM state", error, .error) }
+    }
 
     /// Says why something did not succeed that is tried again, or can be done without.
     func log(_ what: Logger.Message, _ error: any Error, _ level: Logger.Level = .warning) {
@@ -171,7 +173,7 @@ actor MachineKeeper: MachinePart {
         do {
             try tools.store.save(stored)
             notes.isUnsaved = false
-        } catch { rest.note = "That it belongs to \(node) cannot be noted in \(configuration.directories.state): \(error)" }
+        } catch { rest.note = "Failed to record in \(configuration.directories.state) that \(node) owns the VM: \(error)" }
     }
 
     /// Nothing of it is here any more.

@@ -34,7 +34,7 @@ struct ObservedGuest {
             if state != .migrating { state = .running }
             note = nil
         case .blockIOError(let failure):
-            set(.ioError, note: "A disk refused a \(failure.operation) (\(failure.reason)); the guest waits for it.")
+            set(.ioError, note: "A disk \(failure.operation) failed (\(failure.reason)). The guest is paused until the disk recovers.")
         case .shutdown(_, byGuest: true):
             hasShutDown = true
             note = "The guest shut down."
@@ -58,7 +58,7 @@ struct ObservedGuest {
     /// Why the guest is not running as it should; nil if it is. After a restart of the service, the state is unknown without a fault.
     var problem: String? {
         switch state {
-        case .ioError: note ?? "A disk refused a request."
+        case .ioError: note ?? "A disk request failed."
         case .crashed: note ?? "The guest has crashed."
         case .unknown: note
         default: nil

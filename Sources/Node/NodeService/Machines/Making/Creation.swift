@@ -45,8 +45,8 @@ final class DiskProgress: Sendable {
     var note: String {
         let (done, total, unpacked) = state.withLock { (min($0.ended + $0.current, $0.total), $0.total, $0.unpacked) }
         guard total > 0 else {
-            return "It is being made" + (unpacked.map { ": \(Int($0 * 100)) % of its image is unpacked." } ?? ".")
+            return "Creating the VM" + (unpacked.map { ": \(Int($0 * 100))% of the image unpacked." } ?? ".")
         }
-        return "It is being made: \(done * 100 / total) % of its disks are ready."
+        return "Creating the VM: \(done * 100 / total)% of the disks prepared."
     }
 }

@@ -30,7 +30,8 @@ extension MachinePart {
         let common = nodes.reduce(known) { $0.intersection($1.cpuModels) }.sorted()
         throw error(
             .invalid,
-            "No node can give a guest the processor \(model). All nodes have \(common.joined(separator: ", ")); with best the cluster chooses."
+            "No node supports the CPU model \(model). All nodes support: \(common.joined(separator: ", ")). "
+                + "Use best to select a model automatically."
         )
     }
 
@@ -54,8 +55,9 @@ extension MachinePart {
         guard let drivers = images.filter({ $0.key.isDriverImage && $0.value.digest != nil }).keys.max() else {
             throw error(
                 .refused,
-                "Windows needs drivers to find the disks of \(definition.name), and there is no image virtio-win. Get virtio-win.iso from "
-                    + "fedorapeople.org/groups/virt/virtio-win, then: apus image add virtio-win.iso")
+                "Windows needs VirtIO drivers to detect the disks of \(definition.name), but the image library has no image "
+                    + "virtio-win. Download virtio-win.iso from fedorapeople.org/groups/virt/virtio-win, then run: "
+                    + "apus image add virtio-win.iso")
         }
         var definition = definition
         definition.cdroms = drives + [CDROMDrive(image: drivers)]

@@ -11,7 +11,7 @@ package struct MACConflict: Hashable, Sendable, CustomStringConvertible {
     package var other: VMName
 
     package var description: String {
-        "The virtual machine \(other) has the MAC address \(address) already. Give adapter \(adapter) another one, or leave mac out: one is derived."
+        "VM \(other) already has the MAC address \(address). " + "Give adapter \(adapter) another address, or omit mac to generate one."
     }
 }
 

@@ -15,16 +15,18 @@ package enum MachineImages {
         if let stranger = paths.keys.sorted().first(where: { !disks.contains($0) }) {
             throw APIError(
                 .invalid,
-                "\(request.definition.name) has no disk \(stranger) for the image \(paths[stranger] ?? ""). It has: "
+                "\(request.definition.name) has no disk \(stranger) for the image \(paths[stranger] ?? ""). Available disks: "
                     + (disks.isEmpty ? "none" : disks.joined(separator: ", ")), node: node)
         }
         guard let image = request.image else { return paths }
         guard let first = disks.first else {
             throw APIError(
-                .invalid, "\(request.definition.name) has no disk that the image could be written to; give it one in its definition.",
+                .invalid, "\(request.definition.name) has no disk to write the image to. Add a disk to its definition.",
                 node: node)
         }
-        guard paths[first] == nil else { throw APIError(.invalid, "Disk \(first) is given two images.", node: node) }
+        guard paths[first] == nil else {
+            throw APIError(.invalid, "Two images are specified for disk \(first). Specify only one.", node: node)
+        }
         paths[first] = image
         return paths
     }
@@ -45,8 +47,8 @@ package enum MachineImages {
             } else if size > disk.byteCount {
                 throw APIError(
                     .invalid,
-                    "The image for disk \(disk.name) of \(definition.name) holds \(exact(size)), and the disk has \(exact(disk.byteCount)). "
-                        + "Write size: \(enough) MiB, or more, into the definition, or leave the size out.", node: node)
+                    "The image for disk \(disk.name) of \(definition.name) is \(exact(size)), but the disk is only "
+                        + "\(exact(disk.byteCount)). Set size: \(enough) MiB or more in the definition, or omit the size.", node: node)
             }
         }
         do { try DefinitionRules.check(definition) } catch { throw APIError(.invalid, "\(error)", node: node) }
@@ -66,7 +68,8 @@ extension OriginalDisk {
     package func fileChecksum(on node: NodeName) throws(APIError) -> FileChecksum? {
         guard let checksum else { return nil }
         guard let known = FileChecksum(checksum) else {
-            throw APIError(.invalid, "\"\(checksum.prefix(80))\" is no checksum: write sha256: and its hexadecimal digits.", node: node)
+            throw APIError(
+                .invalid, "\"\(checksum.prefix(80))\" is not a valid checksum. Use sha256: followed by the hexadecimal digest.", node: node)
         }
         return known
     }
@@ -77,7 +80,8 @@ extension OriginalDisk {
         guard let byteCount, found < byteCount else { return }
         throw APIError(
             .invalid,
-            "The image \(image) holds \(MachineImages.exact(found)), and disk \(disk) had \(MachineImages.exact(byteCount)) where it comes "
-                + "from. A part of it is missing, or it is another disk's. Copy it again, or name the right one.", node: node)
+            "The image \(image) is \(MachineImages.exact(found)), but the original disk \(disk) was "
+                + "\(MachineImages.exact(byteCount)). The image is incomplete or belongs to another disk. "
+                + "Copy it again, or specify the correct image.", node: node)
     }
 }

@@ -13,14 +13,17 @@ extension MachineKeeper {
 
     func delete() async throws(APIError) {
         try await withTurn(for: .delete) { () async throws(APIError) in
-            guard local == nil, !isMigrating else { throw error(.refused, "\(name) is not stopped. Stop it first: apus vm stop \(name)") }
+            guard local == nil, !isMigrating else {
+                throw error(.refused, "\(name) is not stopped. Stop it first with: apus vm stop \(name)")
+            }
             do {
                 if try await !shelve() { try await takeApart() }
             } catch {
                 let cause = translate(error, while: "Deleting \(name)")
                 guard stored.machine.isIncomplete == true else { throw cause }
                 throw self.error(
-                    cause.code, "\(cause.message) \(name) is not started any more, and the rest of it goes as soon as that is possible.")
+                    cause.code,
+                    "\(cause.message) \(name) can no longer be started. The deletion completes automatically as soon as possible.")
             }
         }
     }
@@ -60,9 +63,9 @@ extension MachineKeeper {
             let name = name
             do {
                 try await takeApart()
-                tell(name, "What was left of \(name) was removed: its creation or deletion had been interrupted.")
-                logger.notice("an incomplete machine was removed", metadata: ["vm": "\(name)"])
-            } catch { rest.note = "Its creation or deletion was interrupted, and it cannot be removed yet: \(error)" }
+                tell(name, "The incomplete VM \(name) was removed because its creation or deletion was interrupted.")
+                logger.notice("removed an incomplete VM", metadata: ["vm": "\(name)"])
+            } catch { rest.note = "The creation or deletion of the VM was interrupted, and the VM cannot be removed yet: \(error)" }
         }
     }
 
@@ -72,7 +75,7 @@ extension MachineKeeper {
         // Not beside a copy: that is what it would clear away.
         await ifFree(for: .discard) {
             if inLog.machine.moves != nil { return await clearAwayMoves() }
-            await sharedRoom.finish("room that nothing counts on", inLog.name.rawValue, .tidy(machine: inLog.name))
+            await sharedRoom.finish("unused extents", inLog.name.rawValue, .tidy(machine: inLog.name))
         }
     }
 }
@@ -82,7 +85,7 @@ extension SharedRoom {
     func finish(_ what: String, _ name: String, _ order: RoomOrder) async {
         do {
             try await change(order)
-            logger.notice("removed: \(what)", metadata: ["name": "\(name)"])
-        } catch { logger.info("not removed yet: \(what)", metadata: ["name": "\(name)", "reason": "\(error)"]) }
+            logger.notice("removed \(what)", metadata: ["name": "\(name)"])
+        } catch { logger.info("cannot remove \(what) yet", metadata: ["name": "\(name)", "reason": "\(error)"]) }
     }
 }

@@ -22,7 +22,7 @@ extension MachineKeeper {
                 let cause = translate(error, while: "Creating \(name)")
                 // The cluster may have it as complete, or this service ends: ``finishIncomplete()`` sees to it.
                 guard cause.code != .timeout, !Task.isCancelled else { throw cause }
-                do { try await takeApart() } catch { log("what was made of a machine is taken back later", error, .error) }
+                do { try await takeApart() } catch { log("failed to remove an incomplete VM, will retry later", error, .error) }
                 throw cause
             }
         }
@@ -33,9 +33,10 @@ extension MachineKeeper {
         _ copy: @Sendable (VirtualMachine) async throws(APIError) -> Result
     ) async throws(APIError) -> Result {
         try await withTurn(for: .copy) { () async throws(APIError) in
-            guard !isMigrating else { throw error(.refused, "\(name) is being migrated. Copy it when that is done.") }
+            guard !isMigrating else { throw error(.refused, "\(name) is being migrated. Clone it after the migration.") }
             guard local == nil || registry.needsQuorum else {
-                throw error(.refused, "\(name) runs, so its disks change while they are copied. Stop it first: apus vm stop \(name)")
+                throw error(
+                    .refused, "\(name) is running, so its disks would change during the copy. Stop it first with: apus vm stop \(name)")
             }
             let machine: VirtualMachine
             do { machine = try await finishSnapshots() } catch { throw translate(error, while: "Copying \(name)") }
@@ -56,7 +57,7 @@ extension MachineKeeper {
         let isCopied: Void? = try await yielding { () async throws in
             try await local.copyDisks(to: targets, thin: thin) { progress.advance(to: UInt64($0 * byteCount)) }
         }
-        guard isCopied != nil else { throw error(.refused, "\(name) was ended while it was copied.") }
+        guard isCopied != nil else { throw error(.refused, "\(name) was powered off while its disks were being copied.") }
         progress.endStep(of: UInt64(byteCount))
         return true
     }

@@ -24,7 +24,7 @@ actor MachineMaker: MachinePart {
         let name = request.definition.name
         let images = try MachineImages.paths(request, on: node)
         guard images.isEmpty || request.copyOf == nil else {
-            throw error(.invalid, "\(name) is to be a copy, and so has no images. Leave out one of both.")
+            throw error(.invalid, "\(name) cannot be created both as a clone and from images. Specify either a source VM or images.")
         }
         do { try DefinitionRules.check(request.definition, mayLackSizes: !images.isEmpty) } catch { throw self.error(.invalid, "\(error)") }
         return try await begin(name, request.definition.id) { (progress) async throws(APIError) in
@@ -38,7 +38,8 @@ actor MachineMaker: MachinePart {
     ) async throws(APIError) -> VMStatus {
         // From here to the entry in `creations` nobody else comes in.
         if let known = creations[name] {
-            throw error(.refused, "\(name) is being created already, by an earlier order. \(known.progress.note) See: apus vm show \(name)")
+            throw error(
+                .refused, "\(name) is already being created by an earlier request. \(known.progress.note) See: apus vm show \(name)")
         }
         let progress = DiskProgress()
         let task = Task {
@@ -49,7 +50,7 @@ actor MachineMaker: MachinePart {
         creations[name] = Creation(id: id, task: task, progress: progress)
         // Ends early when whoever asked is gone, or its time is over.
         if let outcome = await task.value(until: nil) { return try outcome.get() }
-        throw error(.timeout, "\(name) is still being created, and will be. \(progress.note) See: apus vm show \(name)")
+        throw error(.timeout, "\(name) is still being created in the background. \(progress.note) See: apus vm show \(name)")
     }
 
     /// Ends one that nobody wants any more.
@@ -72,7 +73,7 @@ actor MachineMaker: MachinePart {
         _ request: CreateMachineRequest, _ images: [String: String], _ progress: DiskProgress
     ) async throws(APIError) -> VMStatus {
         guard let source = request.copyOf else { return try await make(request, images, nil, progress) }
-        guard let original = roster[source] else { throw error(.notFound, "There is no virtual machine \(source) on \(node) any more.") }
+        guard let original = roster[source] else { throw error(.notFound, "VM \(source) is no longer on \(node).") }
         // Until all of it is copied it stays as it is.
         return try await original.whileCopied { (machine) async throws(APIError) in
             try await self.make(request, images, (original, machine), progress)
@@ -132,12 +133,12 @@ actor MachineMaker: MachinePart {
         let thin = definition.disks.filter { $0.isThin == true }
         guard !thin.isEmpty else { return nil }
         guard registry.needsQuorum else {
-            throw error(.invalid, "With a fixed list of nodes no disk can grow, so none can be thin. Leave thin out.")
+            throw error(.invalid, "Thin disks are not supported with a fixed list of nodes, because disks cannot grow. Omit thin.")
         }
         var room: [String: UInt64] = [:]
         for disk in thin {
             do { room[disk.name] = try await sources[disk.name]?.thinRoom(for: disk) } catch {
-                throw translate(error, while: "Looking how much \(definition.name) needs")
+                throw translate(error, while: "Calculating the space that \(definition.name) needs")
             }
         }
         return room
@@ -150,12 +151,12 @@ actor MachineMaker: MachinePart {
             throw error(
                 .refused,
                 same.isIncomplete == true
-                    ? "\(name) is being made or deleted already. See: apus vm show \(name)"
-                    : "There is a virtual machine \(name) already. Choose another name.")
+                    ? "\(name) is already being created or deleted. See: apus vm show \(name)"
+                    : "A VM named \(name) already exists. Choose another name.")
         }
         if let other = others.first(where: { $0.definition.id == definition.id }) {
             throw error(
-                .refused, "The virtual machine \(other.name) has the uuid \(definition.id) already. Leave it out: a new one is made.")
+                .refused, "VM \(other.name) already has the UUID \(definition.id). Omit uuid to generate a new one.")
         }
         if let conflict = macConflict(of: definition, among: others) { throw error(.refused, "\(conflict)") }
     }
