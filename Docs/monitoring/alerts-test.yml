@@ -3,7 +3,7 @@ rule_files: [alerts.yml]
 evaluation_interval: 15s
 
 tests:
-  # n2 dies, and the node that tells of the cluster is another one from then on. web runs again elsewhere, db does not.
+  # n2 fails, and another node reports the cluster metrics from then on. web restarts on n1, and db does not.
   - interval: 15s
     input_series:
       - { series: 'apus_cluster_open{job="apus",instance="n1",node="n1"}', values: '1x40' }
@@ -27,14 +27,14 @@ tests:
           - exp_labels: { severity: critical, job: apus, node: n2 }
             exp_annotations:
               summary: n2 is down.
-              description: Its machines start elsewhere; `apus events` says which did not, and why.
+              description: Its VMs restart on other nodes. Run `apus events` to see which VMs did not restart, and why.
       - eval_time: 6m
         alertname: ApusMachineDown
         exp_alerts:
           - exp_labels: { severity: critical, job: apus, machine: db }
             exp_annotations:
-              summary: db is to run, and does not.
-              description: '`apus vm list` shows its state and what to do.'
+              summary: db should be running but is not.
+              description: Run `apus vm list` to see the state of the VM and the suggested action.
       - { eval_time: 6m, alertname: ApusNoQuorum }
       - { eval_time: 6m, alertname: ApusNodeWithoutQuorum }
 
@@ -53,7 +53,7 @@ tests:
               summary: n3 is isolated. Its VMs keep running, but cannot be managed.
               description: Repair the cluster network, or restart its VMs on other nodes with `apus node fence n3`.
 
-  # One node of three is cut off; then nobody has a majority.
+  # One node of three is disconnected. Later, no partition has quorum.
   - interval: 15s
     input_series:
       - { series: 'apus_cluster_open{job="apus",instance="n1",node="n1"}', values: '1x20 0x20' }
@@ -64,7 +64,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: apus, instance: n3, node: n3 }
             exp_annotations:
-              summary: n3 is cut off from the part of the cluster that goes on.
+              summary: n3 is disconnected from the cluster partition that has quorum.
               description: Run `apus cluster status` on n3, and check its networks.
       - { eval_time: 2m, alertname: ApusNoQuorum }
       - eval_time: 7m
@@ -72,6 +72,6 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: apus }
             exp_annotations:
-              summary: No part of the cluster has quorum. No VM can start, migrate or fail over.
-              description: Start nodes until they are a majority. `apus cluster status` on each node says what it sees.
+              summary: No cluster partition has quorum. No VM can start, migrate or fail over.
+              description: Start nodes until a majority is online. Run `apus cluster status` on each node to see which nodes it can reach.
       - { eval_time: 7m, alertname: ApusNodeWithoutQuorum }

@@ -1,6 +1,6 @@
-# Alerts for a cluster of Apus, for `rule_files:` of prometheus.yml. What each metric means: Docs/monitoring.md.
+# Alert rules for an Apus cluster. Add this file to `rule_files:` in prometheus.yml. Docs/monitoring.md describes the metrics.
 #
-# Expressions are taken over all nodes of a job, because the node that tells of the whole cluster may change.
+# Expressions aggregate over all nodes of a job, because the node that reports the cluster-wide metrics can change.
 groups:
   - name: apus
     rules:
@@ -10,22 +10,22 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: No node of the cluster can be scraped.
-          description: Look at the targets in Prometheus, then at `systemctl status apusd` on a node.
+          description: Check the targets in Prometheus, then run `systemctl status apusd` on a node.
 
       - alert: ApusNoQuorum
         expr: max by (job) (apus_cluster_open) == 0
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: No part of the cluster has quorum. No VM can start, migrate or fail over.
-          description: Start nodes until they are a majority. `apus cluster status` on each node says what it sees.
+          summary: No cluster partition has quorum. No VM can start, migrate or fail over.
+          description: Start nodes until a majority is online. Run `apus cluster status` on each node to see which nodes it can reach.
 
       - alert: ApusNodeWithoutQuorum
         expr: apus_cluster_open == 0 and on (job) max by (job) (apus_cluster_open) == 1
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.node }} is cut off from the part of the cluster that goes on.'
+          summary: '{{ $labels.node }} is disconnected from the cluster partition that has quorum.'
           description: Run `apus cluster status` on {{ $labels.node }}, and check its networks.
 
       - alert: ApusNodeIsolated
@@ -42,7 +42,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: '{{ $labels.node }} is down.'
-          description: Its machines start elsewhere; `apus events` says which did not, and why.
+          description: Its VMs restart on other nodes. Run `apus events` to see which VMs did not restart, and why.
 
       - alert: ApusMachineDown
         expr: |
@@ -51,55 +51,55 @@ groups:
         for: 3m
         labels: { severity: critical }
         annotations:
-          summary: '{{ $labels.machine }} is to run, and does not.'
-          description: '`apus vm list` shows its state and what to do.'
+          summary: '{{ $labels.machine }} should be running but is not.'
+          description: Run `apus vm list` to see the state of the VM and the suggested action.
 
       - alert: ApusNoSpareVote
         expr: max by (job) (apus_cluster_votes_present - apus_cluster_votes_needed) == 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: The cluster stops when it loses one more vote.
-          description: Bring back the nodes or the witness that are missing. `apus cluster status` names them.
+          summary: The cluster loses quorum if it loses one more vote.
+          description: Bring the missing nodes or the witness back online. `apus cluster status` lists them.
 
       - alert: ApusNoRoomForFailover
         expr: max by (job, node) (apus_node_loss_stranded_machines) > 0
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $value }} machines would stay down if {{ $labels.node }} were lost.'
-          description: The other nodes lack the memory for them. `apus cluster status` names the machines.
+          summary: 'If {{ $labels.node }} fails, {{ $value }} of its VMs cannot fail over.'
+          description: The other nodes do not have enough free memory. `apus cluster status` lists the affected VMs.
 
       - alert: ApusWarnings
         expr: max by (job) (apus_cluster_warnings) > 0
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: The cluster has {{ $value }} warnings.
-          description: '`apus cluster status` shows them.'
+          summary: 'The cluster has warnings ({{ $value }}).'
+          description: Run `apus cluster status` to see the warnings.
 
       - alert: ApusNodeWithoutSAN
         expr: apus_node_san_connected == 0
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: '{{ $labels.node }} has no session to the SAN; its machines wait for their disks.'
-          description: Check its storage network and the array. Machines leave a node that alone has lost its disks.
+          summary: '{{ $labels.node }} has no session to the SAN. Its VMs are waiting for their disks.'
+          description: Check the storage network of the node and the array. If only this node has lost storage access, its VMs migrate to other nodes.
 
       - alert: ApusDiskSlow
         expr: apus_disk_oldest_request_seconds > 5
         for: 30s
         labels: { severity: warning }
         annotations:
-          summary: 'Machines on {{ $labels.node }} have waited for {{ $labels.volume }} for {{ $value | humanizeDuration }}.'
-          description: Disk {{ $labels.disk }} does not answer in time. Check the array and the storage network.
+          summary: 'VMs on {{ $labels.node }} have been waiting for volume {{ $labels.volume }} for {{ $value | humanizeDuration }}.'
+          description: Disk {{ $labels.disk }} is slow to respond. Check the array and the storage network.
 
       - alert: ApusVolumeFull
         expr: max by (job, disk, volume) (apus_disk_free_bytes / apus_disk_size_bytes) < 0.05
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.volume }} has {{ $value | humanizePercentage }} left for new machines.'
+          summary: '{{ $labels.volume }} has {{ $value | humanizePercentage }} free space left.'
           description: A VM pauses when its thin disk cannot grow. Enlarge the LUN and run `apus disk grow`, or add a volume with `apus disk init`.
 
       - alert: ApusVolumeExtentsLow
@@ -116,7 +116,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.machine }} has had no backup for {{ $value | humanizeDuration }}.'
-          description: '`apus backup list` and `apus events` say why.'
+          description: Run `apus backup list` and `apus events` to find the cause.
 
       - alert: ApusNodeMemoryLow
         expr: apus_node_memory_available_bytes / apus_node_memory_bytes < 0.05
@@ -124,11 +124,11 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.node }} has {{ $value | humanizePercentage }} of its memory left.'
-          description: '`apus cluster balance` suggests moves.'
+          description: Run `apus cluster balance` to see suggested migrations.
 
       - alert: ApusMigrationFailed
         expr: increase(apus_migrations_total{outcome=~"failed|lost"}[15m]) > 0
         labels: { severity: warning }
         annotations:
-          summary: 'A migration that left {{ $labels.node }} ended as {{ $labels.outcome }}.'
-          description: '`apus migration list` says why, and where the machine is.'
+          summary: 'A migration from {{ $labels.node }} did not complete (outcome: {{ $labels.outcome }}).'
+          description: Run `apus migration list` to see the cause and the current node of the VM.
