@@ -16,7 +16,7 @@ public enum APICoding {
             let text = try container.decode(String.self)
             guard let date = date(from: text) else {
                 throw DecodingError.dataCorruptedError(
-                    in: container, debugDescription: "\"\(text)\" is no ISO 8601 date; write it as 2026-01-31T12:00:00.000Z.")
+                    in: container, debugDescription: "\"\(text)\" is not an ISO 8601 date. Use the format 2026-01-31T12:00:00.000Z.")
             }
             return date
         }
@@ -51,16 +51,16 @@ extension DecodingError {
         case .keyNotFound(let key, let context):
             "\(Self.place(context.codingPath + [key])) is missing"
         case .valueNotFound(_, let context):
-            "\(Self.place(context.codingPath)) is null, a value is expected"
+            "\(Self.place(context.codingPath)) must not be null"
         case .typeMismatch(let type, let context):
-            "\(Self.place(context.codingPath)): \(Self.noun(type)) is expected here"
+            "\(Self.place(context.codingPath)): expected \(Self.noun(type))"
         case .dataCorrupted(let context):
             // Foundation says no more than this, also about numbers that do not fit.
             context.codingPath.isEmpty
                 ? "the text is not valid JSON, or a number in it is out of range"
                 : "\(Self.place(context.codingPath)): \(Self.part(context.debugDescription))"
         @unknown default:
-            "the JSON does not describe what was asked for"
+            "the JSON does not have the expected structure"
         }
     }
 
@@ -80,13 +80,13 @@ extension DecodingError {
 
     private static func noun(_ type: any Any.Type) -> String {
         switch type {
-        case is String.Type: "a text"
+        case is String.Type: "a string"
         case is Bool.Type: "true or false"
-        case is any BinaryInteger.Type: "a whole number"
+        case is any BinaryInteger.Type: "an integer"
         case is any BinaryFloatingPoint.Type: "a number"
         case is [Any].Type: "a list"
         case is [String: Any].Type: "an object"
-        default: "another kind of value"
+        default: "a different type of value"
         }
     }
 }

@@ -96,8 +96,8 @@ public struct MachineSnapshot: Hashable, Sendable, Codable {
         let newer = present.filter { !disks.contains($0) }
         let absent = disks.filter { !present.contains($0) }
         let sentences = [
-            newer.isEmpty ? nil : "Not in \(name), and left as it is: \(newer.joined(separator: ", ")).",
-            absent.isEmpty ? nil : "Taken out of \(machine.name), and left as it is: \(absent.joined(separator: ", ")).",
+            newer.isEmpty ? nil : "Disks that are not in snapshot \(name) are not reverted: \(newer.joined(separator: ", ")).",
+            absent.isEmpty ? nil : "Disks that were detached from \(machine.name) are not reverted: \(absent.joined(separator: ", ")).",
         ]
         let all = sentences.compactMap(\.self)
         return all.isEmpty ? nil : all.joined(separator: " ")

@@ -36,8 +36,8 @@ public enum ChannelEnding: Error, Hashable, Sendable, CustomStringConvertible {
 
     public var description: String {
         switch self {
-        case .moved: "The machine runs on another node now."
-        case .stopped: "The machine was stopped."
+        case .moved: "The VM now runs on another node."
+        case .stopped: "The VM was stopped."
         case .failed(let reason): reason
         }
     }

@@ -89,10 +89,11 @@ public enum ClusterBackupError: Error, Hashable, CustomStringConvertible {
 
     public var description: String {
         switch self {
-        case .cut: "The file is cut off, or is no backup of a cluster. Take another backup."
-        case .otherFile: "The file is no backup of a cluster. `apus cluster backup` makes one."
-        case .newer(let version): "The backup was made by Apus \(version), whose format this version does not know. Install that one."
-        case .altered: "The backup was changed or damaged since it was made: its checksum is wrong. Take another backup."
+        case .cut: "The file is truncated or is not a cluster backup. Use a different backup."
+        case .otherFile: "The file is not a cluster backup. Create one with `apus cluster backup`."
+        case .newer(let version):
+            "The backup was created by Apus \(version) in a format that this version cannot read. Install that version."
+        case .altered: "The backup is modified or damaged: its checksum does not match. Use a different backup."
         case .unreadable(let reason): "The backup cannot be read: \(reason)."
         }
     }

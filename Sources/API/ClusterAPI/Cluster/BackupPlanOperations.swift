@@ -253,9 +253,9 @@ public struct VerifyBackupRequest: Hashable, Sendable, Codable {
 
     /// What cannot be meant; nil when all is well.
     public var mistake: String? {
-        if let port, !(1...65_535).contains(port) { return "A port is 1 to 65535." }
-        if address?.isSix == true { return "Name an IPv4 address of the guest." }
-        if let seconds, !(1...3_600).contains(seconds) { return "A guest is waited for between a second and an hour." }
+        if let port, !(1...65_535).contains(port) { return "The port must be between 1 and 65535." }
+        if address?.isSix == true { return "Specify an IPv4 address for the guest." }
+        if let seconds, !(1...3_600).contains(seconds) { return "The timeout for the guest must be between 1 second and 1 hour." }
         return nil
     }
 }

@@ -197,8 +197,10 @@ public struct SetQuorumRequest: Hashable, Sendable, Codable {
     public func contradiction(with settings: QuorumSettings, _ condition: WitnessStatus.Condition) -> String? {
         let isAutomatic = isModelAutomatic ?? (model == nil && settings.isModelAutomatic)
         guard !isAutomatic, model ?? settings.model == .diskOnly, isWitnessInMaintenance ?? (condition == .maintenance) else { return nil }
-        return "With \(QuorumModel.diskOnly) the witness alone decides, so it cannot be in maintenance: nothing would run. "
-            + "Nothing was changed. Choose another model first: apus cluster quorum set --model auto"
+        return """
+            Cannot put the witness in maintenance: with \(QuorumModel.diskOnly), quorum depends only on the witness, so no VM could \
+            run. Nothing was changed. Choose another model first: apus cluster quorum set --model auto
+            """
     }
 }
 
@@ -240,11 +242,11 @@ public struct NoteEventRequest: Hashable, Sendable, Codable {
     /// - Throws: ``APIError/Code/invalid`` with what is allowed.
     public func check() throws(APIError) {
         guard (1...Self.maximumByteCount).contains(sentence.utf8.count) else {
-            throw APIError(.invalid, "A note has 1 to \(Self.maximumByteCount) bytes, not \(sentence.utf8.count).")
+            throw APIError(.invalid, "A note must be 1 to \(Self.maximumByteCount) bytes long, not \(sentence.utf8.count).")
         }
         // Lines of the history are read by people in terminals: nothing in them may move the cursor or feign another line.
         guard sentence.unicodeScalars.allSatisfy({ $0.value >= 0x20 && !(0x7f...0x9f).contains($0.value) }) else {
-            throw APIError(.invalid, "A note is one line of text, without control characters.")
+            throw APIError(.invalid, "A note must be one line of text without control characters.")
         }
     }
 }

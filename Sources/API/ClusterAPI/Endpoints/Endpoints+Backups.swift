@@ -6,36 +6,38 @@ extension Endpoints {
     private static let transferDeadline = Duration.seconds(30 * 86_400)
 
     public static let backupPlans = Endpoint<NoContent, [BackupPlanStatus]>(
-        .get, "/v1/cluster/backups", "Plans by which machines are backed up, and what came of them", for: .operators, deadline: .seconds(5))
+        .get, "/v1/cluster/backups", "List the backup plans and their results", for: .operators, deadline: .seconds(5))
     public static let setBackupPlan = Endpoint<SetBackupPlanRequest, [BackupPlanStatus]>(
         .post, "/v1/cluster/backups", "Create or replace a backup plan", for: .operators,
         role: .administrator, deadline: .seconds(600), maxRequestBytes: 1 << 20)
     public static let removeBackupPlan = Endpoint<NoContent, [BackupPlanStatus]>(
-        .delete, "/v1/cluster/backups/{name}", "Back up nothing by a plan any more; what it has made stays", for: .operators,
+        .delete, "/v1/cluster/backups/{name}", "Remove a backup plan and keep its existing backups", for: .operators,
         role: .administrator, deadline: .seconds(30))
     public static let runBackupPlan = Endpoint<NoContent, [BackupPlanStatus]>(
-        .post, "/v1/cluster/backups/{name}/run", "Make the backups of a plan now; replies once they have begun", for: .operators,
+        .post, "/v1/cluster/backups/{name}/run", "Run a backup plan now and respond when the backups have started", for: .operators,
         deadline: .seconds(30))
     public static let backupKey = Endpoint<NoContent, BackupKey>(
-        .get, "/v1/cluster/backup-key", "What opens the repositories with all backups", for: .operators, role: .administrator,
+        .get, "/v1/cluster/backup-key", "Get the encryption key of the backup repositories", for: .operators, role: .administrator,
         deadline: .seconds(5))
     public static let keptBackups = Endpoint<NoContent, [KeptBackup]>(
-        .get, "/v1/machines/{name}/backups", "What plans have kept of a machine, the newest first", for: .operators, deadline: .seconds(120)
+        .get, "/v1/machines/{name}/backups", "List the backups that plans created of a VM, newest first", for: .operators,
+        deadline: .seconds(120)
     )
     public static let restoreBackup = Endpoint<RestoreBackupRequest, VMStatus>(
-        .post, "/v1/cluster/backups/restore", "Make a machine of a backup that a plan has made", for: .operators,
+        .post, "/v1/cluster/backups/restore", "Restore a VM from a backup that a plan created", for: .operators,
         role: .administrator, deadline: transferDeadline, mayBeLeft: true)
     public static let restoreFiles = Endpoint<RestoreFilesRequest, RestoredFiles>(
-        .post, "/v1/cluster/backups/restore-files", "Copy files out of a backup, into a folder of this node", for: .operators,
+        .post, "/v1/cluster/backups/restore-files", "Restore files from a backup to a directory on this node", for: .operators,
         role: .administrator, deadline: transferDeadline)
     public static let verifyBackup = Endpoint<VerifyBackupRequest, BackupVerification>(
-        .post, "/v1/cluster/backups/verify", "Start a backup in a network of its own, and wait for its guest to answer", for: .operators,
+        .post, "/v1/cluster/backups/verify", "Verify a backup: boot it in an isolated network and wait for the guest to respond",
+        for: .operators,
         role: .administrator, deadline: .seconds(4_500))
     public static let lastVerification = Endpoint<NoContent, BackupVerification>(
-        .get, "/v1/machines/{name}/verification", "What came of starting a backup of a machine, with a picture of its screen",
+        .get, "/v1/machines/{name}/verification", "Get the last backup verification result of a VM, with a screenshot",
         for: .operators, role: .operator, deadline: .seconds(120))
     public static let backUpByPlan = Endpoint<NoContent, NoContent>(
-        .post, "/v1/peer/machines/{name}/backups/{plan}", "Back up a machine that this node owns by a plan", for: .peers,
+        .post, "/v1/peer/machines/{name}/backups/{plan}", "Run a backup plan for a VM that this node owns", for: .peers,
         deadline: transferDeadline, isRepeatable: true)
     /// See ``BackupPlanOperations/previewBackupPlan(_:)``.
     public static let previewBackupPlan = Endpoint<SetBackupPlanRequest, BackupPlanPreview>(
@@ -54,7 +56,7 @@ extension Endpoints {
         deadline: .seconds(600))
     /// See ``RepositoryOperations/removeRepository(_:)``.
     public static let removeRepository = Endpoint<RemoveRepositoryRequest, [RepositoryStatus]>(
-        .post, "/v1/cluster/repositories/remove", "Remove a backup repository from the cluster; its data stays", for: .operators,
+        .post, "/v1/cluster/repositories/remove", "Remove a backup repository from the cluster and keep its data", for: .operators,
         role: .administrator, deadline: .seconds(30))
     /// See ``RepositoryOperations/checkRepository(_:)``.
     public static let checkRepository = Endpoint<CheckRepositoryRequest, RepositoryStatus>(

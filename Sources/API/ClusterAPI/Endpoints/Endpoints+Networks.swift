@@ -3,15 +3,15 @@ import ClusterModel
 /// The networks for machines.
 extension Endpoints {
     public static let networks = Endpoint<NoContent, [NetworkStatus]>(
-        .get, "/v1/cluster/networks", "Networks for machines, and what each node has of them", for: .operators, deadline: .seconds(15))
+        .get, "/v1/cluster/networks", "List the VM networks and their status on each node", for: .operators, deadline: .seconds(15))
     public static let setNetwork = Endpoint<ClusterNetwork, [NetworkStatus]>(
-        .post, "/v1/cluster/networks", "Describe a network for machines, in place of the one of that name", for: .operators,
+        .post, "/v1/cluster/networks", "Create or replace a VM network", for: .operators,
         role: .administrator, deadline: .seconds(60))
     public static let removeNetwork = Endpoint<NoContent, [NetworkStatus]>(
-        .delete, "/v1/cluster/networks/{name}", "Remove a network that no machine has", for: .operators, role: .administrator,
+        .delete, "/v1/cluster/networks/{name}", "Remove a network that no VM uses", for: .operators, role: .administrator,
         deadline: .seconds(60))
     public static let changeHostNetwork = Endpoint<HostNetworkRequest, HostNetworkReport>(
-        .post, "/v1/node/network", "Make on this host what the networks need, or tell what that would change", for: .operators,
+        .post, "/v1/node/network", "Configure this host for the VM networks, or preview the changes", for: .operators,
         role: .administrator, deadline: .seconds(120))
 
     static let ofNetworks: [EndpointDescription] = [

@@ -11,7 +11,9 @@ extension Endpoints {
         deadline: .seconds(14 * 86_400), mayBeLeft: true)
     /// See ``VolumeOperations/resumeVolume(_:)``.
     public static let resumeVolume = Endpoint<VolumeRequest, SharedDiskStatus>(
-        .post, "/v1/disks/resume", "End the drain of a volume", for: .operators, role: .administrator, deadline: .seconds(120))
+        .post, "/v1/disks/resume", "Stop the drain of a volume so that it accepts VMs and images again", for: .operators,
+        role: .administrator,
+        deadline: .seconds(120))
     /// See ``VolumeOperations/removeVolume(_:)``.
     public static let removeVolume = Endpoint<VolumeRequest, NoContent>(
         .post, "/v1/disks/remove", "Remove an empty volume from the cluster and release its reservations", for: .operators,

@@ -8,181 +8,188 @@ import Validation
 /// checked against the routes, and each type's description against what it is decoded from.
 public enum Endpoints {
     public static let openAPI = Endpoint<NoContent, OpenAPIDocument>(
-        .get, "/openapi.json", "This description", for: .operators, deadline: .seconds(5))
+        .get, "/openapi.json", "Get this OpenAPI description", for: .operators, deadline: .seconds(5))
     public static let ping = Endpoint<NoContent, NoContent>(
-        .get, "/v1/ping", "Nothing: says that the node answers, and opens a connection for calls to come", for: .operators,
+        .get, "/v1/ping", "Check that the node responds, and open a connection for later requests", for: .operators,
         deadline: .seconds(5))
 
     // Operators.
     public static let nodes = Endpoint<NoContent, [NodeStatus]>(
-        .get, "/v1/nodes", "Every configured node", for: .operators, deadline: .seconds(10))
+        .get, "/v1/nodes", "List all configured nodes", for: .operators, deadline: .seconds(10))
     public static let machines = Endpoint<NoContent, [VMStatus]>(
-        .get, "/v1/machines", "Every machine of the cluster, sorted by name", for: .operators, deadline: .seconds(10))
+        .get, "/v1/machines", "List all VMs in the cluster, sorted by name", for: .operators, deadline: .seconds(10))
     public static let createMachine = Endpoint<CreateMachineRequest, VMStatus>(
-        .post, "/v1/machines", "Create a machine; it is left stopped", for: .operators, deadline: .seconds(3_600), mayBeLeft: true)
+        .post, "/v1/machines", "Create a VM without starting it", for: .operators, deadline: .seconds(3_600), mayBeLeft: true)
     public static let machine = Endpoint<NoContent, VMStatus>(
-        .get, "/v1/machines/{name}", "One machine", for: .operators, deadline: .seconds(10))
+        .get, "/v1/machines/{name}", "Get the status of a VM", for: .operators, deadline: .seconds(10))
     public static let changeMachine = Endpoint<ChangeMachineRequest, VMStatus>(
-        .post, "/v1/machines/{name}/definition", "Change what a machine is; what needs a restart waits for it", for: .operators,
+        .post, "/v1/machines/{name}/definition", "Change the definition of a VM (some changes take effect at the next start)",
+        for: .operators,
         deadline: .seconds(600), mayBeLeft: true)
     public static let backUpMachine = Endpoint<BackupRequest, MachineBackup>(
-        .post, "/v1/machines/{name}/backup", "Copy a machine into files on the node that owns it; it may run meanwhile", for: .operators,
+        .post, "/v1/machines/{name}/backup", "Back up a running or stopped VM to files on its owner node", for: .operators,
         role: .administrator, deadline: .seconds(36_000), mayBeLeft: true)
     public static let cancelBackup = Endpoint<NoContent, NoContent>(
-        .delete, "/v1/machines/{name}/backup", "End a backup that goes on, and remove what there is of it", for: .operators,
+        .delete, "/v1/machines/{name}/backup", "Cancel a backup in progress and delete its partial data", for: .operators,
         deadline: .seconds(60))
     public static let moveDisks = Endpoint<MoveDisksRequest, VMStatus>(
-        .post, "/v1/machines/{name}/move-disks", "Move a machine's disks to another volume; it may run meanwhile", for: .operators,
+        .post, "/v1/machines/{name}/move-disks", "Move the disks of a running or stopped VM to another volume", for: .operators,
         deadline: .seconds(36_000), mayBeLeft: true)
     public static let snapshots = Endpoint<NoContent, [MachineSnapshot]>(
-        .get, "/v1/machines/{name}/snapshots", "What a machine's thin disks keep of earlier times, the oldest first", for: .operators,
+        .get, "/v1/machines/{name}/snapshots", "List the snapshots of a VM, oldest first", for: .operators,
         deadline: .seconds(60))
     public static let takeSnapshot = Endpoint<SnapshotRequest, MachineSnapshot>(
-        .post, "/v1/machines/{name}/snapshots", "Keep what a machine's disks hold now; all of them must be thin", for: .operators,
+        .post, "/v1/machines/{name}/snapshots", "Create a snapshot of a VM (all its disks must be thin-provisioned)", for: .operators,
         deadline: .seconds(60), mayBeLeft: true)
     public static let deleteSnapshot = Endpoint<NoContent, NoContent>(
-        .delete, "/v1/machines/{name}/snapshots/{snapshot}", "Forget what a machine's disks held then", for: .operators,
+        .delete, "/v1/machines/{name}/snapshots/{snapshot}", "Delete a snapshot", for: .operators,
         deadline: .seconds(600), mayBeLeft: true)
     public static let revertMachine = Endpoint<NoContent, VMStatus>(
         .post, "/v1/machines/{name}/snapshots/{snapshot}/revert",
-        "Have the disks of a stopped machine hold again what they held then; what is newer is lost", for: .operators,
+        "Revert a stopped VM to a snapshot and discard all later changes to its disks", for: .operators,
         deadline: .seconds(600), mayBeLeft: true)
     public static let deletedMachines = Endpoint<NoContent, [DeletedMachineStatus]>(
-        .get, "/v1/deleted-machines", "Deleted machines that can be had back, the newest first", for: .operators, deadline: .seconds(5))
+        .get, "/v1/deleted-machines", "List the deleted VMs that you can undelete, newest first", for: .operators, deadline: .seconds(5))
     public static let restoreMachine = Endpoint<RestoreMachineRequest, VMStatus>(
-        .post, "/v1/deleted-machines/{id}/restore", "Make a deleted machine one again; it is left stopped", for: .operators,
+        .post, "/v1/deleted-machines/{id}/restore", "Undelete a VM without starting it", for: .operators,
         deadline: .seconds(60), mayBeLeft: true)
     public static let discardMachine = Endpoint<NoContent, NoContent>(
-        .delete, "/v1/deleted-machines/{id}", "Take back the room of a deleted machine, which cannot be restored then", for: .operators,
+        .delete, "/v1/deleted-machines/{id}", "Permanently delete a deleted VM and free its space", for: .operators,
         deadline: .seconds(60), mayBeLeft: true)
     public static let images = Endpoint<NoContent, [ImageStatus]>(
-        .get, "/v1/images", "Disk images that the cluster keeps, by name", for: .operators, deadline: .seconds(5))
+        .get, "/v1/images", "List the images in the image library, sorted by name", for: .operators, deadline: .seconds(5))
     public static let addImage = Endpoint<AddImageRequest, ImageStatus>(
-        .post, "/v1/images", "Put a disk image onto a volume, from the node that is asked or from a web server", for: .operators,
+        .post, "/v1/images", "Add an image to a volume from a file on this node or from a web server", for: .operators,
         role: .administrator,
         deadline: .seconds(3_600), mayBeLeft: true)
     public static let beginUpload = Endpoint<UploadRequest, FileUpload>(
-        .post, "/v1/uploads", "Begin to send a file to this node, to become an image there, or go on with it", for: .operators,
+        .post, "/v1/uploads", "Start or resume the upload of an image file to this node", for: .operators,
         role: .administrator, deadline: .seconds(10), isRepeatable: true)
     public static let addToUpload = Endpoint<BinaryContent, FileUpload>(
-        .post, "/v1/uploads/{id}/{from}", "Send a piece of the file, or all that is missing, from this byte on", for: .operators,
+        .post, "/v1/uploads/{id}/{from}", "Upload a chunk or the rest of the file, starting at the given byte offset", for: .operators,
         role: .administrator, deadline: .seconds(120), isRepeatable: true)
     public static let endUpload = Endpoint<NoContent, NoContent>(
-        .delete, "/v1/uploads/{id}", "Give up an upload", for: .operators, role: .administrator, deadline: .seconds(10))
+        .delete, "/v1/uploads/{id}", "Cancel an upload", for: .operators, role: .administrator, deadline: .seconds(10))
     public static let removeImage = Endpoint<NoContent, NoContent>(
-        .delete, "/v1/images/{name}", "Remove an image that no machine has in a drive", for: .operators, role: .administrator,
+        .delete, "/v1/images/{name}", "Remove an image that is not in the CD-ROM drive of any VM", for: .operators, role: .administrator,
         deadline: .seconds(60))
     public static let deleteMachine = Endpoint<NoContent, NoContent>(
-        .delete, "/v1/machines/{name}", "Delete a stopped machine; its disks are kept until somebody needs their room", for: .operators,
+        .delete, "/v1/machines/{name}", "Delete a stopped VM (its disks are kept until their space is needed)", for: .operators,
         deadline: .seconds(60), mayBeLeft: true)
     public static let startMachine = Endpoint<NoContent, VMStatus>(
-        .post, "/v1/machines/{name}/start", "Start a machine on its owner", for: .operators, deadline: .seconds(60), mayBeLeft: true)
+        .post, "/v1/machines/{name}/start", "Start a VM on its owner node", for: .operators, deadline: .seconds(60), mayBeLeft: true)
     public static let stopMachine = Endpoint<StopMachineRequest, VMStatus>(
-        .post, "/v1/machines/{name}/stop", "Shut a machine down, or end it at once", for: .operators, deadline: .seconds(300),
+        .post, "/v1/machines/{name}/stop", "Shut down or power off a VM", for: .operators, deadline: .seconds(300),
         mayBeLeft: true)
     public static let setPolicy = Endpoint<MachinePolicy, VMStatus>(
-        .post, "/v1/machines/{name}/policy", "Say where and when the cluster runs a machine by itself", for: .operators,
+        .post, "/v1/machines/{name}/policy", "Set the high availability policy of a VM", for: .operators,
         deadline: .seconds(30))
     public static let planMigration = Endpoint<MigrationOrder, MigrationPlan>(
-        .post, "/v1/machines/{name}/migration-plan", "Predict what a migration would cost; nothing is moved", for: .operators,
+        .post, "/v1/machines/{name}/migration-plan", "Estimate the duration and downtime of a migration without starting it",
+        for: .operators,
         role: .reader, deadline: .seconds(60), maxRequestBytes: 64 << 10)
     public static let planMigrations = Endpoint<PlanMigrationsRequest, [DestinationPlan]>(
-        .post, "/v1/machines/{name}/migration-plans", "Predict what a migration to each other node would cost; nothing is moved",
+        .post, "/v1/machines/{name}/migration-plans", "Estimate the duration and downtime of a migration to each other node",
         for: .operators, role: .reader, deadline: .seconds(60), maxRequestBytes: 64 << 10)
     public static let startMigration = Endpoint<MigrationOrder, MigrationStatus>(
-        .post, "/v1/machines/{name}/migration", "Order a migration; replies once it is accepted or refused", for: .operators,
+        .post, "/v1/machines/{name}/migration", "Start a migration and respond when it is accepted or rejected", for: .operators,
         deadline: .seconds(30))
     public static let cancelMigration = Endpoint<NoContent, MigrationStatus>(
-        .delete, "/v1/machines/{name}/migration", "Cancel the machine's migration; refused once switchover has begun",
+        .delete, "/v1/machines/{name}/migration", "Cancel the migration of a VM (rejected after the switchover has started)",
         for: .operators, deadline: .seconds(30))
     public static let migrations = Endpoint<NoContent, [MigrationStatus]>(
-        .get, "/v1/migrations", "Migrations under way and the last hundred that ended, newest first", for: .operators,
+        .get, "/v1/migrations", "List the migrations in progress and the last 100 finished ones, newest first", for: .operators,
         deadline: .seconds(10))
     public static let followMigration = Endpoint<NoContent, MigrationStatus>(
-        .get, "/v1/migrations/{id}/events", "A migration again and again while it changes, until it ended", for: .operators,
+        .get, "/v1/migrations/{id}/events", "Stream the status of a migration until it finishes", for: .operators,
         deadline: .seconds(10), replies: .lines)
     public static let screen = Endpoint<NoContent, NoContent>(
-        .get, "/v1/machines/{name}/screen", "A machine's screen, in the protocol of VNC", for: .operators, role: .operator,
+        .get, "/v1/machines/{name}/screen", "Connect to the screen of a VM (VNC protocol)", for: .operators, role: .operator,
         deadline: .seconds(10),
         replies: .webSocket)
     public static let serial = Endpoint<NoContent, NoContent>(
-        .get, "/v1/machines/{name}/serial", "A machine's first serial port", for: .operators, role: .operator, deadline: .seconds(10),
+        .get, "/v1/machines/{name}/serial", "Connect to the first serial port of a VM", for: .operators, role: .operator,
+        deadline: .seconds(10),
         replies: .webSocket)
     public static let disks = Endpoint<NoContent, [SharedDiskStatus]>(
-        .get, "/v1/disks", "Shared disks that the node sees", for: .operators, deadline: .seconds(30))
+        .get, "/v1/disks", "List the shared disks that this node can access", for: .operators, deadline: .seconds(30))
     public static let initializeDisk = Endpoint<InitializeDiskRequest, SharedDiskStatus>(
-        .post, "/v1/disks/initialize", "Make a disk a Cluster Shared Volume", for: .operators, role: .administrator, deadline: .seconds(120)
+        .post, "/v1/disks/initialize", "Format a shared disk as a volume (Cluster Shared Volume)", for: .operators, role: .administrator,
+        deadline: .seconds(120)
     )
 
     // Nodes among themselves.
     public static let facts = Endpoint<NoContent, NodeFacts>(
-        .get, "/v1/peer/facts", "What this node can offer to a machine", for: .peers, deadline: .seconds(2))
+        .get, "/v1/peer/facts", "Get the capabilities and resources of this node", for: .peers, deadline: .seconds(2))
     public static let ownMachines = Endpoint<NoContent, [VMStatus]>(
-        .get, "/v1/peer/machines", "Machines that this node owns or receives", for: .peers, deadline: .seconds(5))
+        .get, "/v1/peer/machines", "List the VMs that this node owns or is receiving", for: .peers, deadline: .seconds(5))
     public static let ownMigrations = Endpoint<NoContent, [MigrationStatus]>(
-        .get, "/v1/peer/migrations", "Migrations that this node sends or has sent", for: .peers, deadline: .seconds(5))
+        .get, "/v1/peer/migrations", "List the current and past outgoing migrations of this node", for: .peers, deadline: .seconds(5))
     public static let load = Endpoint<NoContent, NodeLoad>(
-        .get, "/v1/peer/load", "How busy this node and its machines are", for: .peers, deadline: .seconds(5))
+        .get, "/v1/peer/load", "Get the current load of this node and its VMs", for: .peers, deadline: .seconds(5))
     public static let allocate = Endpoint<AllocationRequest, VirtualMachine>(
-        .post, "/v1/peer/allocations", "Coordinator: give a machine its extents and its ownership record", for: .peers,
+        .post, "/v1/peer/allocations", "Allocate the extents and the ownership record of a VM (coordinator only)", for: .peers,
         deadline: .seconds(30))
     public static let release = Endpoint<VirtualMachine, NoContent>(
-        .post, "/v1/peer/allocations/release", "Coordinator: take back a machine's extents and its ownership record", for: .peers,
+        .post, "/v1/peer/allocations/release", "Release the extents and the ownership record of a VM (coordinator only)", for: .peers,
         deadline: .seconds(30))
     public static let changeRoom = Endpoint<RoomOrder, RoomGrant>(
-        .post, "/v1/peer/room", "Coordinator: give and take room of what is there", for: .peers, deadline: .seconds(60))
+        .post, "/v1/peer/room", "Change the space allocations on volumes (coordinator only)", for: .peers, deadline: .seconds(60))
     public static let checkIncoming = Endpoint<IncomingOffer, IncomingCheck>(
-        .post, "/v1/peer/incoming-check", "What stands in the way of receiving a machine; nothing is built", for: .peers,
+        .post, "/v1/peer/incoming-check", "Check whether this node can receive a VM, without preparing it", for: .peers,
         deadline: .seconds(10), isRepeatable: true)
     public static let prepareIncoming = Endpoint<IncomingOffer, IncomingReady>(
-        .post, "/v1/peer/incoming", "Build a machine ready to receive memory", for: .peers, deadline: .seconds(30))
+        .post, "/v1/peer/incoming", "Prepare an incoming VM to receive its memory", for: .peers, deadline: .seconds(30))
     public static let incomingState = Endpoint<NoContent, IncomingState>(
-        .get, "/v1/peer/incoming/{migration}", "How far a machine is received", for: .peers, deadline: .seconds(5))
+        .get, "/v1/peer/incoming/{migration}", "Get the progress of an incoming migration", for: .peers, deadline: .seconds(5))
     public static let resumeIncoming = Endpoint<ResumeRequest, ResumeReply>(
-        .post, "/v1/peer/incoming/{migration}/resume", "Ownership is committed: run the machine and hand it these frames",
+        .post, "/v1/peer/incoming/{migration}/resume", "Resume an incoming VM after ownership is committed, and deliver network frames",
         for: .peers, deadline: .seconds(30), maxRequestBytes: 32 << 20)
     public static let deliverFrames = Endpoint<FrameDelivery, FrameReply>(
-        .post, "/v1/peer/incoming/{migration}/frames", "Hand frames to a machine that was resumed here", for: .peers,
+        .post, "/v1/peer/incoming/{migration}/frames", "Deliver network frames to a VM that was resumed on this node", for: .peers,
         deadline: .seconds(10), maxRequestBytes: 32 << 20)
     public static let recoverIncoming = Endpoint<NoContent, IncomingReady>(
-        .post, "/v1/peer/incoming/{migration}/recover", "Post-copy whose link broke: open a new port to go on through", for: .peers,
+        .post, "/v1/peer/incoming/{migration}/recover", "Open a new port to resume post-copy after a link failure", for: .peers,
         deadline: .seconds(10))
     public static let discardIncoming = Endpoint<DiscardRequest, NoContent>(
-        .post, "/v1/peer/incoming/{migration}/discard", "The source keeps the machine: throw the half-received one away",
+        .post, "/v1/peer/incoming/{migration}/discard", "Discard a partially received VM that stays on the source node",
         for: .peers, deadline: .seconds(30))
     public static let fence = Endpoint<FenceOrder, FenceReply>(
-        .post, "/v1/peer/fence", "Take a node's right to write to volumes, for a leader that does not reach them", for: .peers,
+        .post, "/v1/peer/fence", "Revoke a node's write access to volumes that the leader cannot access", for: .peers,
         deadline: .seconds(10))
     public static let openLinkTest = Endpoint<NoContent, LinkTestReady>(
-        .post, "/v1/peer/link-test", "Open a port on the migration address that swallows what comes", for: .peers,
+        .post, "/v1/peer/link-test", "Open a port on the migration address that discards test data", for: .peers,
         deadline: .seconds(5))
 
     // Who belongs to the cluster.
     public static let membership = Endpoint<NoContent, Membership>(
-        .get, "/v1/membership", "What this node is to a cluster", for: .operators, deadline: .seconds(5))
+        .get, "/v1/membership", "Get the cluster membership status of this node", for: .operators, deadline: .seconds(5))
     public static let makeToken = Endpoint<TokenRequest, TokenReply>(
-        .post, "/v1/membership/token", "Make a token with which another node may take this one into a cluster", for: .root,
+        .post, "/v1/membership/token", "Create a join token for adding this node to a cluster", for: .root,
         deadline: .seconds(5))
     public static let createCluster = Endpoint<CreateClusterRequest, ClusterChange>(
-        .post, "/v1/cluster", "Form a cluster of this node and others", for: .operators, role: .administrator, deadline: .seconds(30),
+        .post, "/v1/cluster", "Create a cluster from this node and other nodes", for: .operators, role: .administrator,
+        deadline: .seconds(30),
         maxRequestBytes: 64 << 20)
     public static let addNode = Endpoint<AddNodeRequest, ClusterChange>(
-        .post, "/v1/nodes", "Take a node into the cluster", for: .operators, role: .administrator, deadline: .seconds(30))
+        .post, "/v1/nodes", "Add a node to the cluster", for: .operators, role: .administrator, deadline: .seconds(30))
     public static let evictNode = Endpoint<ForceRequest, ClusterChange>(
         .post, "/v1/nodes/{name}/evict", "Stop a node and remove it from the cluster", for: .operators, role: .administrator,
         deadline: .seconds(30))
     public static let stopNode = Endpoint<ForceRequest, ClusterChange>(
-        .post, "/v1/nodes/{name}/stop", "Stop a member; it stays one", for: .operators, role: .administrator, deadline: .seconds(30))
+        .post, "/v1/nodes/{name}/stop", "Stop a node without removing it from the cluster", for: .operators, role: .administrator,
+        deadline: .seconds(30))
     public static let startNode = Endpoint<NoContent, ClusterChange>(
-        .post, "/v1/nodes/{name}/start", "Start a member that was stopped", for: .operators, role: .administrator, deadline: .seconds(30))
+        .post, "/v1/nodes/{name}/start", "Start a stopped node", for: .operators, role: .administrator, deadline: .seconds(30))
     public static let pauseNode = Endpoint<PauseNodeRequest, ClusterChange>(
-        .post, "/v1/nodes/{name}/pause", "Place nothing new on a node, and move its machines away", for: .operators, role: .administrator,
+        .post, "/v1/nodes/{name}/pause", "Pause a node so that it gets no new VMs, and optionally drain it", for: .operators,
+        role: .administrator,
         deadline: .seconds(30))
     public static let resumeNode = Endpoint<ResumeNodeRequest, ClusterChange>(
-        .post, "/v1/nodes/{name}/resume", "Let a paused node take machines again", for: .operators, role: .administrator,
+        .post, "/v1/nodes/{name}/resume", "Resume a paused node so that it accepts VMs again", for: .operators, role: .administrator,
         deadline: .seconds(30))
     public static let confirmNodeOff = Endpoint<NoContent, ClusterChange>(
-        .post, "/v1/nodes/{name}/confirm-off", "Vouch that a lost node is off, so that its machines start elsewhere", for: .operators,
+        .post, "/v1/nodes/{name}/confirm-off", "Confirm that a failed node is powered off, so that its VMs fail over", for: .operators,
         role: .administrator,
         deadline: .seconds(30))
     /// `apus node fence`.
@@ -190,224 +197,240 @@ public enum Endpoints {
         .post, "/v1/nodes/{name}/fence", "Fence an isolated node, so that its VMs restart on other nodes", for: .operators,
         role: .administrator, deadline: .seconds(30))
     public static let balance = Endpoint<NoContent, [BalanceMove]>(
-        .get, "/v1/cluster/balance", "Moves that would use the nodes more evenly; nothing is moved", for: .operators, deadline: .seconds(10)
+        .get, "/v1/cluster/balance", "List the migrations that would balance the nodes, without starting them", for: .operators,
+        deadline: .seconds(10)
     )
     public static let shutDownCluster = Endpoint<NoContent, ClusterChange>(
-        .post, "/v1/cluster/shutdown", "Shut down every machine, for hosts that all go off", for: .operators, role: .administrator,
+        .post, "/v1/cluster/shutdown", "Shut down all VMs before you power off all hosts", for: .operators, role: .administrator,
         deadline: .seconds(30))
     public static let updateCluster = Endpoint<UpdateClusterRequest, ClusterUpdateStatus>(
-        .post, "/v1/cluster/update", "Give the hosts new packages, one after the other", for: .root, deadline: .seconds(30))
+        .post, "/v1/cluster/update", "Start a rolling update of the hosts", for: .root, deadline: .seconds(30))
     public static let updateStatus = Endpoint<NoContent, ClusterUpdateStatus>(
-        .get, "/v1/cluster/update", "How far the hosts are with new packages", for: .operators, deadline: .seconds(5))
+        .get, "/v1/cluster/update", "Get the progress of the rolling update", for: .operators, deadline: .seconds(5))
     public static let cancelUpdate = Endpoint<NoContent, ClusterUpdateStatus>(
-        .delete, "/v1/cluster/update", "Update no further host", for: .operators, role: .administrator, deadline: .seconds(30))
+        .delete, "/v1/cluster/update", "Cancel the rolling update for the remaining hosts", for: .operators, role: .administrator,
+        deadline: .seconds(30))
     public static let destroyCluster = Endpoint<DestroyClusterRequest, ClusterChange>(
-        .post, "/v1/cluster/destroy", "End the cluster; every node belongs to none afterwards", for: .operators, role: .administrator,
+        .post, "/v1/cluster/destroy", "Destroy the cluster and make all its nodes standalone nodes", for: .operators, role: .administrator,
         deadline: .seconds(30))
     public static let followChange = Endpoint<NoContent, ClusterChange>(
-        .get, "/v1/cluster/changes/{id}/events", "A change of the cluster again and again while it goes on, until it ended",
+        .get, "/v1/cluster/changes/{id}/events", "Stream the status of a cluster operation until it finishes",
         for: .operators, deadline: .seconds(10), replies: .lines)
 
     public static let changeMembership = Endpoint<MemberOrder, NoContent>(
-        .post, "/v1/peer/membership", "Stop, start, or leave the cluster", for: .peers, deadline: .seconds(120),
+        .post, "/v1/peer/membership", "Stop this node, start it, or remove it from the cluster", for: .peers, deadline: .seconds(120),
         isRepeatable: true)
     public static let hostUpdate = Endpoint<NoContent, HostUpdate>(
-        .get, "/v1/peer/host-update", "How far this host is with new packages", for: .peers, deadline: .seconds(30))
+        .get, "/v1/peer/host-update", "Get the progress of the package update on this host", for: .peers, deadline: .seconds(30))
     public static let workOnHost = Endpoint<HostWork, NoContent>(
-        .post, "/v1/peer/host-update", "Look for new packages, install them, or restart this host", for: .peers, deadline: .seconds(30))
+        .post, "/v1/peer/host-update", "Check for package updates, install them, or reboot this host", for: .peers, deadline: .seconds(30))
     public static let corosyncFiles = Endpoint<NoContent, CorosyncFilesReply>(
-        .get, "/v1/peer/corosync", "Corosync's files as this member has them", for: .peers, deadline: .seconds(5))
+        .get, "/v1/peer/corosync", "Get the Corosync files of this node", for: .peers, deadline: .seconds(5))
 
     // The cluster as a whole.
     public static let clusterStatus = Endpoint<NoContent, ClusterStatusReport>(
-        .get, "/v1/cluster", "The cluster as this node sees it: votes, witness, what may fail next", for: .operators, deadline: .seconds(5))
+        .get, "/v1/cluster", "Get the cluster status as this node sees it: votes, witness and failure tolerance", for: .operators,
+        deadline: .seconds(5))
     public static let setQuorum = Endpoint<SetQuorumRequest, ClusterStatusReport>(
-        .post, "/v1/cluster/quorum", "Change how quorum is counted", for: .operators, role: .administrator, deadline: .seconds(30))
+        .post, "/v1/cluster/quorum", "Change the quorum settings", for: .operators, role: .administrator, deadline: .seconds(30))
     public static let setMemory = Endpoint<SetMemoryRequest, ClusterStatusReport>(
-        .post, "/v1/cluster/memory", "Say how much of their memory the hosts may promise to guests", for: .operators, role: .administrator,
+        .post, "/v1/cluster/memory", "Set the memory overcommit limit of the hosts", for: .operators, role: .administrator,
         deadline: .seconds(30))
     public static let setWitness = Endpoint<SetWitnessRequest, ClusterChange>(
-        .post, "/v1/cluster/witness", "Give the cluster another witness, or none", for: .operators, role: .administrator,
+        .post, "/v1/cluster/witness", "Set, replace or remove the witness", for: .operators, role: .administrator,
         deadline: .seconds(30))
     public static let forceQuorum = Endpoint<ForceQuorumRequest, ClusterStatusReport>(
-        .post, "/v1/cluster/quorum/force", "Make this partition go on without a majority; what the others changed is lost", for: .operators,
+        .post, "/v1/cluster/quorum/force", "Force quorum in this partition (changes made in other partitions are lost)", for: .operators,
         role: .administrator,
         deadline: .seconds(60))
     public static let events = Endpoint<NoContent, [ClusterEvent]>(
-        .get, "/v1/cluster/events/{after}", "The history after an event, oldest first; 0 for all that is kept", for: .operators,
+        .get, "/v1/cluster/events/{after}", "List the events after an event ID, oldest first (0 lists all retained events)",
+        for: .operators,
         deadline: .seconds(5))
     public static let followEvents = Endpoint<NoContent, ClusterEvent>(
-        .get, "/v1/cluster/events/{after}/follow", "The history after an event, and then every event as it happens", for: .operators,
+        .get, "/v1/cluster/events/{after}/follow", "Stream the events after an event ID, then each new event", for: .operators,
         deadline: .seconds(10), replies: .lines)
     public static let earlierEvents = Endpoint<NoContent, [ClusterEvent]>(
-        .get, "/v1/cluster/events/before/{event}", "Up to 500 events before one, oldest first, as far as this node has kept them",
+        .get, "/v1/cluster/events/before/{event}", "List up to 500 events before an event ID that this node has retained, oldest first",
         for: .operators, deadline: .seconds(5))
     public static let noteEvent = Endpoint<NoteEventRequest, NoContent>(
-        .post, "/v1/cluster/events", "Write a line into the history", for: .operators, deadline: .seconds(15), maxRequestBytes: 16 << 10)
+        .post, "/v1/cluster/events", "Add a note to the event log", for: .operators, deadline: .seconds(15), maxRequestBytes: 16 << 10)
 
     // When everything else is gone.
     public static let backUpCluster = Endpoint<NoContent, ClusterBackupFile>(
-        .get, "/v1/cluster/backup", "The configuration for a new cluster, with secrets", for: .operators, role: .administrator,
+        .get, "/v1/cluster/backup", "Get a backup of the cluster configuration, including its secrets", for: .operators,
+        role: .administrator,
         deadline: .seconds(60))
     public static let restoreCluster = Endpoint<RestoreClusterRequest, ClusterChange>(
-        .post, "/v1/cluster/restore", "Bring machines, users and settings of a backup into this cluster, as far as it lacks them",
+        .post, "/v1/cluster/restore", "Restore the VMs, users and settings from a backup that are missing in this cluster",
         for: .operators, role: .administrator, deadline: .seconds(60), maxRequestBytes: 64 << 20)
 
     // For whoever keeps a copy of the cluster.
     public static let followCluster = Endpoint<NoContent, ClusterChanges>(
-        .get, "/v1/changes", "The whole cluster, and then what changes in it", for: .operators, deadline: .seconds(10), replies: .lines)
+        .get, "/v1/changes", "Stream the full cluster state, then each change", for: .operators, deadline: .seconds(10), replies: .lines)
     public static let tasks = Endpoint<NoContent, [ClusterTask]>(
-        .get, "/v1/tasks", "Long work that goes on or ended a short while ago, the newest first", for: .operators, deadline: .seconds(10))
+        .get, "/v1/tasks", "List the running and recently finished tasks, newest first", for: .operators, deadline: .seconds(10))
     public static let ownTasks = Endpoint<NoContent, [ClusterTask]>(
-        .get, "/v1/peer/tasks", "Long work that this node has in hand", for: .peers, deadline: .seconds(5))
+        .get, "/v1/peer/tasks", "List the tasks of this node", for: .peers, deadline: .seconds(5))
 
     // Who may sign in.
     public static let users = Endpoint<NoContent, [UserStatus]>(
-        .get, "/v1/users", "Everybody who may sign in", for: .operators, role: .administrator, deadline: .seconds(5))
+        .get, "/v1/users", "List all users", for: .operators, role: .administrator, deadline: .seconds(5))
     public static let setUser = Endpoint<UserRequest, UserStatus>(
-        .post, "/v1/users/{user}", "Make a user, or change one", for: .operators, role: .administrator, deadline: .seconds(30),
+        .post, "/v1/users/{user}", "Create or change a user", for: .operators, role: .administrator, deadline: .seconds(30),
         maxRequestBytes: 16 << 10)
     public static let removeUser = Endpoint<NoContent, NoContent>(
-        .delete, "/v1/users/{user}", "Let a user sign in no more", for: .operators, role: .administrator, deadline: .seconds(30))
+        .delete, "/v1/users/{user}", "Remove a user", for: .operators, role: .administrator, deadline: .seconds(30))
     public static let setSecondFactor = Endpoint<SecondFactorRequest, RecoveryWords>(
-        .post, "/v1/users/{user}/second-factor", "Have a user show a code of an app, too, at each sign-in", for: .operators,
+        .post, "/v1/users/{user}/second-factor", "Enable two-factor authentication (TOTP) for a user", for: .operators,
         role: .administrator, deadline: .seconds(30), maxRequestBytes: 16 << 10)
     public static let removeSecondFactor = Endpoint<NoContent, NoContent>(
-        .delete, "/v1/users/{user}/second-factor", "Take away a second factor that is lost", for: .operators, role: .administrator,
+        .delete, "/v1/users/{user}/second-factor", "Disable two-factor authentication for a user", for: .operators, role: .administrator,
         deadline: .seconds(30))
     public static let makeAccessToken = Endpoint<AccessTokenRequest, AccessTokenReply>(
-        .post, "/v1/users/{user}/tokens", "Make a token with which a program acts for a user", for: .operators, role: .administrator,
+        .post, "/v1/users/{user}/tokens", "Create an API token for a user", for: .operators, role: .administrator,
         deadline: .seconds(30), maxRequestBytes: 16 << 10)
     public static let removeAccessToken = Endpoint<NoContent, NoContent>(
-        .delete, "/v1/users/{user}/tokens/{label}", "Make a token good for nothing", for: .operators, role: .administrator,
+        .delete, "/v1/users/{user}/tokens/{label}", "Revoke an API token", for: .operators, role: .administrator,
         deadline: .seconds(30))
     public static let signOn = Endpoint<NoContent, SignOnReport>(
-        .get, "/v1/cluster/sign-on", "Whose people sign in at the console", for: .operators, role: .administrator, deadline: .seconds(5))
+        .get, "/v1/cluster/sign-on", "Get the single sign-on (SSO) settings", for: .operators, role: .administrator, deadline: .seconds(5))
     public static let setSignOn = Endpoint<SignOnRequest, SignOnReport>(
-        .post, "/v1/cluster/sign-on", "Have people of a provider of OpenID Connect sign in at the console", for: .operators,
+        .post, "/v1/cluster/sign-on", "Configure single sign-on (SSO) with an OpenID Connect provider", for: .operators,
         role: .administrator, deadline: .seconds(30), maxRequestBytes: 64 << 10)
     public static let signInWays = Endpoint<NoContent, SignInWays>(
-        .get, "/v1/session/ways", "How one can sign in besides a password", for: .browsers, deadline: .seconds(5))
+        .get, "/v1/session/ways", "List the sign-in methods that are available besides passwords", for: .browsers, deadline: .seconds(5))
     public static let beginSignOn = Endpoint<NoContent, NoContent>(
-        .get, "/v1/session/provider", "To the provider, to sign in there", for: .browsers, deadline: .seconds(30), replies: .redirection)
+        .get, "/v1/session/provider", "Redirect to the identity provider for single sign-on", for: .browsers, deadline: .seconds(30),
+        replies: .redirection)
     public static let endSignOn = Endpoint<NoContent, NoContent>(
-        .get, "/v1/session/provider/return", "Back from the provider: sets a cookie for this node", for: .browsers, deadline: .seconds(60),
+        .get, "/v1/session/provider/return", "Complete single sign-on and set a session cookie for this node", for: .browsers,
+        deadline: .seconds(60),
         replies: .redirection)
     public static let session = Endpoint<NoContent, ConsoleSession>(
-        .get, "/v1/session", "Who has signed in with this browser", for: .browsers, deadline: .seconds(5))
+        .get, "/v1/session", "Get the session of this browser", for: .browsers, deadline: .seconds(5))
     public static let signIn = Endpoint<SignInRequest, ConsoleSession>(
-        .post, "/v1/session", "Sign in: sets a cookie for this node", for: .browsers, deadline: .seconds(60), maxRequestBytes: 16 << 10)
+        .post, "/v1/session", "Sign in and set a session cookie for this node", for: .browsers, deadline: .seconds(60),
+        maxRequestBytes: 16 << 10)
     public static let signOut = Endpoint<NoContent, NoContent>(
-        .delete, "/v1/session", "Sign out, at every node", for: .browsers, deadline: .seconds(5))
+        .delete, "/v1/session", "Sign out on all nodes", for: .browsers, deadline: .seconds(5))
     public static let sessionPasses = Endpoint<NoContent, [SessionPass]>(
-        .get, "/v1/session/passes", "With which this browser goes on at the other nodes", for: .browsers, deadline: .seconds(5))
+        .get, "/v1/session/passes", "Get passes to continue this session on the other nodes", for: .browsers, deadline: .seconds(5))
     public static let continueSession = Endpoint<ContinueSessionRequest, ConsoleSession>(
-        .post, "/v1/session/continue", "Go on with the session of another node: sets a cookie for this one", for: .browsers,
+        .post, "/v1/session/continue", "Continue a session from another node and set a session cookie for this node", for: .browsers,
         deadline: .seconds(10), maxRequestBytes: 16 << 10)
     public static let changePassword = Endpoint<ChangePasswordRequest, ConsoleSession>(
-        .post, "/v1/session/password", "Change the password of whoever has signed in, and end the sessions that the old one began",
+        .post, "/v1/session/password", "Change your password and end the sessions that used the old password",
         for: .browsers, deadline: .seconds(60), maxRequestBytes: 16 << 10)
     public static let setOwnSecondFactor = Endpoint<OwnSecondFactorRequest, RecoveryWords>(
-        .post, "/v1/session/second-factor", "Give whoever has signed in a second factor, or another one", for: .browsers,
+        .post, "/v1/session/second-factor", "Set up or replace your two-factor authentication", for: .browsers,
         deadline: .seconds(60), maxRequestBytes: 16 << 10)
     public static let doors = Endpoint<NoContent, [ConsoleDoor]>(
-        .get, "/v1/cluster/doors", "Where the consoles of the cluster's nodes are reached", for: .operators, deadline: .seconds(5))
+        .get, "/v1/cluster/doors", "List the web console URLs of all nodes", for: .operators, deadline: .seconds(5))
 
     // For programs that watch the cluster.
     public static let metrics = Endpoint<NoContent, MetricsPage>(
-        .get, "/metrics", "What this node tells Prometheus: text exposition format 0.0.4", for: .operators, deadline: .seconds(10),
+        .get, "/metrics", "Get the Prometheus metrics of this node (text exposition format 0.0.4)", for: .operators, deadline: .seconds(10),
         replies: .text)
 
     public static let loadHistory = Endpoint<NoContent, LoadHistory>(
-        .get, "/v1/load/{subject}/{hours}", "How busy a node or machine was, or how full a volume, up to 1440 hours back", for: .operators,
+        .get, "/v1/load/{subject}/{hours}", "Get the load history of a node or VM, or the usage history of a volume (up to 1440 hours)",
+        for: .operators,
         deadline: .seconds(10))
     public static let ownLoadHistory = Endpoint<NoContent, LoadHistory>(
-        .get, "/v1/peer/load/{id}/{hours}", "The same as this node alone has measured it", for: .peers, deadline: .seconds(5))
+        .get, "/v1/peer/load/{id}/{hours}", "Get the load history that this node measured", for: .peers, deadline: .seconds(5))
     public static let capacity = Endpoint<NoContent, [CapacityWarning]>(
-        .get, "/v1/capacity", "Volumes and memory that are full within a year at their present pace", for: .operators,
+        .get, "/v1/capacity", "List the volumes and memory that will be full within a year at the current growth rate", for: .operators,
         deadline: .seconds(30))
     public static let evidence = Endpoint<NoContent, [HostEvidence]>(
-        .get, "/v1/support", "Logs and settings of all hosts, for whoever helps with a problem", for: .operators, role: .administrator,
+        .get, "/v1/support", "Collect the logs and settings of all hosts for a support bundle", for: .operators, role: .administrator,
         deadline: .seconds(60))
     public static let ownEvidence = Endpoint<NoContent, HostEvidence>(
-        .get, "/v1/peer/support", "Logs and settings of this host", for: .peers, deadline: .seconds(45))
+        .get, "/v1/peer/support", "Collect the logs and settings of this host", for: .peers, deadline: .seconds(45))
     public static let loads = Endpoint<NoContent, [NodeLoad]>(
-        .get, "/v1/load", "How busy the nodes and their machines are", for: .operators, deadline: .seconds(10))
+        .get, "/v1/load", "Get the current load of all nodes and their VMs", for: .operators, deadline: .seconds(10))
 
     // How lost nodes are fenced.
     public static let fencing = Endpoint<NoContent, FencingReport>(
-        .get, "/v1/cluster/fencing", "How lost nodes are fenced: the order of the levels, and each node's fence device", for: .operators,
+        .get, "/v1/cluster/fencing", "Get the order of the fencing levels and the fence device of each node", for: .operators,
         deadline: .seconds(5))
     public static let setFencingOrder = Endpoint<FencingOrderRequest, FencingReport>(
-        .post, "/v1/cluster/fencing", "Say in which order the levels of fencing are tried", for: .operators, role: .administrator,
+        .post, "/v1/cluster/fencing", "Set the order in which the fencing levels are tried", for: .operators, role: .administrator,
         deadline: .seconds(30))
     public static let setFenceDevice = Endpoint<FenceDeviceRequest, FencingReport>(
-        .post, "/v1/nodes/{name}/fencing", "Say what switches a node off when it is lost", for: .operators, role: .administrator,
+        .post, "/v1/nodes/{name}/fencing", "Set or remove the fence device of a node", for: .operators, role: .administrator,
         deadline: .seconds(60))
     public static let testFenceDevice = Endpoint<NoContent, [FenceDeviceAnswer]>(
-        .post, "/v1/nodes/{name}/fencing/test", "Have the other nodes ask a node's fence device; nothing is switched", for: .operators,
+        .post, "/v1/nodes/{name}/fencing/test", "Query the fence device of a node from the other nodes, without changing the power state",
+        for: .operators,
         role: .administrator,
         deadline: .seconds(60))
     public static let fenceAgent = Endpoint<NoContent, FenceAgentFacts>(
-        .get, "/v1/peer/fence-agents/{agent}", "What a fence agent that is installed here knows", for: .peers, deadline: .seconds(35))
+        .get, "/v1/peer/fence-agents/{agent}", "Get the metadata of a fence agent that is installed on this node", for: .peers,
+        deadline: .seconds(35))
     public static let askFenceDevice = Endpoint<NoContent, FenceDeviceAnswer>(
-        .get, "/v1/peer/nodes/{name}/power", "Ask the fence device of another node", for: .peers, deadline: .seconds(40))
+        .get, "/v1/peer/nodes/{name}/power", "Query the fence device of another node", for: .peers, deadline: .seconds(40))
 
     // Who is told of events outside of the cluster.
     public static let receivers = Endpoint<NoContent, [ReceiverStatus]>(
-        .get, "/v1/cluster/receivers", "Receivers of notifications, and how far each has been told", for: .operators,
+        .get, "/v1/cluster/receivers", "List the notification receivers and their delivery status", for: .operators,
         // The URL of a webhook may be all that it takes to call it.
         role: .administrator, deadline: .seconds(5))
     public static let setReceiver = Endpoint<SetReceiverRequest, [ReceiverStatus]>(
-        .post, "/v1/cluster/receivers", "Have a webhook or mailboxes told of events, in place of the receiver of that name",
+        .post, "/v1/cluster/receivers", "Create or replace a webhook or email notification receiver",
         for: .operators, role: .administrator, deadline: .seconds(30), maxRequestBytes: 64 << 10)
     public static let removeReceiver = Endpoint<NoContent, [ReceiverStatus]>(
-        .delete, "/v1/cluster/receivers/{name}", "Tell a receiver nothing any more", for: .operators, role: .administrator,
+        .delete, "/v1/cluster/receivers/{name}", "Remove a notification receiver", for: .operators, role: .administrator,
         deadline: .seconds(30))
     public static let testReceiver = Endpoint<NoContent, [ReceiverAnswer]>(
-        .post, "/v1/cluster/receivers/{name}/test", "Have every node that is up send a test to a receiver now", for: .operators,
+        .post, "/v1/cluster/receivers/{name}/test", "Send a test notification to a receiver from every node that is up", for: .operators,
         role: .administrator, deadline: .seconds(70))
     public static let tryReceiver = Endpoint<NoContent, ReceiverAnswer>(
-        .post, "/v1/peer/receivers/{name}/test", "Send a test to a receiver from this node", for: .peers, deadline: .seconds(60))
+        .post, "/v1/peer/receivers/{name}/test", "Send a test notification to a receiver from this node", for: .peers,
+        deadline: .seconds(60))
 
     // Validation.
     public static let validationOffer = Endpoint<NoContent, ValidationOffer>(
-        .get, "/v1/validations/offer", "What can be validated from here", for: .operators, deadline: .seconds(15))
+        .get, "/v1/validations/offer", "List the nodes and tests that are available for validation from this node", for: .operators,
+        deadline: .seconds(15))
     public static let startValidation = Endpoint<StartValidationRequest, ValidationStatus>(
-        .post, "/v1/validations", "Validate a configuration; replies once it is accepted or refused", for: .operators,
+        .post, "/v1/validations", "Start a validation and respond when it is accepted or rejected", for: .operators,
         deadline: .seconds(15))
     public static let followValidation = Endpoint<NoContent, ValidationStatus>(
-        .get, "/v1/validations/{id}/events", "A validation again and again while it changes, until it ended", for: .operators,
+        .get, "/v1/validations/{id}/events", "Stream the status of a validation until it finishes", for: .operators,
         deadline: .seconds(10), replies: .lines)
     public static let cancelValidation = Endpoint<NoContent, ValidationStatus>(
-        .delete, "/v1/validations/{id}", "End a validation; what it left on the nodes is taken back", for: .operators,
+        .delete, "/v1/validations/{id}", "Cancel a validation and undo its changes on the nodes", for: .operators,
         deadline: .seconds(10))
     public static let validationReport = Endpoint<NoContent, ValidationRun>(
-        .get, "/v1/validations/{id}/report", "What a validation found", for: .operators, deadline: .seconds(10))
+        .get, "/v1/validations/{id}/report", "Get the report of a validation", for: .operators, deadline: .seconds(10))
     public static let keptReports = Endpoint<NoContent, [KeptReport]>(
-        .get, "/v1/validations", "The reports that this node keeps, the newest first", for: .operators, deadline: .seconds(15))
+        .get, "/v1/validations", "List the validation reports stored on this node, newest first", for: .operators, deadline: .seconds(15))
     public static let fetchReports = Endpoint<ReportNotice, NoContent>(
-        .post, "/v1/peer/reports", "Fetch the reports that this node lacks from the member named", for: .peers, deadline: .seconds(30),
+        .post, "/v1/peer/reports", "Fetch missing validation reports from the specified node", for: .peers, deadline: .seconds(30),
         maxRequestBytes: 4 << 10)
     public static let probe = Endpoint<ProbeRequest, ProbeReply>(
-        .post, "/v1/peer/probe", "Look at something or try it on this node, for a validation", for: .peers, deadline: .seconds(60))
+        .post, "/v1/peer/probe", "Run a validation probe on this node", for: .peers, deadline: .seconds(60))
     public static let probeFree = Endpoint<FreeProbeRequest, ProbeReply>(
-        .post, "/v1/join/probe", "The same on a node that belongs to no cluster; does not spend the token", for: .joiners,
+        .post, "/v1/join/probe", "Run a validation probe on a standalone node without using up its join token", for: .joiners,
         deadline: .seconds(60), maxRequestBytes: 64 << 10)
 
     // A node that belongs to no cluster, and whoever knows its token.
     public static let prepareJoin = Endpoint<JoinPreparation, JoinOffer>(
-        .post, "/v1/join/prepare", "Tell who this node is and what it has; spends a token", for: .joiners, deadline: .seconds(15),
+        .post, "/v1/join/prepare", "Use up a join token and get the identity and capabilities of this node", for: .joiners,
+        deadline: .seconds(15),
         maxRequestBytes: 64 << 10)
     public static let deliverMembership = Endpoint<MembershipDelivery, NoContent>(
-        .post, "/v1/join/deliver", "Keep what makes this node a member, without effect", for: .joiners, deadline: .seconds(30),
+        .post, "/v1/join/deliver", "Store the membership data on this node without activating it", for: .joiners, deadline: .seconds(30),
         maxRequestBytes: 64 << 20)
     public static let activateMembership = Endpoint<JoinOrder, NoContent>(
-        .post, "/v1/join/activate", "Make this node a member", for: .joiners, deadline: .seconds(30), maxRequestBytes: 64 << 10)
+        .post, "/v1/join/activate", "Activate the cluster membership of this node", for: .joiners, deadline: .seconds(30),
+        maxRequestBytes: 64 << 10)
     public static let joinState = Endpoint<JoinOrder, JoinState>(
-        .post, "/v1/join/state", "How far the new member is", for: .joiners, deadline: .seconds(5), maxRequestBytes: 64 << 10)
+        .post, "/v1/join/state", "Get the progress of the joining node", for: .joiners, deadline: .seconds(5), maxRequestBytes: 64 << 10)
     public static let abortJoin = Endpoint<JoinOrder, NoContent>(
-        .post, "/v1/join/abort", "Make this node what it was before", for: .joiners, deadline: .seconds(60), maxRequestBytes: 64 << 10)
+        .post, "/v1/join/abort", "Cancel the join and return this node to its previous state", for: .joiners, deadline: .seconds(60),
+        maxRequestBytes: 64 << 10)
 
     public static let all: [EndpointDescription] =
         [

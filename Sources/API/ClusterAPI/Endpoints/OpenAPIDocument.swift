@@ -22,11 +22,13 @@ public struct OpenAPIDocument: Hashable, Sendable, Codable, Described {
                 "title": "Apus node service",
                 "version": .text(version),
                 "description": .text(
-                    "Offered on a Unix socket to root, on the cluster network over mutual TLS, and at the port of the console to users who "
-                        + "signed in or bear a token. Any node answers for the whole cluster. Paths under /v1/peer are for nodes among themselves. Dates are ISO 8601 in UTC with milliseconds, "
-                        + "absent values are left out, and in a request null is the same. What a request says beyond the "
-                        + "description is refused at the port of the console, and passed over elsewhere. "
-                        + "Errors are APIError."),
+                    """
+                    The API is available to root on a Unix socket, on the cluster network over mutual TLS, and on the web console \
+                    port to users with a session or an API token. Any node responds for the whole cluster. Paths under /v1/peer are \
+                    for requests between nodes. Dates are ISO 8601 in UTC with milliseconds. Absent values are omitted, and null in \
+                    a request means absent. Unknown request fields are rejected on the web console port and ignored elsewhere. \
+                    Errors use the APIError schema.
+                    """),
                 "license": .object(["name": "Apache-2.0", "identifier": "Apache-2.0"]),
             ]),
             "paths": .object(paths),
@@ -43,25 +45,26 @@ public struct OpenAPIDocument: Hashable, Sendable, Codable, Described {
     public func encode(to encoder: any Encoder) throws { try json.encode(to: encoder) }
 
     private static let token = JSONValue.object([
-        "type": "http", "scheme": "bearer", "description": "What `apus user token` prints, for the port of the console",
+        "type": "http", "scheme": "bearer", "description": "API token from `apus user token`, for use on the web console port.",
     ])
 
     private static let preference = JSONValue.object([
         "name": "Prefer", "in": "header", "schema": .object(["type": "string"]),
-        "description": "respond-async: what takes longer than a moment is not waited for, and goes on as a task of /v1/tasks (RFC 7240)",
+        "description": "With respond-async (RFC 7240), a long operation returns a task and continues in the background. See /v1/tasks.",
     ])
 
     private static func operation(_ endpoint: EndpointDescription) -> JSONValue {
         var responses: [String: JSONValue] = [
             status(of: endpoint.replyForm): success(endpoint),
             "default": .object([
-                "description": "It was not done; the message says why.",
+                "description": "The request failed. The message gives the reason.",
                 "content": content("application/json", .reference(APIError.self)),
             ]),
         ]
         if endpoint.mayBeLeft {
             responses["202"] = .object([
-                "description": "It goes on, as this task.", "content": content("application/json", .reference(ClusterTask.self)),
+                "description": "Accepted. The operation continues as this task.",
+                "content": content("application/json", .reference(ClusterTask.self)),
             ])
         }
         var members: [String: JSONValue] = [
@@ -104,20 +107,24 @@ public struct OpenAPIDocument: Hashable, Sendable, Codable, Described {
 
     private static func success(_ endpoint: EndpointDescription) -> JSONValue {
         switch endpoint.replyForm {
-        case .none: .object(["description": "Done."])
-        case .json: .object(["description": "Done.", "content": content("application/json", .reference(endpoint.reply))])
-        case .text: .object(["description": "Done.", "content": content("text/plain", .reference(endpoint.reply))])
+        case .none: .object(["description": "Success."])
+        case .json: .object(["description": "Success.", "content": content("application/json", .reference(endpoint.reply))])
+        case .text: .object(["description": "Success.", "content": content("text/plain", .reference(endpoint.reply))])
         case .lines:
             .object([
-                "description": "One JSON value a line; the schema is that of a line. An error comes as the last one. Skip empty lines.",
+                "description":
+                    "One JSON value per line. The schema describes one line. An error is sent as the last line. Skip empty lines.",
                 "content": content("application/x-ndjson", .oneOf([.reference(endpoint.reply), .reference(APIError.self)])),
             ])
-        case .redirection: .object(["description": "It goes on there."])
+        case .redirection: .object(["description": "Redirect to the URL in the Location header."])
         case .webSocket:
             .object([
                 "description": .text(
-                    "A WebSocket (RFC 6455) whose binary messages are a stream of bytes. It is closed with 4001 when another node runs the machine "
-                        + "now: connect again at once. With 1000 when the machine was stopped, with 1011 and the reason otherwise.")
+                    """
+                    A WebSocket (RFC 6455) whose binary messages form a byte stream. Close code 4001 means that the VM now runs on \
+                    another node: reconnect immediately. Code 1000 means that the VM was stopped. Other failures use code 1011 and \
+                    include the reason.
+                    """)
             ])
         }
     }

@@ -55,13 +55,15 @@ public struct BinaryContent: Hashable, Sendable, Codable {
 }
 
 extension UploadRequest: Described {
-    public static var notes: [String: Note] { ["changedAt": "with name and size it tells which file it is, so that an upload can go on"] }
+    public static var notes: [String: Note] {
+        ["changedAt": "Modification time of the file. With the name and size, it identifies the file so that you can resume the upload."]
+    }
 }
 extension FileUpload: Described {
     public static var notes: [String: Note] {
         [
-            "path": "for POST /v1/images at the same node, once all of it is there",
-            "receivedByteCount": "what is there, from the beginning of the file",
+            "path": "Path to pass to POST /v1/images on the same node when the upload is complete.",
+            "receivedByteCount": "Number of bytes received, counted from the start of the file.",
         ]
     }
 }

@@ -50,11 +50,14 @@ public struct CapacityWarning: Hashable, Sendable, Codable {
 extension LoadHistory.Figure: Described { public static var schemaName: String? { "LoadFigure" } }
 extension LoadHistory.Curve: Described {
     public static var schemaName: String? { "LoadCurve" }
-    public static var notes: [String: Note] { ["values": "the mean of each step, the newest last; -1 where nothing was measured"] }
+    public static var notes: [String: Note] { ["values": "Average of each interval, newest last. -1 means that there is no measurement."] }
 }
-extension LoadHistory: Described { public static var notes: [String: Note] { ["beginsAt": "of the first value"] } }
+extension LoadHistory: Described { public static var notes: [String: Note] { ["beginsAt": "Time of the first value."] } }
 extension CapacityWarning: Described {
     public static var notes: [String: Note] {
-        ["volume": "its label; absent: the memory that the hosts may promise to machines", "fullAt": "at the pace of the last months"]
+        [
+            "volume": "Volume label. Absent if the warning is about the memory that the hosts can commit to VMs.",
+            "fullAt": "Estimated time when it is full, based on the growth of recent months.",
+        ]
     }
 }

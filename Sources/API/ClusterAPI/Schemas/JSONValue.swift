@@ -18,7 +18,7 @@ public indirect enum JSONValue: Hashable, Sendable, Codable, ExpressibleByString
     public init(from decoder: any Decoder) throws {
         guard decoder.codingPath.count <= Self.maximumDepth else {
             throw DecodingError.dataCorrupted(
-                .init(codingPath: [], debugDescription: "It is nested more than \(Self.maximumDepth) levels deep."))
+                .init(codingPath: [], debugDescription: "The value is nested more than \(Self.maximumDepth) levels deep."))
         }
         let container = try decoder.singleValueContainer()
         // The order matters: JSON has one kind of number, and whole ones should stay whole.

@@ -18,8 +18,8 @@ extension Schema {
         case (.object, let members as [String: Any]), (.oneOf, let members as [String: Any]):
             Self.first(members.sorted { $0.key < $1.key }) { mistake(inMember: $0.key, $0.value, at: place) }
         case (.choice(let words), let word as String) where !words.contains(word):
-            "\(place): \"\(word)\" is unknown; there is \(words.joined(separator: ", "))"
-        case (.text("uuid"?, _), let text as String) where UUID(uuidString: text) == nil: "\(place): \"\(text)\" is no UUID"
+            "\(place): \"\(word)\" is unknown (valid values: \(words.joined(separator: ", ")))"
+        case (.text("uuid"?, _), let text as String) where UUID(uuidString: text) == nil: "\(place): \"\(text)\" is not a valid UUID"
         default: nil
         }
     }
@@ -28,7 +28,7 @@ extension Schema {
         let here = Self.place(name, in: place)
         guard let property = properties.first(where: { $0.name == name }) else {
             let known = Set(properties.map(\.name)).sorted()
-            return "\(here) is unknown; \(known.isEmpty ? "nothing is said here" : "there is \(known.joined(separator: ", "))")"
+            return "\(here) is unknown (valid fields: \(known.isEmpty ? "none" : known.joined(separator: ", ")))"
         }
         return property.schema.mistake(in: value, at: here)
     }

@@ -5,18 +5,19 @@ extension ClusterBackupFile: Described {
     public static var schema: Schema {
         .object([
             .init("format", .choice([ClusterBackupFile.format])), .init("version", .integer(minimum: 1)),
-            .init("apusVersion", .text(), "that made it"), .init("madeAt", .date),
-            .init("configuration", .anyObject, "for POST /v1/cluster/restore; it has secrets"),
-            .init("checksum", .text(pattern: "^[0-9a-f]{16}$"), "over all other members"),
+            .init("apusVersion", .text(), "Version of Apus that created the backup."), .init("madeAt", .date),
+            .init("configuration", .anyObject, "Cluster configuration for POST /v1/cluster/restore. It contains secrets."),
+            .init("checksum", .text(pattern: "^[0-9a-f]{16}$"), "Checksum of all other fields."),
         ])
     }
 }
 extension RestoreClusterRequest: Described {
     public static var notes: [String: Note] {
         [
-            "backup": "the text of the file",
-            "formerNodesAreOff": "you vouch that no node of the former cluster runs, or will with what it has on its disk",
-            "start": "start the machines that ran when the backup was made",
+            "backup": "Contents of the backup file.",
+            "formerNodesAreOff":
+                "Confirms that no node of the previous cluster is running, or will start again with its existing cluster data.",
+            "start": "Start the VMs that were running when the backup was created.",
         ]
     }
 }

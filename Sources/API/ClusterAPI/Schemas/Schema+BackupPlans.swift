@@ -4,83 +4,95 @@ extension BackupPlanName: Described { public static var schema: Schema { .operat
 extension BackupPlan: Described {
     public static var notes: [String: Note] {
         [
-            "repository": "an absolute path that is the same on every node, or an address that starts with rest:, s3: or sftp:",
-            "intervalMinutes": "the time between runs, at least 15 and a divisor of a day; absent for one run a day",
-            "isAppendOnly": "true where the server lets nodes delete nothing, so that they remove no old backups",
-            "isVerified": "false when its backups are not started every week",
-            "machines": "absent for all",
-            "tag": "only machines that have it",
-            "minute": "when it begins every day, in minutes after midnight",
-            "timeZone": "whose clocks count, for instance Europe/Berlin; in requests also empty: the node's",
+            "repository": "An absolute path that is the same on every node, or an address that starts with rest:, s3: or sftp:.",
+            "intervalMinutes": "Minutes between runs: at least 15, and a divisor of a day. Absent for one run a day.",
+            "isAppendOnly": "True if the server does not allow nodes to delete data. The nodes then do not prune old backups.",
+            "isVerified": "If false, the backups are not verified by a weekly test boot.",
+            "machines": "VMs to back up. Absent for all VMs.",
+            "tag": "Back up only the VMs with this tag.",
+            "minute": "Daily start time, in minutes after midnight.",
+            "timeZone": "Time zone of the schedule, for example Europe/Berlin. In a request, an empty value selects the node's time zone.",
         ]
     }
 }
 extension BackupRetention: Described {
-    public static var notes: [String: Note] { ["days": "the newest backup of each of so many days that have one; so the others"] }
+    public static var notes: [String: Note] {
+        ["days": "Keep the newest backup of each of the last N days that have a backup. The other fields work the same way."]
+    }
 }
 extension SetBackupPlanRequest: Described {
     public static var notes: [String: Note] {
         [
-            "key": "the key of the repository, if the cluster does not have it", "login": "for a REST or S3 server",
-            "adopts": "true lets the plan prune backups that other clusters made under its name",
-            "replacesRepository": "true accepts a new or different repository at a known location",
+            "key": "Key of the repository, if the cluster does not have it.", "login": "Credentials for a REST or S3 server.",
+            "adopts": "If true, the plan can prune backups that other clusters created under its name.",
+            "replacesRepository": "If true, accept a new or different repository at a known location.",
         ]
     }
 }
 extension BackupLogin: Described {}
 extension BackupOrigin: Described {
-    public static var notes: [String: Note] { ["id": "restic's"] }
+    public static var notes: [String: Note] { ["id": "ID of the restic snapshot."] }
 }
 extension BackupKey: Described {
-    public static var notes: [String: Note] { ["repositories": "the keys of the repositories that use another key, by location"] }
+    public static var notes: [String: Note] { ["repositories": "Keys of the repositories that use a different key, by location."] }
 }
 extension BackupPlanStatus: Described {
     public static var notes: [String: Note] {
         [
-            "nextAt": "when it begins the next time", "run": "the last one, or the one under way", "machines": "those that it backs up now",
-            "configurationProblem": "why the last run made no backup of the cluster's configuration",
+            "nextAt": "Start time of the next run.", "run": "The run in progress, or the last run.",
+            "machines": "VMs that the plan currently includes.",
+            "configurationProblem": "Why the last run did not back up the cluster configuration.",
         ]
     }
 }
 extension BackupPlanStatus.Run: Described {
     public static var notes: [String: Note] {
         [
-            "doneCount": "machines that it has made a backup of", "leftCount": "machines whose turn comes",
-            "problem": "why old backups were not removed",
+            "doneCount": "Number of VMs that were backed up.", "leftCount": "Number of VMs that remain to be backed up.",
+            "problem": "Why old backups were not pruned.",
         ]
     }
 }
 extension BackupPlanStatus.Machine: Described {
     public static var notes: [String: Note] {
         [
-            "backedUpAt": "when it was as its newest backup has it", "problem": "why the last run made none",
-            "isLate": "the last run made none, or the newest one is overdue",
-            "unfrozen": "why its guest's file systems were not frozen for the newest backup",
-            "verifiedAt": "when a backup of it was last started", "verificationProblem": "why its guest did not answer then",
+            "backedUpAt": "Point in time of the newest backup.", "problem": "Why the last run did not back up the VM.",
+            "isLate": "True if the last run did not back up the VM, or if the newest backup is overdue.",
+            "unfrozen": "Why the guest file systems were not frozen for the newest backup.",
+            "verifiedAt": "Time of the last backup verification.",
+            "verificationProblem": "Why the guest did not respond during the last verification.",
         ]
     }
 }
 extension KeptBackup: Described {
     public static var notes: [String: Note] {
-        ["id": "restic's", "date": "when the machine was as it has it", "machine": "as it was called then"]
+        [
+            "id": "ID of the restic snapshot.", "date": "Point in time of the backup.",
+            "machine": "Name of the VM at the time of the backup.",
+        ]
     }
 }
 extension RestoreBackupRequest: Described {
     public static var notes: [String: Note] {
         [
-            "machine": "as it is called, or was then", "at": "the newest backup that is not younger; absent for the newest",
-            "name": "what it is to be called; absent for the name that it had",
-            "volume": "label of a Cluster Shared Volume; without it the one with the most room",
-            "start": "true starts it at once, with thin disks that fill while it runs; else they are copied first, and it is left stopped",
+            "machine": "Current name of the VM, or its name at the time of the backup.",
+            "at": "Selects the newest backup at or before this time. Absent for the newest backup.",
+            "name": "Name for the restored VM. Absent for its original name.",
+            "volume": "Volume label. Absent for the volume with the most free space.",
+            "start": """
+            If true, start the VM immediately, with thin disks that are filled while it runs. Otherwise, the disks are copied \
+            first and the VM stays stopped.
+            """,
         ]
     }
 }
 extension RestoreFilesRequest: Described {
     public static var notes: [String: Note] {
         [
-            "at": "the newest backup that is not younger; absent for the newest", "paths": "as the guest calls them",
-            "folder": "full path on the node that is asked; empty, or not there yet",
-            "fileSystem": "for instance /dev/sdb1; absent for those that the guest's system mounts",
+            "at": "Selects the newest backup at or before this time. Absent for the newest backup.",
+            "paths": "Paths as they appear in the guest.",
+            "folder": "Absolute path of a directory on the node that handles the request. It must be empty or not exist yet.",
+            "fileSystem": "File system to read, for example /dev/sdb1. Absent for the file systems that the guest mounts.",
         ]
     }
 }
@@ -88,57 +100,65 @@ extension RestoredFiles: Described {}
 extension VerifyBackupRequest: Described {
     public static var notes: [String: Note] {
         [
-            "at": "the newest backup that is not younger; absent for the newest",
-            "port": "of TCP, which has to answer; absent when the guest's agent or a usual port will do",
-            "address": "of the guest, IPv4; absent for the one in its definition, or DHCP", "seconds": "how long its guest is waited for",
+            "at": "Selects the newest backup at or before this time. Absent for the newest backup.",
+            "port": "TCP port that must respond. If absent, a response from the guest agent or a common port is sufficient.",
+            "address": "IPv4 address of the guest. Absent for the address in the VM definition, or DHCP.",
+            "seconds": "How long to wait for the guest to respond.",
         ]
     }
 }
 extension BackupVerification: Described {
     public static var notes: [String: Note] {
         [
-            "seconds": "until its guest answered, or was given up", "answeredBy": "its agent, or a port; absent when there was a problem",
-            "screen": "what its screen showed in the end, as PNG",
+            "seconds": "Time until the guest responded or the verification timed out.",
+            "answeredBy": "Source of the response: the guest agent or a port. Absent if the verification failed.",
+            "screen": "Screenshot at the end of the verification, in PNG format.",
         ]
     }
 }
 extension BackupPlanPreview: Described {
     public static var notes: [String: Note] {
         [
-            "deleted": "the backups that the next run would delete because of the change",
-            "foreignCount": "backups that other clusters made under the plan's name; they are not pruned",
+            "deleted": "The backups that the next run would delete because of the change.",
+            "foreignCount": "Number of backups that other clusters created under the plan's name. They are not pruned.",
         ]
     }
 }
 extension BackupSelection: Described {
     public static var notes: [String: Note] {
         [
-            "at": "selects the newest backup at or before this time", "id": "a backup ID, or at least 8 characters of it",
-            "machineID": "selects the VM if several have had the name",
+            "at": "Selects the newest backup at or before this time.", "id": "A backup ID, or at least 8 characters of it.",
+            "machineID": "Selects the VM if several have had the name.",
         ]
     }
 }
 extension RepositoryStatus: Described {
     public static var notes: [String: Note] {
         [
-            "checkedPart": "the part of the data that the last check read, of 28; absent if it read all data",
-            "findings": "what the last check found; absent if it passed",
+            "checkedPart": "The part of the data, out of 28, that the last check read. Absent if it read all data.",
+            "findings": "Problems that the last check found. Absent if it passed.",
         ]
     }
 }
 extension RepositoryStatus.Damaged: Described {
-    public static var notes: [String: Note] { ["machine": "absent for a backup of the configuration"] }
+    public static var notes: [String: Note] { ["machine": "Absent for a backup of the configuration."] }
 }
 extension RepositoryAccess: Described {}
 extension RepositoryProbe: Described {}
 extension RemoveRepositoryRequest: Described {}
 extension CheckRepositoryRequest: Described {
     public static var notes: [String: Note] {
-        ["readsAllData": "true reads all data instead of the next part", "forget": "IDs of damaged backups to delete before the check"]
+        [
+            "readsAllData": "If true, read all data instead of the next part.",
+            "forget": "IDs of damaged backups to delete before the check.",
+        ]
     }
 }
 extension RecoverClusterRequest: Described {
     public static var notes: [String: Note] {
-        ["cluster": "the name or ID of the lost cluster, if the repository has several", "start": "true starts the VMs that were running"]
+        [
+            "cluster": "The name or ID of the lost cluster, if the repository has several.",
+            "start": "If true, start the VMs that were running.",
+        ]
     }
 }

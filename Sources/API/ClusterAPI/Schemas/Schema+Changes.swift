@@ -5,16 +5,16 @@ extension ClusterTask.Outcome: Described {}
 extension ClusterTask: Described {
     public static var notes: [String: Note] {
         [
-            "id": "of the migration, the validation or the change; of the machine for a creation",
-            "subject": "the machine, node or cluster",
-            "node": "has it in hand",
-            "fraction": "0 to 1",
-            "endedAt": "absent while it goes on",
+            "id": "ID of the migration, validation or cluster operation. For a VM creation, the ID of the VM.",
+            "subject": "Name of the VM, node or cluster.",
+            "node": "Node that runs the task.",
+            "fraction": "Progress, from 0 to 1.",
+            "endedAt": "Absent while the task is in progress.",
         ]
     }
 }
 
 extension ClusterChanges.Gone: Described { public static var schemaName: String? { "GoneFromCluster" } }
-extension ClusterChanges: Described { public static var notes: [String: Note] { ["gone": "what is not there any more"] } }
+extension ClusterChanges: Described { public static var notes: [String: Note] { ["gone": "Objects that no longer exist."] } }
 extension PlanMigrationsRequest: Described {}
-extension DestinationPlan: Described { public static var notes: [String: Note] { ["refusal": "why nothing can be predicted"] } }
+extension DestinationPlan: Described { public static var notes: [String: Note] { ["refusal": "Why no estimate is available."] } }

@@ -9,23 +9,23 @@ extension ClusterChange.Step: Described {}
 extension ClusterChange: Described {
     public static var notes: [String: Note] {
         [
-            "subject": "the name of the cluster or node it is about",
-            "outcome": "absent while it goes on",
-            "message": "what was done, or why not and what to do",
+            "subject": "Name of the affected cluster or node.",
+            "outcome": "Absent while the operation is in progress.",
+            "message": "The result, or why the operation failed and what to do.",
         ]
     }
 }
 
 extension Membership.State: Described {}
-extension Membership: Described { public static var notes: [String: Note] { ["note": "what this means, or what to do"] } }
+extension Membership: Described { public static var notes: [String: Note] { ["note": "Explanation of the state, or what to do."] } }
 
 extension TokenRequest: Described {
-    public static var notes: [String: Note] { ["lifetimeSeconds": .init(.integer(minimum: 60), "at most 86400")] }
+    public static var notes: [String: Note] { ["lifetimeSeconds": .init(.integer(minimum: 60), "At most 86400.")] }
 }
 extension TokenReply: Described {
     public static var notes: [String: Note] {
         [
-            "token": "to be given to the node that shall take this one in; can be used once",
+            "token": "One-time join token. Use it on another node to add this node to a cluster.",
             "port": .init(.integer(minimum: 1)),
         ]
     }
@@ -33,50 +33,54 @@ extension TokenReply: Described {
 extension CreateClusterRequest: Described {
     public static var notes: [String: Note] {
         [
-            "nodes": "empty: the node that is asked, and those of the tokens",
-            "tokens": "one of each node but the one that is asked",
-            "force": "destroy what the witness disk carries",
-            "validation": "goes into the cluster's history",
-            "restore": "what it gets of a former cluster",
+            "nodes": "If empty, the node that handles the request and the nodes of the join tokens.",
+            "tokens": "One join token for each node, except the node that handles the request.",
+            "force": "Destroy existing data on the witness disk.",
+            "validation": "Validation result to record in the event log.",
+            "restore": "Backup of a previous cluster to restore into the new cluster.",
         ]
     }
 }
-extension PriorValidation: Described { public static var notes: [String: Note] { ["run": "absent: the validation was left out"] } }
-extension AddNodeRequest: Described { public static var notes: [String: Note] { ["validation": "goes into the cluster's history"] } }
+extension PriorValidation: Described { public static var notes: [String: Note] { ["run": "Absent if validation was skipped."] } }
+extension AddNodeRequest: Described {
+    public static var notes: [String: Note] { ["validation": "Validation result to record in the event log."] }
+}
 extension ForceRequest: Described {
-    public static var notes: [String: Note] { ["force": "also when the node does not answer or runs machines"] }
+    public static var notes: [String: Note] { ["force": "Continue even if the node does not respond or is running VMs."] }
 }
 extension PauseNodeRequest: Described {
     public static var notes: [String: Note] {
         [
-            "drain": "also move away the machines that it has",
-            "untilUp": "only until it is up the next time; machines that cannot leave are shut down",
+            "drain": "Also migrate all VMs off the node.",
+            "untilUp": "Pause the node only until it next comes up. VMs that cannot migrate are shut down.",
         ]
     }
 }
 extension ResumeNodeRequest: Described {
-    public static var notes: [String: Note] { ["failback": "also bring back the machines that left it when it was drained"] }
+    public static var notes: [String: Note] { ["failback": "Also migrate back the VMs that were drained from the node."] }
 }
 extension BalanceMove: Described {}
 extension DestroyClusterRequest: Described {
     public static var notes: [String: Note] {
         [
-            "name": "must be the cluster's name; may be absent with localOnly",
-            "localOnly": "only make this node a free one",
+            "name": "Must match the cluster name. Optional with localOnly.",
+            "localOnly": "Only make this node a standalone node.",
         ]
     }
 }
 
 extension NodeAddress: Described {}
-extension NodeAddresses: Described { public static var notes: [String: Note] { ["rings": "one or two, on the cluster networks"] } }
-extension JoinPreparation: Described { public static var notes: [String: Note] { ["founder": "who asks"] } }
+extension NodeAddresses: Described {
+    public static var notes: [String: Note] { ["rings": "One or two addresses on the cluster networks."] }
+}
+extension JoinPreparation: Described { public static var notes: [String: Note] { ["founder": "Node that sends the request."] } }
 extension JoinOffer: Described {
     public static var notes: [String: Note] {
         [
-            "session": "authorises the calls that follow",
+            "session": "Authorizes the subsequent requests.",
             "apiPort": .init(.integer(minimum: 1)),
-            "corosyncVersion": "absent when corosync is not installed",
-            "now": "its clock",
+            "corosyncVersion": "Absent if Corosync is not installed.",
+            "now": "Current time on the node.",
         ]
     }
 }
@@ -84,18 +88,20 @@ extension JoinOrder: Described {}
 extension MembershipDelivery: Described {}
 extension MembershipBundle.CertificateFiles: Described { public static var schemaName: String? { "CertificateFiles" } }
 extension MembershipBundle: Described {
-    public static var notes: [String: Note] { ["image": .init(.text(format: "byte"), "the replica to begin with, JSON")] }
+    public static var notes: [String: Note] {
+        ["image": .init(.text(format: "byte"), "Initial copy of the cluster configuration, as JSON.")]
+    }
 }
 extension MemberOrder.Action: Described {}
 extension MemberOrder: Described {
     public static var notes: [String: Note] {
         [
-            "clusterID": "must be the cluster that the node is a member of",
-            "force": "stop the machines that run there",
+            "clusterID": "Must match the cluster that the node is a member of.",
+            "force": "Stop the VMs that are running on the node.",
         ]
     }
 }
-extension CorosyncFilesReply: Described { public static var notes: [String: Note] { ["configuration": "corosync.conf"] } }
+extension CorosyncFilesReply: Described { public static var notes: [String: Note] { ["configuration": "Contents of corosync.conf."] } }
 extension JoinState.Phase: Described { public static var schemaName: String? { "JoinPhase" } }
 extension JoinState: Described {}
 

@@ -5,11 +5,11 @@ extension NodeState: Described {}
 extension WitnessStatus.Condition: Described { public static var schemaName: String? { "WitnessCondition" } }
 
 extension ClusterStatusReport.MemberLine: Described {
-    public static var notes: [String: Note] { ["isPresent": "seen by the node that was asked"] }
+    public static var notes: [String: Note] { ["isPresent": "Whether the responding node sees this node."] }
     public static var schemaName: String? { "ClusterMemberLine" }
 }
 extension ClusterStatusReport.WitnessLine: Described {
-    public static var notes: [String: Note] { ["holder": "as the asked node read last"] }
+    public static var notes: [String: Note] { ["holder": "Node that holds the witness, as last read by the responding node."] }
     public static var schemaName: String? { "ClusterWitnessLine" }
 }
 extension FailoverObstacle: Described {}
@@ -17,55 +17,55 @@ extension FailoverObstacle.Cause: Described {}
 extension NodeShortage: Described {
     public static var notes: [String: Note] {
         [
-            "machines": "at most \(longestList)",
-            "count": .init(.integer(minimum: 1), "how many there are"),
-            "reason": "why no other node can run the first of these VMs; absent if only memory is missing",
+            "machines": "Names of the VMs, at most \(longestList).",
+            "count": .init(.integer(minimum: 1), "Total number of VMs."),
+            "reason": "Why no other node can run the first of these VMs. Absent if the only cause is insufficient memory.",
         ]
     }
 }
 extension ClusterStatusReport: Described {
     public static var notes: [String: Note] {
         [
-            "node": "the one that was asked",
-            "isOpen": "whether its partition may run machines and change things",
-            "leader": "the node that gives changes their order",
-            "secondsUntilStop": "how long VMs stay paused without quorum before they are stopped, unless stopsPausedVMs is false",
-            "isIsolated": "whether the node that was asked has no quorum and keeps its VMs running",
-            "isolationLimitSeconds": "how long a node may stay isolated before it is fenced; absent for no limit",
-            "tokenMilliseconds": "Corosync's token timeout for two nodes",
-            "usesMigrationNetwork": "whether the cluster may fall back to the migration network",
-            "tolerance": "what may fail next",
-            "shortages": "machines that would stay down if a node were lost",
-            "memoryPercent": "how much of its memory each host may promise to guests",
-            "index": "the last change that this node knows",
+            "node": "The responding node.",
+            "isOpen": "Whether the node's partition has quorum, and so can run VMs and change the configuration.",
+            "leader": "Node that determines the order of configuration changes.",
+            "secondsUntilStop": "How long VMs stay paused without quorum before they are stopped, unless stopsPausedVMs is false.",
+            "isIsolated": "Whether the responding node has no quorum and keeps its VMs running.",
+            "isolationLimitSeconds": "How long a node can stay isolated before it is fenced. Absent for no limit.",
+            "tokenMilliseconds": "Corosync's token timeout for two nodes.",
+            "usesMigrationNetwork": "Whether the cluster can fall back to the migration network.",
+            "tolerance": "Further failures that the cluster can tolerate.",
+            "shortages": "VMs that could not restart if a node failed.",
+            "memoryPercent": "Memory overcommit limit: the percentage of its memory that each host can commit to VMs.",
+            "index": "Index of the last configuration log entry that this node knows.",
         ]
     }
 }
 extension SetQuorumRequest: Described {
     public static var notes: [String: Note] {
         [
-            "secondsUntilStop": "at most 86400",
-            "stopsPausedVMs": "false removes the limit of secondsUntilStop",
-            "isolationLimitSeconds": "0 to 604800; with 0, a node without quorum pauses its VMs at once",
-            "hasIsolationLimit": "false removes the isolation limit",
-            "tokenMilliseconds": "1000 to 5000",
-            "isWitnessInMaintenance": "out of the count, for work on the array",
+            "secondsUntilStop": "At most 86400.",
+            "stopsPausedVMs": "If false, remove the limit set by secondsUntilStop.",
+            "isolationLimitSeconds": "0 to 604800. With 0, a node without quorum pauses its VMs immediately.",
+            "hasIsolationLimit": "If false, remove the isolation limit.",
+            "tokenMilliseconds": "1000 to 5000.",
+            "isWitnessInMaintenance": "Exclude the witness vote, for maintenance of the storage array.",
         ]
     }
 }
 extension SetMemoryRequest: Described {
     public static var notes: [String: Note] {
-        ["percent": "of each host's memory, \(MemoryPromise.allowed.lowerBound) to \(MemoryPromise.allowed.upperBound)"]
+        ["percent": "Percentage of each host's memory, \(MemoryPromise.allowed.lowerBound) to \(MemoryPromise.allowed.upperBound)."]
     }
 }
 extension SetWitnessRequest: Described {
-    public static var notes: [String: Note] { ["force": "destroy what the disk or folder carries"] }
+    public static var notes: [String: Note] { ["force": "Destroy existing data on the disk or in the directory."] }
 }
 extension NoteEventRequest: Described {
     public static var notes: [String: Note] {
         [
-            "sentence": "one line, at most \(maximumByteCount) bytes",
-            "severity": "information unless told otherwise",
+            "sentence": "One line of text, at most \(maximumByteCount) bytes.",
+            "severity": "The default is information.",
         ]
     }
 }
@@ -77,8 +77,8 @@ extension ClusterEvent: Described {
     public static var notes: [String: Note] {
         [
             "id": .init(.integer(minimum: 1)),
-            "time": .init(.integer(minimum: nil), "milliseconds since 1970, by the clock of the node that told it"),
-            "user": "who asked for it",
+            "time": .init(.integer(minimum: nil), "Milliseconds since 1970, by the clock of the node that reported the event."),
+            "user": "User who requested the operation.",
         ]
     }
 }

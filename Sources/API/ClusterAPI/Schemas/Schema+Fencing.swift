@@ -4,34 +4,38 @@ extension FencingLevel: Described {}
 extension FencingReport.Node: Described {
     public static var notes: [String: Note] {
         [
-            "agent": "absent when nothing can switch it off",
-            "hasPassword": "the password itself is never told",
-            "watchdogSeconds": .init(.integer(minimum: 1), "its own watchdog resets it after so long without quorum"),
+            "agent": "Absent if the node has no fence device.",
+            "hasPassword": "Whether a password is set. The password is never returned.",
+            "watchdogSeconds": .init(.integer(minimum: 1), "Seconds without quorum after which the node's watchdog resets it."),
         ]
     }
     public static var schemaName: String? { "FencingNode" }
 }
-extension FencingReport: Described { public static var notes: [String: Note] { ["order": "every level, the first that is tried first"] } }
+extension FencingReport: Described {
+    public static var notes: [String: Note] { ["order": "All fencing levels, in the order in which they are tried."] }
+}
 extension FencingOrderRequest: Described {
-    public static var notes: [String: Note] { ["order": "those that are not named follow in their usual order"] }
+    public static var notes: [String: Note] {
+        ["order": "Fencing levels to try first. The remaining levels follow in their default order."]
+    }
 }
 extension FenceDevice: Described {
     public static var notes: [String: Note] {
         [
             "agent": .init(.text(pattern: "^fence_[a-z0-9_]+$")),
-            "options": "by the names in the agent's metadata",
+            "options": "Options, with the names from the fence agent's metadata.",
         ]
     }
 }
 extension FenceDeviceRequest: Described {
-    public static var notes: [String: Note] { ["device": "in place of the one before; absent: none any more"] }
+    public static var notes: [String: Note] { ["device": "Replaces the current fence device. Absent to remove it."] }
 }
 extension FenceAgentFacts: Described {}
 extension FenceDeviceAnswer: Described {
     public static var notes: [String: Note] {
         [
-            "node": "the one that asked",
-            "isOn": "whether the node behind the device has power",
+            "node": "Node that queried the fence device.",
+            "isOn": "Whether the node that the device controls is powered on.",
         ]
     }
 }

@@ -1,28 +1,33 @@
 import ClusterModel
 
 extension ChangeMachineRequest: Described {
-    public static var notes: [String: Note] { ["basis": "what it was when it was looked at: nothing is changed if that is old"] }
+    public static var notes: [String: Note] {
+        ["basis": "The definition that your change is based on. If the VM has changed since then, the request changes nothing."]
+    }
 }
 
 extension MoveDisksRequest: Described {
     public static var notes: [String: Note] {
         [
-            "volume": "label of the Cluster Shared Volume that they go to",
-            "disks": "by their names; absent for all",
-            "isCompacted": "thin disks get only the room that they need now, on the same volume, too; while the machine is off",
+            "volume": "Label of the destination volume.",
+            "disks": "Names of the disks to move. Absent for all disks.",
+            "isCompacted":
+                "Compact thin disks to the space that they currently need. Also works within the same volume. The VM must be stopped.",
         ]
     }
 }
 
 extension BackupRequest: Described {
-    public static var notes: [String: Note] { ["folder": "full path on the node that owns the machine; made if it is not there"] }
+    public static var notes: [String: Note] {
+        ["folder": "Absolute path of a directory on the owner node. It is created if it does not exist."]
+    }
 }
 
 extension MachineBackup: Described {
     public static var notes: [String: Note] {
         [
-            "definition": "path of a definition file",
-            "images": "path of a raw image of each disk, by its name",
+            "definition": "Path of the VM definition file.",
+            "images": "Path of the raw image of each disk, by disk name.",
         ]
     }
 }
@@ -30,22 +35,25 @@ extension MachineBackup: Described {
 extension SnapshotRequest: Described {}
 
 extension MachineSnapshot: Described {
-    public static var notes: [String: Note] { ["disks": "the disks that it has, by their names, also those that were taken out since"] }
+    public static var notes: [String: Note] { ["disks": "Names of the disks in the snapshot, including disks that were detached later."] }
 }
 
-extension DeletedMachineStatus: Described { public static var notes: [String: Note] { ["byteCount": "of all its disks"] } }
+extension DeletedMachineStatus: Described { public static var notes: [String: Note] { ["byteCount": "Total size of the VM's disks."] } }
 
 extension RestoreMachineRequest: Described {
     public static var notes: [String: Note] {
-        ["name": "absent: the VM's former name. Under a different name, network adapters whose MAC address is in use get a new one"]
+        [
+            "name":
+                "Absent for the VM's previous name. Under a different name, network adapters whose MAC address is in use get a new address."
+        ]
     }
 }
 
 extension AddImageRequest: Described {
     public static var notes: [String: Note] {
         [
-            "path": "of a disk image on the node that is asked; or http(s)://..., which the node loads",
-            "volume": "label of a Cluster Shared Volume; without it the one with the most room",
+            "path": "Path of a disk image on the node that handles the request, or an http(s):// URL that the node downloads.",
+            "volume": "Volume label. Absent for the volume with the most free space.",
         ]
     }
 }
@@ -53,10 +61,10 @@ extension AddImageRequest: Described {
 extension ImageStatus: Described {
     public static var notes: [String: Note] {
         [
-            "byteCount": "of the disk that the image holds",
-            "digest": "SHA-256 of these bytes, in hexadecimal digits; absent while it is not whole",
-            "usedBy": "machines that have it in a drive",
-            "note": "how far it is, while it is not whole",
+            "byteCount": "Size of the disk in the image.",
+            "digest": "SHA-256 of the disk contents, in hexadecimal. Absent while the image is incomplete.",
+            "usedBy": "VMs that have the image in a CD-ROM drive.",
+            "note": "Progress, while the image is incomplete.",
         ]
     }
 }
@@ -64,8 +72,8 @@ extension ImageStatus: Described {
 extension LibraryImage: Described {
     public static var notes: [String: Note] {
         [
-            "addedAt": .init(.integer(minimum: nil), "milliseconds since 1970"),
-            "maker": "the node that makes it",
+            "addedAt": .init(.integer(minimum: nil), "Milliseconds since 1970."),
+            "maker": "Node that is creating the image.",
         ]
     }
 }
@@ -73,7 +81,8 @@ extension LibraryImage: Described {
 extension RoomOrder: Described {
     public static var schema: Schema {
         .oneOf([
-            .enumCase("extend", [Schema.property("machine", VMName.self), .init("disks", .map(.unsigned), "bytes, by name")]),
+            .enumCase(
+                "extend", [Schema.property("machine", VMName.self), .init("disks", .map(.unsigned), "Size in bytes, by disk name.")]),
             .enumCase("move", [Schema.property("machine", VMName.self), .init("disks", .list(.text())), .init("volume", .text())]),
             .enumCase("tidy", [Schema.property("machine", VMName.self)]),
             .enumCase(

@@ -21,22 +21,25 @@ extension MachineTag: Described { public static var schema: Schema { .operatorNa
 extension VMDefinition: Described {
     public static var notes: [String: Note] {
         [
-            "id": "SMBIOS system UUID of the machine",
+            "id": "SMBIOS system UUID of the VM.",
             "memoryMiB": .init(.integer(minimum: 1)),
             "vcpus": .init(.integer(minimum: 1)),
-            "cpuModel": "a QEMU CPU model, for instance EPYC-Rome; in requests also best: the best that all nodes have",
-            "cpuFeatures": "added to the model, as QEMU calls them",
-            "machineType": "a versioned QEMU machine type, for instance pc-q35-7.2",
-            "disks": "in boot order",
-            "cdroms": "CD-ROM drives; absent for none",
-            "boot": "where firmware looks for a system, the best first: names of disks, and cdrom; what is not named follows",
-            "cloudInit": "what a cloud image is told at its first start",
-            "clock": "what its hardware clock has at the start; absent: what the system expects",
-            "description": "what it is there for, in words",
-            "tags": "by which machines are found; upper-case letters mean the same as lower-case ones",
-            "guest": "the system that it is made for, where that wants devices of its own",
-            "secureBootKeys": "what its firmware trusts beside Microsoft's keys of 2011; new machines get it by themselves, and keep it",
-            "freezesForBackup": "whether the guest agent freezes the guest's file systems for a backup; absent means true",
+            "cpuModel": "QEMU CPU model, for example EPYC-Rome. In a request, best selects the best model that all nodes support.",
+            "cpuFeatures": "CPU features to add to the model, by their QEMU names.",
+            "machineType": "Versioned QEMU machine type, for example pc-q35-7.2.",
+            "disks": "Disks, in boot order.",
+            "cdroms": "CD-ROM drives. Absent for none.",
+            "boot": "Boot order: disk names and cdrom. Devices that are not listed follow.",
+            "cloudInit": "Settings that cloud-init applies at the first boot of a cloud image.",
+            "clock": "Time base of the hardware clock at startup. Absent for the default of the guest operating system.",
+            "description": "Free-text description of the VM.",
+            "tags": "Tags for finding VMs. Tags are not case-sensitive.",
+            "guest": "Guest operating system, if it needs specific virtual devices.",
+            "secureBootKeys": """
+            Secure Boot keys that the firmware trusts in addition to Microsoft's 2011 keys. New VMs get this setting \
+            automatically and keep it.
+            """,
+            "freezesForBackup": "Whether the guest agent freezes the guest file systems for a backup. Absent means true.",
         ]
     }
 }
@@ -44,11 +47,11 @@ extension VMDefinition: Described {
 extension CloudInit: Described {
     public static var notes: [String: Note] {
         [
-            "user": "account for keys and password; absent for the image's default user",
-            "passwordHash": "in the form of crypt(5)",
-            "sshKeys": "public keys, as in authorized_keys",
-            "userData": "handed to cloud-init as it is",
-            "network": "network configuration of cloud-init, in YAML",
+            "user": "Account for the SSH keys and the password. Absent for the image's default user.",
+            "passwordHash": "Password hash in crypt(5) format.",
+            "sshKeys": "Public SSH keys in authorized_keys format.",
+            "userData": "User data that is passed to cloud-init unchanged.",
+            "network": "Network configuration for cloud-init, in YAML.",
         ]
     }
 }
@@ -70,9 +73,9 @@ extension CrashPolicy: Described {}
 extension VMDisk: Described {
     public static var notes: [String: Note] {
         [
-            "byteCount": "a multiple of 1 MiB; of a new disk with an image 0 for the image's size",
-            "port": "which place for such devices it has, where that is not its position in the list",
-            "isThin": "true: it takes room on its volume only as its guest writes; it stays so",
+            "byteCount": "A multiple of 1 MiB. For a new disk with a source image, 0 selects the size of the image.",
+            "port": "Device slot of the disk, if it differs from the position in the list.",
+            "isThin": "If true, the disk is thin-provisioned: it uses volume space only as the guest writes. You cannot change this later.",
         ]
     }
 }
@@ -80,33 +83,35 @@ extension VMDisk: Described {
 extension VMInterface: Described {
     public static var notes: [String: Note] {
         [
-            "port": "which place for such devices it has, where that is not its position in the list",
-            "bridge": "of the node; empty with a network", "network": "of the cluster",
-            "vlans": "what its guest gets beside that network, with tags: 20, 30-39",
-            "queues": .init(.integer(minimum: 1), "number of queue pairs (multiqueue); absent for one"),
-            "hasMACFilter": "true: what its guest sends from other MAC addresses than the machine's is dropped",
-            "addresses": "the only IP addresses and networks that its guest may send from; absent for any",
+            "port": "Device slot of the network adapter, if it differs from the position in the list.",
+            "bridge": "Bridge on the node. Empty if network is set.", "network": "Name of a VM network of the cluster.",
+            "vlans": "Tagged VLANs that the guest receives in addition to the network, for example 20, 30-39.",
+            "queues": .init(.integer(minimum: 1), "Number of queue pairs (multiqueue). Absent for one."),
+            "hasMACFilter": "If true, frames that the guest sends from a MAC address other than its own are dropped.",
+            "addresses": "IP addresses and networks that the guest is allowed to send from. Absent for any.",
         ]
     }
 }
 
 extension IPNetwork: Described { public static var schema: Schema { .text() } }
 
-extension CDROMDrive: Described { public static var notes: [String: Note] { ["image": "what is in it; absent while it is empty"] } }
+extension CDROMDrive: Described {
+    public static var notes: [String: Note] { ["image": "Image in the drive. Absent if the drive is empty."] }
+}
 
 extension MACAddress: Described { public static var schema: Schema { .text(pattern: "^[0-9a-f][02468ace](:[0-9a-f]{2}){5}$") } }
 
 extension VirtualMachine: Described {
     public static var notes: [String: Note] {
         [
-            "extents": "where each disk begins, by the disk's name; of most it is all",
-            "moreExtents": "where disks go on that have grown",
-            "detached": "disks that were taken out, with what is on them",
-            "isIncomplete": "true while it is being made or deleted, else absent",
-            "reverting": "the snapshot that its disks are being made",
-            "partialSnapshot": "a snapshot that is being taken or deleted, and counts for nothing",
-            "origin": "the backup that has what its disks do not have yet",
-            "moves": "disks that are being moved to another volume, by their names",
+            "extents": "First extent of each disk, by disk name. Most disks have only one extent.",
+            "moreExtents": "Additional extents of disks that have grown.",
+            "detached": "Detached disks, which keep their data.",
+            "isIncomplete": "True while the VM is being created or deleted. Otherwise absent.",
+            "reverting": "Snapshot that the disks are being reverted to.",
+            "partialSnapshot": "Snapshot that is being created or deleted and cannot be used.",
+            "origin": "Backup that supplies the data that has not been restored to the disks yet.",
+            "moves": "Disks that are being moved to another volume, by disk name.",
         ]
     }
 }
@@ -114,8 +119,8 @@ extension VirtualMachine: Described {
 extension DiskMove: Described {
     public static var notes: [String: Note] {
         [
-            "extents": "where it goes, or came from",
-            "isDone": "all of it is on the new volume",
+            "extents": "Destination extents, or the source extents when the copy is complete.",
+            "isDone": "Whether all data is on the new volume.",
         ]
     }
 }
@@ -125,13 +130,13 @@ extension VMRunState: Described {}
 extension VMStatus: Described {
     public static var notes: [String: Note] {
         [
-            "owner": "the node that may run it",
-            "epoch": "counts changes of ownership",
+            "owner": "Node that is allowed to run the VM.",
+            "epoch": "Counter of ownership changes.",
             "processID": .init(.integer(minimum: 1)),
-            "note": "why the state is what it is",
-            "policy": "absent where it is as by default",
-            "planned": "what it becomes when it is started the next time",
-            "backedUpAt": "when it was as its newest backup by a plan has it",
+            "note": "Reason for the current state.",
+            "policy": "High availability policy. Absent for the default policy.",
+            "planned": "Definition that takes effect at the next start.",
+            "backedUpAt": "Point in time of the newest backup that a backup plan created.",
         ]
     }
 }
@@ -141,18 +146,18 @@ extension MachinePolicy.Priority: Described { public static var schemaName: Stri
 extension MachinePolicy: Described {
     public static var notes: [String: Note] {
         [
-            "startsByItself": "started elsewhere when its node is lost",
-            "possibleOwners": "the only nodes it may be placed on; empty for all",
-            "preferredOwners": "the best first",
-            "apart": "machines with the same word run on different nodes",
-            "together": "machines with the same word run on one node",
+            "startsByItself": "Whether the VM restarts on another node when its node fails.",
+            "possibleOwners": "The only nodes that can run the VM. Empty for all nodes.",
+            "preferredOwners": "Preferred owner nodes, most preferred first.",
+            "apart": "Anti-affinity group: VMs with the same value run on different nodes.",
+            "together": "Affinity group: VMs with the same value run on the same node.",
             "failureLimit": .init(
                 .object([.init("count", .integer(minimum: 1)), .init("hours", .integer(minimum: 1))]),
-                "after so many failovers it is left for an administrator"),
+                "After this many failovers within this many hours, the VM stays stopped until an administrator acts."),
             "failback": .init(
                 .object([.init("from", .integer(minimum: 0)), .init("to", .integer(minimum: 0))]),
-                "hours of the day in which it goes back to the node it prefers; absent for never"),
-            "departure": "how it leaves a node that is drained; absent for live",
+                "Hours of the day during which the VM fails back to its preferred owner. Absent for no failback."),
+            "departure": "How the VM leaves a node that is drained. Absent for live migration.",
         ]
     }
 }
@@ -160,8 +165,8 @@ extension MachinePolicy: Described {
 extension OriginalDisk: Described {
     public static var notes: [String: Note] {
         [
-            "byteCount": "an image that holds less is refused",
-            "checksum": .init(.text(pattern: "^(sha1|sha256|sha384|sha512):[0-9a-f]+$"), "of the file that the image lies in"),
+            "byteCount": "Expected disk size. A smaller image is rejected.",
+            "checksum": .init(.text(pattern: "^(sha1|sha256|sha384|sha512):[0-9a-f]+$"), "Checksum of the file that contains the image."),
         ]
     }
 }
@@ -169,16 +174,16 @@ extension OriginalDisk: Described {
 extension CreateMachineRequest: Described {
     public static var notes: [String: Note] {
         [
-            "volume": "label of a Cluster Shared Volume; without it the one with the most room",
+            "volume": "Volume label. Absent for the volume with the most free space.",
             "image":
-                "what the first disk begins with: path of a disk image on the node that is asked, or the name of one that the cluster keeps",
-            "images": "the same for any disk, by its name",
-            "originals": "what is known of the disks that images were made of, by the disk's name: others are refused",
-            "copyOf": "its disks begin as those of this machine, which is stopped",
+                "Source image of the first disk: a path on the node that handles the request, or the name of an image in the library.",
+            "images": "Source image of any disk, by disk name. The values are the same as for image.",
+            "originals": "Expected size and checksum of the source images, by disk name. Images that do not match are rejected.",
+            "copyOf": "Stopped VM whose disks are cloned.",
         ]
     }
 }
 
 extension StopMachineRequest: Described {
-    public static var notes: [String: Note] { ["force": "end it at once instead of asking the guest to shut down"] }
+    public static var notes: [String: Note] { ["force": "Power off the VM immediately instead of shutting down the guest."] }
 }

@@ -3,17 +3,18 @@ import ClusterModel
 extension UpdateClusterRequest: Described {
     public static var notes: [String: Note] {
         [
-            "packages": "a folder on every host; absent: what the hosts' own sources have",
-            "release": "the codename of Debian's next release, as trixie; absent: the hosts keep theirs", "nodes": "absent: all",
+            "packages": "Directory that contains the packages on every host. Absent for the hosts' own package sources.",
+            "release": "Codename of the next Debian release, for example trixie. If absent, the hosts stay on their current release.",
+            "nodes": "Nodes to update. Absent for all nodes.",
         ]
     }
 }
 extension ClusterUpdateStatus: Described {
     public static var notes: [String: Note] {
         [
-            "nodes": "still to be done; the first is in hand, while it goes on",
-            "problem": "why it ended before all were done",
-            "lastEvent": "the newest event; what follows tells how it goes",
+            "nodes": "Remaining nodes. While the update is in progress, the first one is being updated.",
+            "problem": "Why the update stopped before all nodes were updated.",
+            "lastEvent": "ID of the newest event. Later events report the progress.",
         ]
     }
 }
@@ -21,19 +22,22 @@ extension HostUpdate.Phase: Described {}
 extension HostUpdate: Described {
     public static var notes: [String: Note] {
         [
-            "outlook": "of the way to the next release of Debian, while that is due",
-            "failedServices": "since the packages came",
+            "outlook": "Result of the pre-check for the upgrade to the next Debian release, while the upgrade is pending.",
+            "failedServices": "Services that have failed since the packages were installed.",
         ]
     }
 }
 extension UpgradeOutlook: Described {
     public static var notes: [String: Note] {
         [
-            "lost": "packages that would be removed although somebody installed them", "foreign": "packages that are not Debian's",
-            "changed": "configuration files that stay as they are",
+            "lost": "Packages that the upgrade would remove although they were installed manually or Apus needs them.",
+            "foreign": "Packages that do not come from Debian.",
+            "changed": "Modified configuration files that are kept.",
         ]
     }
 }
 extension UpgradeRoom: Described {}
 extension HostWork.Action: Described {}
-extension HostWork: Described { public static var notes: [String: Note] { ["packages": "a folder on the host"] } }
+extension HostWork: Described {
+    public static var notes: [String: Note] { ["packages": "Directory on the host that contains the packages."] }
+}

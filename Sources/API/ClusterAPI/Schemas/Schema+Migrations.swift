@@ -7,12 +7,12 @@ extension MigrationOutcome: Described {}
 extension MigrationOrder: Described {
     public static var notes: [String: Note] {
         [
-            "source": "the node that it is to leave; refused once it has",
-            "maxBlackoutMilliseconds": .init(.integer(minimum: 1), "the longest pause of the guest that is accepted"),
-            "bandwidthBitsPerSecond": .init(.integer(minimum: 1), "cap for the memory stream"),
-            "compression": "send only what has changed in a page; absent lets the guest's dirty rate decide",
-            "autoConverge": "slow the guest's vCPUs down so that copying catches up",
-            "postCopy": "run on the destination before all memory is there",
+            "source": "Expected source node. The request is rejected if the VM has already left this node.",
+            "maxBlackoutMilliseconds": .init(.integer(minimum: 1), "Maximum acceptable downtime (blackout) of the guest."),
+            "bandwidthBitsPerSecond": .init(.integer(minimum: 1), "Bandwidth limit for the memory stream."),
+            "compression": "Send only the changed parts of each page. If absent, the guest's dirty rate decides.",
+            "autoConverge": "Throttle the vCPUs so that the memory copy converges.",
+            "postCopy": "Run the VM on the destination before all memory is transferred.",
         ]
     }
 }
@@ -20,8 +20,8 @@ extension MigrationOrder: Described {
 extension MigrationProgress: Described {
     public static var notes: [String: Note] {
         [
-            "pass": "passes over memory so far, the current one included",
-            "note": "what was just decided, and why",
+            "pass": "Number of passes over memory so far, including the current pass.",
+            "note": "The latest decision and its reason.",
         ]
     }
 }
@@ -29,16 +29,16 @@ extension MigrationProgress: Described {
 extension MigrationRecord: Described {
     public static var notes: [String: Note] {
         [
-            "owner": "the node that may run the machine now",
-            "totalMilliseconds": "from the order to the end",
-            "blackoutMilliseconds": "from the guest's stop to its resumption",
-            "visibleGapMilliseconds": "longest silence a network peer saw",
+            "owner": "Node that is now allowed to run the VM.",
+            "totalMilliseconds": "Time from the request to the end of the migration.",
+            "blackoutMilliseconds": "Downtime (blackout): the time from pausing the guest to resuming it.",
+            "visibleGapMilliseconds": "Longest interruption that a network peer observed.",
         ]
     }
 }
 
 extension MigrationPlan: Described {
-    public static var notes: [String: Note] { ["refusals": "what stands in the way; empty when the migration may start"] }
+    public static var notes: [String: Note] { ["refusals": "Problems that prevent the migration. Empty if the migration can start."] }
 }
 
-extension MigrationStatus: Described { public static var notes: [String: Note] { ["record": "set once it ended"] } }
+extension MigrationStatus: Described { public static var notes: [String: Note] { ["record": "Set when the migration has finished."] } }

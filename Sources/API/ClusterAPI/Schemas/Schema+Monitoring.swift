@@ -3,9 +3,9 @@ import ClusterModel
 extension NodeLoad: Described {
     public static var notes: [String: Note] {
         [
-            "cpu": "0 to 1: the part of its processors that is in use",
-            "history": "processor load, one a minute, the last 60, the newest last",
-            "machines": "those that run there, sorted by name",
+            "cpu": "CPU utilization of the node, from 0 to 1.",
+            "history": "CPU utilization for each of the last 60 minutes, newest last.",
+            "machines": "VMs that are running on the node, sorted by name.",
         ]
     }
 }
@@ -13,9 +13,9 @@ extension NodeLoad: Described {
 extension MachineLoad: Described {
     public static var notes: [String: Note] {
         [
-            "cpu": "0 to 1: the part of its vCPUs that is in use",
-            "readBytesPerSecond": "from its disks; 0 with a fixed list of nodes, as the next one",
-            "receivedBytesPerSecond": "by the guest",
+            "cpu": "Utilization of the vCPUs, from 0 to 1.",
+            "readBytesPerSecond": "Disk read rate. With a fixed list of nodes, this value and writeBytesPerSecond are 0.",
+            "receivedBytesPerSecond": "Network traffic that the guest receives.",
         ]
     }
 }

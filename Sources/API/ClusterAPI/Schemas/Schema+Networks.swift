@@ -5,30 +5,36 @@ extension VLANRange: Described { public static var schema: Schema { .text() } }
 extension ClusterNetwork: Described {
     public static var notes: [String: Note] {
         [
-            "uplink": "the interface by which it leaves each host; absent for a network that each node has for itself",
-            "vlan": "2 to 4094; absent for what comes without a tag", "isIsolated": "true when its guests may not speak to each other",
+            "uplink": "Uplink interface on each host. Absent for a network that is local to each node.",
+            "vlan": "VLAN ID, 2 to 4094. Absent for untagged traffic.",
+            "isIsolated": "If true, the guests in the network cannot communicate with each other.",
         ]
     }
 }
 extension NetworkReach: Described {
     public static var notes: [String: Note] {
         [
-            "bridge": "that machines are plugged into; absent when there is a problem",
-            "isUnlinked": "true when its uplink has no link now",
-            "bytesPerSecond": "what the node's machines send and receive in it",
+            "bridge": "Bridge that VMs connect to. Absent if there is a problem.",
+            "isUnlinked": "True if the uplink currently has no link.",
+            "bytesPerSecond": "Traffic that the node's VMs send and receive in the network.",
         ]
     }
 }
 extension NetworkStatus: Described {
-    public static var notes: [String: Note] { ["machines": "those with an adapter in it", "nodes": "what each has of it, by its name"] }
+    public static var notes: [String: Note] {
+        ["machines": "VMs that have an adapter in the network.", "nodes": "Status of the network on each node, by node name."]
+    }
 }
 extension HostNetworkRequest: Described {
     public static var notes: [String: Note] {
-        ["take": "an uplink that may be put into a bridge although it carries addresses of the host", "isPlan": "true changes nothing"]
+        [
+            "take": "Uplink that Apus is allowed to add to a bridge although it has IP addresses of the host.",
+            "isPlan": "If true, only preview the changes.",
+        ]
     }
 }
 extension HostNetworkReport: Described {
     public static var notes: [String: Note] {
-        ["steps": "commands that were run, or would be", "networks": "what the node has afterwards"]
+        ["steps": "Commands that were run, or that would be run.", "networks": "Status of the networks on the node after the changes."]
     }
 }

@@ -6,23 +6,23 @@ extension HostPackage: Described {}
 extension NodeFacts: Described {
     public static var notes: [String: Note] {
         [
-            "acceleration": "found by starting a tiny guest",
-            "accelerationEvidence": "why this acceleration is used",
-            "cpuFeatures": "what a guest's processor can have here, as QEMU calls it",
-            "accelerationProblem": "why KVM does not work on a node that requires it; such a node accepts no VMs",
-            "accelerations": "accelerators with which the node can receive a running VM",
-            "cpuAddressBits": "width of the host's physical addresses",
-            "vhostNetProblem": "why VMs under KVM get no vhost-net",
-            "cpuVendor": "GenuineIntel or AuthenticAMD",
-            "acceptsPostCopy": "whether its kernel lets QEMU receive by post-copy",
-            "bridgeDelays": "seconds until a machine that moves here is heard on a bridge, where spanning tree is on",
-            "networks": "what it has of the networks of the cluster, by their names",
-            "unlinkedBridges": "bridges whose way out of the node has no link",
-            "isCompared": "whether what runs there was compared with the cluster's configuration",
-            "missingPackages": "Debian packages that machines of some kinds need, and that are not installed there",
-            "memoryAvailableMiB": "what a new machine can have, without what those there have not touched yet and a reserve",
-            "memoryPromisedMiB": "what the machines that run there were promised, with what QEMU needs",
-            "layouts": .init(.list(.integer(minimum: 1)), "sets of devices that it can build; absent for 1 only"),
+            "acceleration": "Accelerator, detected by starting a minimal guest.",
+            "accelerationEvidence": "Why this accelerator is used.",
+            "cpuFeatures": "CPU features that are available to guests on this node, by their QEMU names.",
+            "accelerationProblem": "Why KVM does not work on a node that requires it. Such a node accepts no VMs.",
+            "accelerations": "Accelerators with which the node can receive a running VM.",
+            "cpuAddressBits": "Width of the host's physical addresses.",
+            "vhostNetProblem": "Why VMs under KVM cannot use vhost-net.",
+            "cpuVendor": "GenuineIntel or AuthenticAMD.",
+            "acceptsPostCopy": "Whether the host kernel allows QEMU to receive post-copy migrations.",
+            "bridgeDelays": "For each bridge with spanning tree enabled, the seconds until a VM that migrates to this node is reachable.",
+            "networks": "Status of the VM networks on the node, by network name.",
+            "unlinkedBridges": "Bridges whose uplink has no link.",
+            "isCompared": "Whether the VMs running on the node have been reconciled with the cluster configuration.",
+            "missingPackages": "Debian packages that some types of VMs need and that are not installed on the node.",
+            "memoryAvailableMiB": "Memory available for a new VM. Excludes a host reserve and committed memory that VMs have not used yet.",
+            "memoryPromisedMiB": "Memory committed to the running VMs, including QEMU overhead.",
+            "layouts": .init(.list(.integer(minimum: 1)), "Device layouts that the node supports. Absent if it supports only layout 1."),
         ]
     }
 }
@@ -30,9 +30,9 @@ extension NodeFacts: Described {
 extension NodeStatus: Described {
     public static var notes: [String: Note] {
         [
-            "facts": "absent when the node did not answer",
-            "problem": "why it did not answer",
-            "state": "as the cluster's configuration has it",
+            "facts": "Absent if the node did not respond.",
+            "problem": "Why the node did not respond.",
+            "state": "State of the node in the cluster configuration.",
         ]
     }
 }
@@ -50,8 +50,8 @@ extension DiskContent: Described {
         .oneOf([
             .enumCase("empty"),
             .enumCase("clusterSharedVolume", [.init("id", .uuid), .init("label", .text())]),
-            .enumCase("foreign", [.init("description", .text(), "what was recognised")]),
-            .enumCase("damaged", [.init("description", .text(), "what is wrong")]),
+            .enumCase("foreign", [.init("description", .text(), "The content that was detected.")]),
+            .enumCase("damaged", [.init("description", .text(), "Description of the damage.")]),
         ])
     }
 }
@@ -59,10 +59,10 @@ extension DiskContent: Described {
 extension SharedDiskStatus: Described {
     public static var notes: [String: Note] {
         [
-            "freeByteCount": "only of a Cluster Shared Volume",
-            "grownByteCount": "the size of the LUN, if it has grown and byteCount has not followed yet",
-            "deletedExtents": "the extents that belong to deleted VMs", "extentLimit": "how many extents the volume can hold",
-            "deletedByteCount": "held by deleted machines, and free as soon as somebody needs it",
+            "freeByteCount": "Free space. Set only for a volume.",
+            "grownByteCount": "Size of the LUN, if the LUN has grown and byteCount has not been updated yet.",
+            "deletedExtents": "The extents that belong to deleted VMs.", "extentLimit": "Maximum number of extents on the volume.",
+            "deletedByteCount": "Space used by deleted VMs. It is freed when it is needed.",
         ]
     }
 }
@@ -70,8 +70,8 @@ extension SharedDiskStatus: Described {
 extension InitializeDiskRequest: Described {
     public static var notes: [String: Note] {
         [
-            "label": "how operators will call the volume",
-            "force": "destroy foreign content",
+            "label": "Label for the new volume.",
+            "force": "Destroy existing data on the disk.",
         ]
     }
 }
@@ -79,8 +79,8 @@ extension InitializeDiskRequest: Described {
 extension APIError: Described {
     public static var notes: [String: Note] {
         [
-            "message": "what happened and what to do, in sentences",
-            "node": "the node that says so",
+            "message": "Description of the error and what to do.",
+            "node": "Node that reported the error.",
         ]
     }
 }

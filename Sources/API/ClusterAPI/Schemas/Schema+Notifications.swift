@@ -4,8 +4,8 @@ extension ReceiverName: Described { public static var schema: Schema { .operator
 extension Webhook: Described {
     public static var notes: [String: Note] {
         [
-            "url": .init(.text(pattern: "^https?://.+$"), "gets each event by POST, with its cluster and node"),
-            "secret": "signs what is sent: HMAC-SHA256 over the body, in the header apus-signature",
+            "url": .init(.text(pattern: "^https?://.+$"), "URL that receives each event, with its cluster and node, as a POST request."),
+            "secret": "Secret for signing requests: the apus-signature header contains the HMAC-SHA256 of the body.",
         ]
     }
 }
@@ -13,9 +13,9 @@ extension MailSettings.Encryption: Described { public static var schemaName: Str
 extension MailSettings: Described {
     public static var notes: [String: Note] {
         [
-            "server": "host name or IP address",
+            "server": "Host name or IP address.",
             "port": .init(.integer(minimum: 1)),
-            "encryption": "starttls: after the beginning; tls: from the first byte",
+            "encryption": "Use starttls to upgrade the connection after it is opened, or tls to encrypt it from the start.",
             "recipients": "1 to 20",
         ]
     }
@@ -23,7 +23,7 @@ extension MailSettings: Described {
 extension NotificationReceiver: Described {
     public static var notes: [String: Note] {
         [
-            "leastSeverity": "it is told of events that are at least as severe",
+            "leastSeverity": "Minimum severity of the events to send.",
             "channel": .init(
                 .oneOf([.object([Schema.property("webhook", Webhook.self)]), .object([Schema.property("mail", MailSettings.self)])])),
         ]
@@ -32,26 +32,26 @@ extension NotificationReceiver: Described {
 extension ReceiverStatus: Described {
     public static var notes: [String: Note] {
         [
-            "receiver": "without its secret or password",
-            "hasSecret": "the secret or password itself is never told",
-            "sentUpTo": "events up to this number were sent, or were before its time",
-            "problem": "why it has not been reached for a while",
+            "receiver": "The receiver, without its secret or password.",
+            "hasSecret": "Whether a secret or password is set. Its value is never returned.",
+            "sentUpTo": "Events up to this ID were sent, or occurred before the receiver was added.",
+            "problem": "Why delivery to the receiver has been failing.",
         ]
     }
 }
 extension SetReceiverRequest: Described {
     public static var notes: [String: Note] {
         [
-            "receiver": "in place of the one of that name",
-            "keepsSecret": "leave the secret or password as it is; only while it goes to the same place",
+            "receiver": "Replaces any receiver with the same name.",
+            "keepsSecret": "Keep the current secret or password. Allowed only if the destination does not change.",
         ]
     }
 }
 extension ReceiverAnswer: Described {
     public static var notes: [String: Note] {
         [
-            "node": "the one that sent the test",
-            "answer": "what the other side said; absent when it did not take it",
+            "node": "Node that sent the test.",
+            "answer": "Response of the receiver. Absent if it did not accept the test.",
         ]
     }
 }

@@ -5,8 +5,8 @@ extension AllocationRequest: Described {}
 extension IncomingOffer: Described {
     public static var notes: [String: Note] {
         [
-            "layout": .init(.integer(minimum: 1), "the devices that it was booted with; absent for 1"),
-            "hasRelay": "the source can send by a relay",
+            "layout": .init(.integer(minimum: 1), "Device layout that the VM was booted with. Absent for layout 1."),
+            "hasRelay": "Whether the source can send through a relay.",
         ]
     }
 }
@@ -14,19 +14,21 @@ extension IncomingOffer: Described {
 extension IncomingCheck: Described {}
 
 extension IncomingReady: Described {
-    public static var notes: [String: Note] { ["isRelay": "a relay listens there, not QEMU itself"] }
+    public static var notes: [String: Note] { ["isRelay": "Whether a relay listens on the port instead of QEMU."] }
 }
 
 extension CapturedFrame: Described {
     public static var notes: [String: Note] {
         [
-            "bytes": .init(.text(format: "byte"), "virtio_net_hdr (10 bytes) and the Ethernet frame, base64")
+            "bytes": .init(.text(format: "byte"), "A virtio_net_hdr (10 bytes) and the Ethernet frame, in Base64.")
         ]
     }
 }
 
 extension ResumeRequest: Described {
-    public static var notes: [String: Note] { ["loan": "the source writes its disks by way of this node; absent for running the machine"] }
+    public static var notes: [String: Note] {
+        ["loan": "If set, the source writes the VM's disks through this node. Absent to run the VM."]
+    }
 }
 
 extension ResumeRequest.Loan: Described {
@@ -36,14 +38,19 @@ extension ResumeRequest.Loan: Described {
 
 extension FenceOrder: Described {
     public static var notes: [String: Note] {
-        ["loss": "the entry of the log that told of its loss", "disks": "volumes; absent for all of them"]
+        [
+            "loss": "Index of the configuration log entry that recorded the node failure.",
+            "disks": "Volumes to fence the node from. Absent for all volumes.",
+        ]
     }
 }
 
 extension FenceReply: Described {}
 
 extension ResumeReply: Described {
-    public static var notes: [String: Note] { ["returnedEpoch": "set when the copy was gone and ownership was handed back"] }
+    public static var notes: [String: Note] {
+        ["returnedEpoch": "Set if the received copy no longer existed and ownership was returned to the source."]
+    }
 }
 
 extension FrameDelivery: Described {}

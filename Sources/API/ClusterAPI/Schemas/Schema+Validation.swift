@@ -7,9 +7,9 @@ extension Verdict: Described {}
 extension ValidationOffer: Described {
     public static var notes: [String: Note] {
         [
-            "node": "it carries the validation out",
-            "nodes": "members of the cluster, or this node alone",
-            "tests": "all that there are",
+            "node": "Node that runs the validation.",
+            "nodes": "Members of the cluster, or only this node.",
+            "tests": "All available tests.",
         ]
     }
 }
@@ -17,13 +17,13 @@ extension ValidationOffer: Described {
 extension StartValidationRequest: Described {
     public static var notes: [String: Note] {
         [
-            "nodes": "empty: all",
-            "tokens": "one of each node that belongs to no cluster, but the one that is asked",
-            "tests": "all, categories, tests; empty: all",
-            "disks": "tests may write to their scratch areas, which are put back",
-            "allEmptyDisks": "the same for every shared disk that carries nothing",
-            "shares": "mount points of file shares",
-            "unlessWithinSeconds": "a report of all tests for these nodes that is no older stands for a new one",
+            "nodes": "Nodes to validate. Empty for all nodes.",
+            "tokens": "One join token for each standalone node, except the node that handles the request.",
+            "tests": "Test IDs, categories, or all. Empty for all tests.",
+            "disks": "Disks whose scratch areas the tests can write to. The previous contents are restored afterward.",
+            "allEmptyDisks": "Also allow the tests to write to every empty shared disk.",
+            "shares": "Mount points of file shares.",
+            "unlessWithinSeconds": "Reuse a report of all tests for these nodes if it is not older than this.",
         ]
     }
 }
@@ -33,21 +33,21 @@ extension TestProgress.State: Described { public static var schemaName: String? 
 extension TestProgress: Described {
     public static var notes: [String: Note] {
         [
-            "verdict": "set once it ended",
-            "remark": "the first thing to say about a test that did not pass",
+            "verdict": "Set when the test has finished.",
+            "remark": "Main finding of a test that did not pass.",
         ]
     }
 }
 extension ValidationStatus: Described {
     public static var notes: [String: Note] {
         [
-            "unavailable": "empty: every test can be carried out",
-            "cleanedUp": "what was taken back on the nodes",
-            "verdict": "set once it ended",
-            "sentence": "the verdict in one line",
-            "reservation": "what limits the verdict",
-            "problem": "why there is no report",
-            "report": "the page of the report: a path on the node that carried it out",
+            "unavailable": "Empty if all tests can run.",
+            "cleanedUp": "Changes that were undone on the nodes.",
+            "verdict": "Set when the validation has finished.",
+            "sentence": "One-line summary of the result.",
+            "reservation": "Limitations of the result, such as skipped or unfinished tests.",
+            "problem": "Why there is no report.",
+            "report": "Path of the HTML report on the node that ran the validation.",
         ]
     }
 }
@@ -57,19 +57,23 @@ extension ValidationRun: Described { public static var schema: Schema { .anyObje
 extension KeptReport: Described {
     public static var notes: [String: Note] {
         [
-            "began": .init(.integer(minimum: nil), "milliseconds since 1970"),
-            "cluster": "absent when the nodes belonged to none yet",
-            "sentence": "the verdict in one line",
-            "byteCount": "of its JSON",
+            "began": .init(.integer(minimum: nil), "Milliseconds since 1970."),
+            "cluster": "Absent if the nodes were not in a cluster yet.",
+            "sentence": "One-line summary of the result.",
+            "byteCount": "Size of the JSON report.",
         ]
     }
 }
-extension ReportNotice: Described { public static var notes: [String: Note] { ["node": "it keeps a report that others may lack"] } }
+extension ReportNotice: Described {
+    public static var notes: [String: Note] { ["node": "Node that stores a report that other nodes might not have."] }
+}
 
 extension ProbeRequest: Described {
-    public static var notes: [String: Note] { ["question": .init(.anyObject, "as the probe defines it")] }
+    public static var notes: [String: Note] { ["question": .init(.anyObject, "Input, in the format that the probe defines.")] }
 }
-extension ProbeReply: Described { public static var notes: [String: Note] { ["evidence": .init(.anyObject, "as the probe defines it")] } }
+extension ProbeReply: Described {
+    public static var notes: [String: Note] { ["evidence": .init(.anyObject, "Result, in the format that the probe defines.")] }
+}
 extension FreeProbeRequest: Described {
-    public static var notes: [String: Note] { ["secret": .init(.text(format: "byte"), "from the node's token")] }
+    public static var notes: [String: Note] { ["secret": .init(.text(format: "byte"), "Secret from the node's join token.")] }
 }

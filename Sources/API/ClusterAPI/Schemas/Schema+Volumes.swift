@@ -2,15 +2,15 @@ import ClusterModel
 
 extension VolumeState: Described {}
 extension VolumeRequest: Described {
-    public static var notes: [String: Note] { ["volume": "label or disk ID"] }
+    public static var notes: [String: Note] { ["volume": "Label or disk ID."] }
 }
 extension DrainVolumeRequest: Described {
     public static var notes: [String: Note] {
-        ["volume": "label or disk ID", "destination": "label or disk ID; absent for the volume with the most free space"]
+        ["volume": "Label or disk ID.", "destination": "Label or disk ID. Absent for the volume with the most free space."]
     }
 }
 extension VolumeStepRequest: Described {
-    public static var notes: [String: Note] { ["index": "the log entry that the node must have applied first"] }
+    public static var notes: [String: Note] { ["index": "Configuration log entry that the node must apply first."] }
 }
 extension VolumeStep: Described {
     public static var schema: Schema {

@@ -48,6 +48,6 @@ public struct HostEvidence: Hashable, Sendable, Codable {
 
 extension HostEvidence.Part: Described {
     public static var schemaName: String? { "EvidencePart" }
-    public static var notes: [String: Note] { ["name": "what it is called as a file", "text": "at most 128 KiB"] }
+    public static var notes: [String: Note] { ["name": "File name of this part.", "text": "At most 128 KiB."] }
 }
-extension HostEvidence: Described { public static var notes: [String: Note] { ["parts": "logs and settings, without secrets"] } }
+extension HostEvidence: Described { public static var notes: [String: Note] { ["parts": "Logs and settings, without secrets."] } }

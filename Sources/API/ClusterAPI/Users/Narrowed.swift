@@ -24,7 +24,7 @@ extension Array: Narrowed where Element: Narrowed {
 
 extension MachineSight {
     /// In the place of a sentence that names another machine.
-    public static let withheld = "It has to do with machines that you do not see; an administrator can tell more."
+    public static let withheld = "The details are hidden because they involve VMs that you cannot access. Ask an administrator."
     func text(_ text: String) -> String { mayRead(text) ? text : Self.withheld }
     func text(_ text: String?) -> String? { text.map { self.text($0) } }
 }

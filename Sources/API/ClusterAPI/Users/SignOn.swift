@@ -40,16 +40,18 @@ public struct SignInWays: Hashable, Sendable, Codable {
 
 extension SignOnProvider.Group: Described {
     public static var schemaName: String? { "SignOnGroup" }
-    public static var notes: [String: Note] { ["tags": "the role holds for machines with one of these alone; absent: for everything"] }
+    public static var notes: [String: Note] { ["tags": "Limits the role to VMs with one of these tags. Absent for no limit."] }
 }
 extension SignOnProvider: Described {
     public static var notes: [String: Note] {
         [
-            "issuer": "its address, as its tokens have it", "client": "what the provider calls this cluster",
-            "secret": "never told again", "groupsClaim": "the member of its tokens that has the groups",
+            "issuer": "Issuer URL, as it appears in the provider's tokens.", "client": "Client ID of this cluster at the provider.",
+            "secret": "Client secret. It is never returned.", "groupsClaim": "Token claim that contains the groups.",
         ]
     }
 }
 extension SignOnReport: Described {}
-extension SignOnRequest: Described { public static var notes: [String: Note] { ["provider": "absent: nobody signs in by one any more"] } }
-extension SignInWays: Described { public static var notes: [String: Note] { ["provider": "GET /v1/session/provider leads there"] } }
+extension SignOnRequest: Described { public static var notes: [String: Note] { ["provider": "Absent to disable single sign-on."] } }
+extension SignInWays: Described {
+    public static var notes: [String: Note] { ["provider": "GET /v1/session/provider redirects to this provider."] }
+}
