@@ -15,21 +15,28 @@ struct CertificateLife: Hashable, Sendable {
 
     /// What a refused TLS connection says about the clocks: a sentence and what to do; nil when it says nothing.
     func suspicion(after error: any Error, of peer: PeerName, now: Date = Date()) -> String? {
-        let cure = "Compare `date -u` on both, and set the one that is wrong, for instance with `chronyc makestep`."
+        let cure = "Compare `date -u` on both hosts and correct the wrong clock, for example with `chronyc makestep`."
         if now < from {
             return
-                "The clocks differ: this host's is at least \(ClockGap.text(from.timeIntervalSince(now))) behind. It says \(Self.text(now)), and the "
-                + "certificates in \(folder) are good only from \(Self.text(from)) on. \(cure)"
+                """
+                The clocks differ: this host's clock is at least \(ClockGap.text(from.timeIntervalSince(now))) behind. It shows \
+                \(Self.text(now)), but the certificates in \(folder) are not valid before \(Self.text(from)). \(cure)
+                """
         }
         if now > until {
             return
-                "The clocks differ, or the certificates in \(folder) are too old: by this host's clock (\(Self.text(now))) they expired on "
-                + "\(Self.text(until)). \(cure)"
+                """
+                The clocks differ, or the certificates in \(folder) have expired. They expired on \(Self.text(until)), and this \
+                host's clock shows \(Self.text(now)). \(cure)
+                """
         }
         // RFC 8446 section 6.2. BoringSSL sends it also for a certificate that is not valid yet.
         guard String(describing: error).contains("CERTIFICATE_EXPIRED") else { return nil }
         return
-            "The clocks differ: by that of \(peer) the certificate of this host is not valid now; by this host's clock (\(Self.text(now))) it is. \(cure)"
+            """
+            The clocks differ: \(peer) rejects this host's certificate as expired or not yet valid, but the certificate is valid by \
+            this host's clock (\(Self.text(now))). \(cure)
+            """
     }
 
     private static func text(_ date: Date) -> String { date.formatted(.iso8601) }

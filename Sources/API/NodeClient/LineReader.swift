@@ -40,14 +40,16 @@ struct LineReader {
                     while let line = Self.nextLine(&unread) { if line.readableBytes > 0 { found(try Self.value(line)) } }
                     unread.discardReadBytes()
                     guard unread.readableBytes <= Self.maxLineBytes else {
-                        throw APIError(.failed, "\(peer) sends a line without end.")
+                        throw APIError(.failed, "\(peer) sent a response line that exceeds the size limit.")
                     }
                 }
             }
             group.addTask {
                 while true {
                     let deadline = lastHeard.instant.withLock { $0 } + Self.longestSilence
-                    guard deadline > .now else { throw APIError(.unreachable, "\(peer) fell silent. What was asked may still go on.") }
+                    guard deadline > .now else {
+                        throw APIError(.unreachable, "\(peer) stopped responding. The operation might still be in progress.")
+                    }
                     try await Task.sleep(until: deadline, clock: .continuous)
                 }
             }

@@ -65,7 +65,7 @@ public struct NodeClient: EndpointCaller, NodeOperations, ValidationOperations {
     ) async throws(APIError) -> Reply {
         let data: Data?
         do { data = try (body as? BinaryContent)?.data ?? body.map(APICoding.encoder.encode) } catch {
-            throw APIError(.invalid, "The request cannot be written as JSON: \(error).")
+            throw APIError(.invalid, "Cannot encode the request as JSON: \(error).")
         }
         return try await link.call(endpoint.description, parameters, body: data, deadline: deadline)
     }

@@ -104,7 +104,7 @@ final class NodeLink: Sendable {
         do {
             return try APICoding.decoder.decode(Reply.self, from: bytes)
         } catch {
-            throw APIError(.failed, "\(peer) answered \(endpoint) with something else than expected. Do both run the same Apus version?")
+            throw APIError(.failed, "\(peer) sent an unexpected response to \(endpoint). Check that both sides run the same Apus version.")
         }
     }
 
@@ -206,7 +206,8 @@ final class NodeLink: Sendable {
 
     func error(_ status: Int, _ bytes: ByteBuffer) -> APIError {
         if let error = try? APICoding.decoder.decode(APIError.self, from: bytes) { return error }
-        return APIError(.failed, "\(peer) answered with HTTP status \(status) and no reason. Is it an Apus node service?")
+        return APIError(
+            .failed, "\(peer) responded with HTTP status \(status) and no error message. Check that it is an Apus node service.")
     }
 
     func translating<Value: Sendable>(
@@ -244,11 +245,14 @@ final class NodeLink: Sendable {
             // Behind the first are authorities from before, which may end without harm.
             return (configuration, CertificateLife(Array(roots.prefix(1) + chain.prefix(1)), folder: identity))
         } catch {
-            let why = FileManager.default.fileExists(atPath: identity) ? "\(error)" : "there is no such folder"
+            let why = FileManager.default.fileExists(atPath: identity) ? "\(error)" : "the directory does not exist"
             throw APIError(
                 .failed,
-                "The certificates in \(identity) cannot be read: \(why). Expected are ca-cert.pem with node-cert.pem and node-key.pem, "
-                    + "with admin-cert.pem and admin-key.pem, or with the token that `apus user token` writes.")
+                """
+                Cannot read the certificates in \(identity): \(why). The directory must contain ca-cert.pem and one of the \
+                following: node-cert.pem and node-key.pem, admin-cert.pem and admin-key.pem, or the token that `apus user token` \
+                writes.
+                """)
         }
     }
 }

@@ -26,10 +26,10 @@ enum PeerName: Sendable, CustomStringConvertible {
         case let error as APIError: return error
         case let error as HTTPClientError: return apiError(for: error, deadline: deadline)
         case let error as IOError: return unreachable(code: error.errnoCode)
-        case is CancellationError: return APIError(.failed, "The call was cancelled before \(self) answered.")
+        case is CancellationError: return APIError(.failed, "The request was canceled before \(self) responded.")
         case let error as NIOConnectionError: return apiError(for: error)
         case let error as ChannelError:
-            if case .connectTimeout = error { return unreachable("it does not take the connection in time") }
+            if case .connectTimeout = error { return unreachable("the connection timed out") }
             return unreachable(String(describing: error))
         case is WrongPeer: return impostor
         case is WrongFingerprint: return replaced
@@ -39,8 +39,11 @@ enum PeerName: Sendable, CustomStringConvertible {
                 return APIError(.unreachable, suspicion)
             }
             return unreachable(
-                "no trusted TLS connection. Do both sides hold certificates of the same cluster? Beside a token there may be a ca-cert.pem from before "
-                    + "the cluster renewed its authority: make a new one with `apus user token`. (\(error))")
+                """
+                no trusted TLS connection (\(error)). Check that both sides have certificates from the same cluster. If you use an \
+                API token, its ca-cert.pem might be from before the cluster renewed its certificate authority (CA). In that case, \
+                create a new token with `apus user token`
+                """)
         default: return unreachable(String(describing: error))
         }
     }
@@ -48,18 +51,18 @@ enum PeerName: Sendable, CustomStringConvertible {
     private func apiError(for error: HTTPClientError, deadline: Duration) -> APIError {
         switch error {
         case .deadlineExceeded, .readTimeout:
-            return APIError(.timeout, "\(self) did not answer within \(Self.text(deadline)). What was asked may still be going on there.")
-        case .connectTimeout, .getConnectionFromPoolTimeout: return unreachable("it does not take the connection in time")
-        case .tlsHandshakeTimeout: return unreachable("it does not finish the TLS handshake")
-        case .remoteConnectionClosed: return unreachable("it closed the connection before it answered")
-        case .cancelled: return APIError(.failed, "The call was cancelled before \(self) answered.")
+            return APIError(.timeout, "\(self) did not respond within \(Self.text(deadline)). The operation might still be in progress.")
+        case .connectTimeout, .getConnectionFromPoolTimeout: return unreachable("the connection timed out")
+        case .tlsHandshakeTimeout: return unreachable("the TLS handshake timed out")
+        case .remoteConnectionClosed: return unreachable("the connection was closed before a response arrived")
+        case .cancelled: return APIError(.failed, "The request was canceled before \(self) responded.")
         case .alreadyShutdown: return APIError(.failed, "This client was closed.")
         default: return unreachable(error.shortDescription)
         }
     }
 
     private func apiError(for error: NIOConnectionError) -> APIError {
-        guard let cause = error.connectionErrors.first?.error else { return unreachable("the name \(error.host) is not known here") }
+        guard let cause = error.connectionErrors.first?.error else { return unreachable("the host name \(error.host) cannot be resolved") }
         return (cause as? IOError).map { unreachable(code: $0.errnoCode) } ?? unreachable(String(describing: cause))
     }
 
@@ -67,20 +70,22 @@ enum PeerName: Sendable, CustomStringConvertible {
         switch (self, code) {
         case (.socket(let path), ENOENT), (.socket(let path), ECONNREFUSED):
             return APIError(
-                .unreachable, "No node service answers at \(path). Is it running on this host? See: systemctl status apusd")
+                .unreachable, "No node service responds at \(path). Check that apusd is running on this host: systemctl status apusd")
         case (.socket(let path), EACCES), (.socket(let path), EPERM):
-            return APIError(.forbidden, "Only root may use \(path). Run the command as root.")
+            return APIError(.forbidden, "Only root can use \(path). Run the command as root.")
         default:
             return unreachable(String(cString: strerror(code)).lowercased())
         }
     }
 
     private func unreachable(_ reason: String) -> APIError {
-        if case .socket = self { return APIError(.unreachable, "\(self) does not answer: \(reason).") }
+        if case .socket = self { return APIError(.unreachable, "\(self) does not respond: \(reason).") }
         return APIError(
             .unreachable,
-            "\(self) does not answer: \(reason). Check that the host is up and the cluster network joins it. "
-                + "See troubleshooting.md: A node is not seen.")
+            """
+            \(self) does not respond: \(reason). Check that the host is up and connected to the cluster network. \
+            See troubleshooting.md: A node is not seen.
+            """)
     }
 
     /// Whoever answers at the address holds a good certificate of the cluster, but for another name.
@@ -89,9 +94,11 @@ enum PeerName: Sendable, CustomStringConvertible {
         case .node(let name?, let address, let port, _):
             APIError(
                 .unreachable,
-                "What answers at \(address):\(port) is not node \(name): its certificate bears another name. "
-                    + "Check the addresses in node.yaml.")
-        default: APIError(.unreachable, "\(self) shows a certificate that does not bear this address. Call it by its name.")
+                """
+                The host at \(address):\(port) is not node \(name): its certificate has a different name. Check the addresses in \
+                node.yaml.
+                """)
+        default: APIError(.unreachable, "\(self) presented a certificate that is not valid for this address. Connect to it by name.")
         }
     }
 
@@ -99,8 +106,11 @@ enum PeerName: Sendable, CustomStringConvertible {
     private var replaced: APIError {
         APIError(
             .forbidden,
-            "\(self) shows another certificate than its token says. Either the token is of an earlier installation of that node: make a "
-                + "new one there with `apus node token`. Or somebody stands between: nothing was sent.")
+            """
+            \(self) presented a certificate that does not match its join token, so nothing was sent. If the token is from an earlier \
+            installation of that node, create a new one there with `apus node token`. Otherwise, the connection might be \
+            intercepted.
+            """)
     }
 
     private static func text(_ duration: Duration) -> String {

@@ -19,9 +19,9 @@ struct RemoteChannel: MachineChannel {
     func close() async { await socket.close(WebSocket.Closing(code: 1000, reason: "")) }
 
     private func ending() async -> ChannelEnding {
-        guard let closing = await socket.closing() else { return .failed("Nobody waits for it any more.") }
+        guard let closing = await socket.closing() else { return .failed("The connection was canceled.") }
         // 1006: the connection broke.
-        guard closing.code != 1006 else { return .failed("\(peer) is gone. \(closing.reason)") }
+        guard closing.code != 1006 else { return .failed("\(peer) disconnected. \(closing.reason)") }
         return ChannelEnding(closeCode: closing.code, reason: closing.reason)
     }
 }

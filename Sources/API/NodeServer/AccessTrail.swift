@@ -25,7 +25,7 @@ final class AccessTrail: Sendable {
     func signedIn(_ user: UserName, from address: CallerAddress, _ logger: Logger) {
         logger.notice("signed in", metadata: Self.facts(user.rawValue, address))
         // A cluster without a majority writes nothing, and lets people in all the same.
-        Task { await note("\(user) signed in at the console, from \(address).", .information, by: user.rawValue, logger) }
+        Task { await note("\(user) signed in to the web console from \(address).", .information, by: user.rawValue, logger) }
     }
 
     /// - Parameter user: As it was given; only a name that users can have is told, so that nobody writes into the log what he likes.
@@ -41,11 +41,13 @@ final class AccessTrail: Sendable {
             return refusals.untold
         }
         guard let others else { return }
-        let who = name.map { "Somebody who gave the name \($0)" } ?? "Somebody"
-        let more = others == 0 ? "" : " So were \(others) others since the last line of this kind; the log of the node names them."
+        let who = name.map { " as \($0)" } ?? ""
+        let more =
+            others == 0 ? "" : " Other rejected attempts since the last event of this kind: \(others). See the node's log for details."
         Task {
             await note(
-                "\(who) was refused at the console, from \(address).\(more)", others == 0 ? .information : .warning, by: Requester.nobody,
+                "A web console sign-in\(who) from \(address) was rejected.\(more)", others == 0 ? .information : .warning,
+                by: Requester.nobody,
                 logger)
         }
     }
@@ -53,18 +55,19 @@ final class AccessTrail: Sendable {
     /// Returns when it stands in the history, or cannot.
     func tookBackup(_ caller: Caller, from address: CallerAddress, _ logger: Logger) async {
         let place = address.description.isEmpty ? "on the node" : "from \(address)"
-        logger.notice("the cluster's backup was taken", metadata: Self.facts("\(caller)", address))
+        logger.notice("cluster configuration backup downloaded", metadata: Self.facts("\(caller)", address))
         await note(
-            "The backup of the configuration, with its secrets, was taken by \(caller.requester ?? "\(caller)"), \(place).", .information,
+            "A backup of the cluster configuration, including its secrets, was downloaded by \(caller.requester ?? "\(caller)") \(place).",
+            .information,
             by: caller.requester, logger)
     }
 
     /// The same of what opens the repositories with backups of machines.
     func tookBackupKey(_ caller: Caller, from address: CallerAddress, _ logger: Logger) async {
         let place = address.description.isEmpty ? "on the node" : "from \(address)"
-        logger.notice("the key of the backups was taken", metadata: Self.facts("\(caller)", address))
+        logger.notice("backup key retrieved", metadata: Self.facts("\(caller)", address))
         await note(
-            "The key of the backups was shown to \(caller.requester ?? "\(caller)"), \(place).", .information, by: caller.requester, logger)
+            "The backup key was retrieved by \(caller.requester ?? "\(caller)") \(place).", .information, by: caller.requester, logger)
     }
 
     private func note(_ sentence: String, _ severity: ClusterEvent.Severity, by user: String?, _ logger: Logger) async {
@@ -75,7 +78,7 @@ final class AccessTrail: Sendable {
                     try await operations.noteEvent(NoteEventRequest(sentence: sentence, severity: severity))
                 }
             }
-        } catch { logger.debug("the history is not told", metadata: ["sentence": "\(sentence)", "reason": "\(error)"]) }
+        } catch { logger.debug("failed to write to the event log", metadata: ["sentence": "\(sentence)", "reason": "\(error)"]) }
     }
 
     private static func facts(_ user: String, _ address: CallerAddress) -> Logger.Metadata {

@@ -18,7 +18,7 @@ extension Caller {
 
     /// - Throws: ``APIError/Code/notFound`` when nothing of it is for this caller.
     func visible<Answer>(_ answer: Answer) throws(APIError) -> Answer {
-        guard let part = part(of: answer) else { throw APIError(.notFound, "There is nothing of that kind that you see.") }
+        guard let part = part(of: answer) else { throw APIError(.notFound, "The object does not exist, or you do not have access to it.") }
         return part
     }
 
@@ -34,12 +34,14 @@ extension Caller {
         let text = parameters.get(subject) ?? ""
         let isSeen =
             subject == "name" ? sight.sees(VMName(unchecked: text)) : sight.machines.values.contains { $0 == UUID(uuidString: text) }
-        if !isSeen { throw APIError(.notFound, "There is no virtual machine \(text). See: apus vm list") }
+        if !isSeen { throw APIError(.notFound, "There is no VM \(text). See: apus vm list") }
     }
 
     static func closed(to name: UserName, _ sight: MachineSight) -> APIError {
         let tags = sight.tags.map(\.rawValue).joined(separator: " or ")
-        return APIError(.forbidden, "This is not about one machine; the role of \(name) holds for machines with the tag \(tags) alone.")
+        return APIError(
+            .forbidden,
+            "Permission denied: this operation is not specific to one VM, and the role of \(name) is limited to VMs with the tag \(tags).")
     }
 }
 
@@ -51,7 +53,7 @@ extension PathValues {
         // Of people who have been here, and of those who may come.
         let (users, groups) = (try await cluster.users(), try await cluster.signOn().provider?.groups ?? [])
         let decisive = Set((users.map(\.tags) + groups.map(\.tags)).flatMap { $0 ?? [] }).intersection(tags).sorted()
-        if let tag = decisive.first { try requireAdministrator(to: "give or take the tag \(tag): it says who sees a machine") }
+        if let tag = decisive.first { try requireAdministrator(to: "add or remove the tag \(tag), because it controls access to VMs") }
     }
 
     /// A change as the caller may ask for it.
@@ -67,19 +69,19 @@ extension PathValues {
             try await requireMayTag(changed, knownFrom: node.cluster)
             return request
         }
-        if !changed.isEmpty { throw Self.refusal(of: "change the tags of a machine", to: user) }
+        if !changed.isEmpty { throw Self.refusal(of: "change the tags of a VM", to: user) }
         for adapter in request.definition.interfaces {
             if !sight.links.contains(adapter.link) {
                 throw Self.refusal(
-                    of: "plug a machine into the \(adapter.network.map { "network \($0)" } ?? "bridge \(adapter.bridge)")", to: user)
+                    of: "connect a VM to \(adapter.network.map { "network \($0)" } ?? "bridge \(adapter.bridge)")", to: user)
             }
             if adapter.vlans != nil, !now.interfaces.contains(where: { $0.place == adapter.place }) {
-                throw Self.refusal(of: "give a machine other VLANs", to: user)
+                throw Self.refusal(of: "change the VLANs of a VM", to: user)
             }
         }
-        if request.definition.widensSenders(of: now) { throw Self.refusal(of: "let a machine send from more addresses", to: user) }
+        if request.definition.widensSenders(of: now) { throw Self.refusal(of: "allow a VM to send from more addresses", to: user) }
         let images = Set((request.definition.cdroms ?? []).compactMap(\.image)).subtracting(sight.images).sorted()
-        if let image = images.first { throw Self.refusal(of: "put the image \(image) into a drive", to: user) }
+        if let image = images.first { throw Self.refusal(of: "insert the image \(image) into a CD-ROM drive", to: user) }
         var request = request
         request.definition.keepSecrets(of: now)
         request.basis?.keepSecrets(of: now)
@@ -89,7 +91,7 @@ extension PathValues {
     }
 
     private static func refusal(of act: String, to user: UserName) -> APIError {
-        APIError(.forbidden, "\(user) may not \(act): that is for those who look after all machines.")
+        APIError(.forbidden, "\(user) is not allowed to \(act). This requires a role that is not limited by tags.")
     }
 }
 

@@ -26,9 +26,9 @@ enum Caller: Hashable, Sendable, CustomStringConvertible {
         case .root: "root"
         case .node(let name): "node \(name)"
         case .administrator(let name): "administrator \(name)"
-        case .user(let name, let role, _): "\(name), who is \(role == .administrator ? "an administrator" : "no administrator")"
-        case .visitor: "somebody who has not signed in"
-        case .stranger: "somebody without a certificate"
+        case .user(let name, let role, _): "\(name) (\(role == .administrator ? "an administrator" : "not an administrator"))"
+        case .visitor: "a user who is not signed in"
+        case .stranger: "a client without a certificate"
         }
     }
 
@@ -73,20 +73,23 @@ enum Caller: Hashable, Sendable, CustomStringConvertible {
 
     /// Why it may not.
     func refusal(of endpoint: EndpointDescription) -> APIError {
-        if case .visitor = self, endpoint.callers != .joiners { return APIError(.signedOut, "Sign in first; your session may have ended.") }
+        if case .visitor = self, endpoint.callers != .joiners {
+            return APIError(.signedOut, "Sign in first. Your session might have expired.")
+        }
         if case .user(let name, let role, let sight) = self, endpoint.callers == .operators {
             if role >= endpoint.role, let sight { return Self.closed(to: name, sight) }
-            return APIError(.forbidden, "This takes the role \(endpoint.role.rawValue); \(name) has the role \(role.rawValue).")
+            return APIError(
+                .forbidden, "This operation requires the role \(endpoint.role.rawValue), but \(name) has the role \(role.rawValue).")
         }
         let who =
             switch endpoint.callers {
-            case .operators: "root on this node, administrators and nodes of the cluster"
-            case .peers: "nodes of the cluster among themselves"
-            case .root: "root on this node, who uses the node service's own socket"
-            case .joiners: "whoever knows the token, at the port of the node's API, 7060 unless node.yaml says otherwise"
-            case .browsers: "browsers, at the port of this node's console"
+            case .operators: "root on this node, administrators and cluster nodes"
+            case .peers: "cluster nodes"
+            case .root: "root on this node, through the Unix socket of the node service"
+            case .joiners: "clients with the join token, on the node's API port (7060 unless changed in node.yaml)"
+            case .browsers: "browsers, on the web console port of this node"
             }
-        return APIError(.forbidden, "\(endpoint) is for \(who); this is \(self).")
+        return APIError(.forbidden, "\(endpoint) is available only to \(who). The request came from \(self).")
     }
 }
 
@@ -137,7 +140,7 @@ final class CallerRegister: CallerFinder {
 
     private static func known(der: [UInt8]) throws(APIError) -> Known {
         guard let holder = Holder(der: der) else {
-            throw APIError(.forbidden, "This certificate names neither a node nor an administrator of the cluster.")
+            throw APIError(.forbidden, "The certificate does not identify a node or an administrator of the cluster.")
         }
         return Known(caller: try caller(holder), holder: holder)
     }
@@ -146,9 +149,9 @@ final class CallerRegister: CallerFinder {
         switch holder.role {
         case .administrator: return .administrator(holder.name)
         case .node:
-            guard let name = try? NodeName(holder.name) else { throw APIError(.forbidden, "\"\(holder.name)\" is no node name.") }
+            guard let name = try? NodeName(holder.name) else { throw APIError(.forbidden, "\"\(holder.name)\" is not a valid node name.") }
             return .node(name)
-        case .memoryStream: throw APIError(.forbidden, "A certificate for memory streams does not open the API.")
+        case .memoryStream: throw APIError(.forbidden, "A certificate for migration memory streams does not grant access to the API.")
         }
     }
 }

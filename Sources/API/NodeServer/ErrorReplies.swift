@@ -21,10 +21,10 @@ struct ErrorReplies: RouterMiddleware {
             // Hummingbird answers with 400 and closes: after broken framing nothing on the connection can be trusted.
             throw error
         } catch is CancellationError {
-            return .error(APIError(.unreachable, "The node service is stopping. Try again, or ask another node."))
+            return .error(APIError(.unreachable, "The node service is stopping. Try again, or connect to another node."))
         } catch {
             context.logger.error("a request failed unexpectedly", metadata: ["path": "\(request.uri.path)", "error": "\(error)"])
-            return .error(APIError(.failed, "The node service failed to answer: \(error)."))
+            return .error(APIError(.failed, "The node service failed to handle the request: \(error)."))
         }
     }
 
@@ -36,11 +36,11 @@ struct ErrorReplies: RouterMiddleware {
         let fewest = endpoints.map(\.parameters.count).min()
         let methods = endpoints.filter { $0.parameters.count == fewest }.map(\.method.rawValue)
         guard !methods.isEmpty else {
-            return .error(APIError(.notFound, "There is no \(path) here. /openapi.json describes what there is."))
+            return .error(APIError(.notFound, "The path \(path) does not exist. See /openapi.json for the available endpoints."))
         }
         let allowed = methods.joined(separator: ", ")
         var response = Response.error(
-            APIError(.invalid, "\(request.method.rawValue) does not go with \(path). Use \(allowed)."), status: .methodNotAllowed)
+            APIError(.invalid, "\(request.method.rawValue) is not allowed for \(path). Use \(allowed)."), status: .methodNotAllowed)
         response.headers[.allow] = allowed
         return response
     }

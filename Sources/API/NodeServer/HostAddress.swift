@@ -13,11 +13,11 @@ enum HostAddress {
         guard !isPresent(address) else { return }
         logger.error(
             """
-            This host has no address \(address), so no other node reaches it. Correct the address in node.yaml and restart apusd, or give it to \
-            the host: apusd waits for it.
+            This host does not have the address \(address), so other nodes cannot reach it. Correct the address in node.yaml and \
+            restart apusd, or assign the address to the host. apusd waits for the address.
             """, metadata: ["addresses": "\(all.joined(separator: " "))"])
         try await awaitPresence(of: address)
-        logger.notice("this host has its address now", metadata: ["address": "\(address)"])
+        logger.notice("the configured address is now available on this host", metadata: ["address": "\(address)"])
     }
 
     /// Waits without logging.

@@ -46,7 +46,7 @@ public final class ListenerIdentity: Sendable {
             configuration.minimumTLSVersion = .tlsv13
             try set(configuration, isRenewal: false)
         } catch {
-            throw .unusableIdentity(folder: "the state folder", reason: String(describing: error))
+            throw .unusableIdentity(folder: "the state directory", reason: String(describing: error))
         }
     }
 
@@ -93,7 +93,7 @@ public final class ListenerIdentity: Sendable {
         let key = ObjectIdentifier(channel)
         let context = try state.withLock { state throws(NodeServerError) in
             guard let context = demandsCertificate ? state.context : state.openContext else {
-                throw NodeServerError.unusableIdentity(folder: "", reason: "there is none yet")
+                throw NodeServerError.unusableIdentity(folder: "", reason: "the node has no certificate yet")
             }
             state.connections[key] = state.trust
             return context

@@ -137,7 +137,9 @@ public struct NodeServer: Service {
             try await HostAddress.awaitPresence(of: address)
             try await serve(listener, on: address, Opened(expecting: 1) { _ in })
         } catch is CancellationError {
-        } catch { logger.warning("the API has no fallback on this address", metadata: ["address": "\(address)", "error": "\(error)"]) }
+        } catch {
+            logger.warning("cannot listen on the fallback address of the API", metadata: ["address": "\(address)", "error": "\(error)"])
+        }
     }
 
     private func serve(_ listener: ClusterListener, on address: String, _ opened: Opened) async throws {
@@ -224,15 +226,18 @@ public enum NodeServerError: Error, Hashable, CustomStringConvertible {
     public var description: String {
         switch self {
         case .cannotListen(let address, let reason):
-            "The API cannot listen on \(address): \(reason). Is the address this node's own, and is nothing else using the port?"
+            "The API cannot listen on \(address): \(reason). Check that the address belongs to this node and that the port is not in use."
         case .alreadyRunning(let socket):
-            "Another node service already runs on \(socket). Stop it first, or give this one a runtime directory of its own."
-        case .notASocket(let path): "\(path) exists and is no socket. Move it away."
-        case .pathTooLong(let path): "The socket path \(path) is too long: 90 bytes are allowed. Choose a shorter runtime directory."
+            "Another node service is already running on \(socket). Stop it first, or use a different runtime directory."
+        case .notASocket(let path): "\(path) exists and is not a socket. Move or remove it."
+        case .pathTooLong(let path): "The socket path \(path) is too long: the limit is 90 bytes. Choose a shorter runtime directory."
         case .unusableIdentity(let folder, let reason):
-            "The certificates in \(folder) cannot be used: \(reason). Expected are ca-cert.pem, node-cert.pem and node-key.pem."
+            "The certificates in \(folder) cannot be used: \(reason). The required files are ca-cert.pem, node-cert.pem and node-key.pem."
         case .unusableCertificate(let path, let reason):
-            "The certificate \(path), or its key, cannot be used: \(reason). Both must be PEM files that belong together."
+            """
+            The certificate \(path) or its key cannot be used: \(reason). Both must be PEM files, and the key must match the \
+            certificate.
+            """
         }
     }
 }

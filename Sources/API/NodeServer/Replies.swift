@@ -11,7 +11,7 @@ extension Response {
     static func json(_ value: some Encodable, status: HTTPResponse.Status = .ok) throws(APIError) -> Response {
         let data: Data
         do { data = try APICoding.encoder.encode(value) } catch {
-            throw APIError(.failed, "The reply cannot be written as JSON: \(error)")
+            throw APIError(.failed, "Cannot encode the response as JSON: \(error)")
         }
         return Response(
             status: status, headers: [.contentType: "application/json"], body: ResponseBody(byteBuffer: ByteBuffer(bytes: data)))
@@ -150,11 +150,11 @@ extension Request {
             if isStrict, let request = try? JSONSerialization.jsonObject(with: Data(buffer: buffer)),
                 let mistake = type.schema.mistake(in: request)
             {
-                throw APIError(.invalid, "The request is not understood: \(mistake).")
+                throw APIError(.invalid, "Invalid request: \(mistake).")
             }
             return try APICoding.decoder.decode(type, from: buffer)
         } catch let error as DecodingError {
-            throw APIError(.invalid, "The request is not understood: \(error.sentence).")
+            throw APIError(.invalid, "Invalid request: \(error.sentence).")
         }
     }
 
@@ -162,7 +162,7 @@ extension Request {
         let body = body
         guard let buffer = try await deadlines.run(within: limit.time, { try await Self.read(body, upTo: limit.byteCount) }) else {
             throw RefusedRequest(
-                error: APIError(.timeout, "The body of the request did not arrive within \(limit.time.components.seconds) seconds."),
+                error: APIError(.timeout, "The request body did not arrive within \(limit.time.components.seconds) seconds."),
                 status: .requestTimeout, closes: true)
         }
         return buffer
@@ -191,7 +191,7 @@ extension Request {
         RefusedRequest(
             error: APIError(
                 .invalid,
-                "The body of the request is too long: at most \(limit >> 20 > 0 ? "\(limit >> 20) MiB" : "\(limit >> 10) KiB") are read here."
+                "The request body is too large: the limit is \(limit >> 20 > 0 ? "\(limit >> 20) MiB" : "\(limit >> 10) KiB")."
             ),
             status: .contentTooLarge, closes: closes)
     }

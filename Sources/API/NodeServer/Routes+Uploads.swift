@@ -46,7 +46,8 @@ extension Routes {
                         try await Task.sleep(for: limits.admission)
                         _ = try await path.stillAdmitted()
                         guard sign.at.withLock({ .now - $0 }) < limits.body else {
-                            throw APIError(.timeout, "Nothing came for \(limits.body.components.seconds) seconds. Go on with the upload.")
+                            throw APIError(
+                                .timeout, "No data was received for \(limits.body.components.seconds) seconds. Resume the upload.")
                         }
                     }
                 }

@@ -8,7 +8,7 @@ extension Routes {
         on(Endpoints.validationOffer, router) { _, _ in try await operations.validationOffer() }
         on(Endpoints.startValidation, router) { request, path in
             // Files are written there, as root.
-            if !request.shares.isEmpty { try path.requireAdministrator(to: "name a folder on the nodes") }
+            if !request.shares.isEmpty { try path.requireAdministrator(to: "specify a directory on the nodes") }
             return try await operations.startValidation(request)
         }
         on(Endpoints.cancelValidation, router) { _, path in try await operations.cancelValidation(path.uuid("id")) }

@@ -228,7 +228,7 @@ struct Routes {
             }
             let path = PathValues(context, caller) { () async throws(APIError) in
                 let now = try await admit(head, context, to: endpoint)
-                guard now == caller else { throw APIError(.signedOut, "What you may do has changed. Ask again.") }
+                guard now == caller else { throw APIError(.signedOut, "Your permissions have changed. Send the request again.") }
                 return now
             }
             do {
@@ -237,7 +237,7 @@ struct Routes {
                     level: success ?? level, "\(endpoint.summary)", metadata: entry("took", "\(ContinuousClock.now - start)"))
                 return response
             } catch {
-                context.logger.log(level: level, "\(endpoint.summary): refused or failed", metadata: entry("error", "\(error)"))
+                context.logger.log(level: level, "\(endpoint.summary): rejected or failed", metadata: entry("error", "\(error)"))
                 // An invalid request has reached no VM, so its error can only repeat the request.
                 guard let body = path.body.text.withLock({ $0 }) else { throw error }
                 throw caller.visible(error, answering: request.uri.path + " " + body)
@@ -301,7 +301,7 @@ struct PathValues: Sendable {
     /// For what only an administrator may do, in a call that is for others, too.
     func requireAdministrator(to act: String) throws(APIError) {
         guard case .user(let name, let role, _) = caller, role < .administrator else { return }
-        throw APIError(.forbidden, "Only administrators may \(act); \(name) has the role \(role.rawValue).")
+        throw APIError(.forbidden, "Only administrators can \(act). \(name) has the role \(role.rawValue).")
     }
 
     /// The host's files are read as root or by QEMU, whatever is in them, and a guest shows them. So an administrator names them. What a machine
@@ -310,7 +310,7 @@ struct PathValues: Sendable {
         guard !files.isEmpty, case .user(_, let role, let sight) = caller, role < .administrator else { return }
         let machines = try await operations.machines().filter { sight?.sees($0.machine.name) ?? true }
         let known = machines.flatMap { $0.machine.definition.hostFiles.union($0.planned?.hostFiles ?? []) }
-        if !files.isSubset(of: known) { try requireAdministrator(to: "name a file on a node") }
+        if !files.isSubset(of: known) { try requireAdministrator(to: "specify a file on a node") }
     }
 
     /// Of a machine, a node, a user: whatever the operation asks for.
@@ -320,19 +320,21 @@ struct PathValues: Sendable {
 
     func fenceAgent() throws(APIError) -> String {
         let name = text("agent")
-        guard FenceDevice.isAgent(name) else { throw APIError(.invalid, "\"\(name)\" is no fence agent; their names begin with fence_.") }
+        guard FenceDevice.isAgent(name) else {
+            throw APIError(.invalid, "\"\(name)\" is not a fence agent. Fence agent names start with fence_.")
+        }
         return name
     }
 
     func uuid(_ name: String) throws(APIError) -> UUID {
         let text = text(name)
-        guard let value = UUID(uuidString: text) else { throw APIError(.invalid, "\"\(text)\" is no UUID.") }
+        guard let value = UUID(uuidString: text) else { throw APIError(.invalid, "\"\(text)\" is not a valid UUID.") }
         return value
     }
 
     func number(_ name: String) throws(APIError) -> UInt64 {
         let text = text(name)
-        guard let value = UInt64(text) else { throw APIError(.invalid, "\"\(text)\" is no number; use 0 or more.") }
+        guard let value = UInt64(text) else { throw APIError(.invalid, "\"\(text)\" is not a valid number. Use an integer of 0 or more.") }
         return value
     }
 
@@ -340,7 +342,7 @@ struct PathValues: Sendable {
     func checked(_ order: MigrationOrder) throws(APIError) -> MigrationOrder {
         let name: VMName = try self.name()
         guard order.vm == name else {
-            throw APIError(.invalid, "The path names the machine \(name), the order names \(order.vm). Name the same one in both.")
+            throw APIError(.invalid, "The path specifies VM \(name), but the body specifies \(order.vm). Use the same VM in both.")
         }
         return order
     }
@@ -348,7 +350,8 @@ struct PathValues: Sendable {
     func check(_ value: UUID, is name: String) throws(APIError) {
         let expected = try uuid(name)
         guard value == expected else {
-            throw APIError(.invalid, "The path names the \(name) \(expected), the body names \(value). Name the same one in both.")
+            throw APIError(
+                .invalid, "The path specifies the \(name) \(expected), but the body specifies \(value). Use the same value in both.")
         }
     }
 

@@ -87,7 +87,8 @@ actor ClusterFeed {
 
     private func tell(_ changes: ClusterChanges, _ id: UUID) {
         guard case .dropped? = followers[id]?.continuation.yield(changes) else { return }
-        followers[id]?.continuation.finish(throwing: APIError(.busy, "You read too slowly to be told every change. Begin anew."))
+        followers[id]?.continuation.finish(
+            throwing: APIError(.busy, "The client is reading too slowly to receive all changes. Reconnect to start again."))
         followers[id] = nil
     }
 }

@@ -12,8 +12,10 @@ enum OriginCheck {
         guard let host, host == request.head.authority?.lowercased() else {
             throw APIError(
                 .forbidden,
-                "A page of \(origin) asks for \(request.head.authority ?? "no host"), which only pages of the same address may. A proxy in between "
-                    + "must pass on the header Host as it is.")
+                """
+                Cross-origin request rejected: the origin \(origin) does not match the requested host \
+                (\(request.head.authority ?? "none")). If you use a proxy, it must forward the Host header unchanged.
+                """)
         }
     }
 }

@@ -27,7 +27,9 @@ struct WebSocketHandshake {
     /// What who may ask, but did not ask for a WebSocket, is told (RFC 9110, section 15.5.22).
     static var missing: Response {
         var response = Response.error(
-            APIError(.invalid, "This is a WebSocket of version 13 (RFC 6455). A browser opens it with: new WebSocket(\"wss://…\")"),
+            APIError(
+                .invalid,
+                "This endpoint requires a WebSocket connection, version 13 (RFC 6455). In a browser, use: new WebSocket(\"wss://…\")"),
             status: .upgradeRequired)
         response.headers[.upgrade] = "websocket"
         response.headers[.connection] = "upgrade"

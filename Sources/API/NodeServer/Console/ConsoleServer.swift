@@ -92,9 +92,10 @@ public struct ConsoleServer: Service {
                 if problem != "\(error)" {
                     problem = "\(error)"
                     logger.error(
-                        "the console cannot be served; trying again",
+                        "cannot start the web console, retrying",
                         metadata: [
-                            "port": "\(listener.port)", "reason": "\(error)", "cure": "console: port: in node.yaml names another one",
+                            "port": "\(listener.port)", "reason": "\(error)",
+                            "cure": "to use a different port, set console: port: in node.yaml",
                         ])
                 }
             }
@@ -117,7 +118,7 @@ public struct ConsoleServer: Service {
             configuration: ApplicationConfiguration(address: .hostname(address, port: listener.port), serverName: "apus"),
             onServerRunning: { channel in
                 guard let port = channel.localAddress?.port else { return }
-                logger.notice("the console is served", metadata: ["port": "\(port)"])
+                logger.notice("web console started", metadata: ["port": "\(port)"])
                 await onListening(port)
             }, logger: logger)
         try await application.run()

@@ -22,7 +22,7 @@ extension ConsoleSessions {
         let beginning = try await authority.beginSignOn(returningTo: try Self.place(request))
         let way = Way(state: beginning.state, attempt: beginning.attempt, endsAt: Int64(Date().timeIntervalSince1970) + Self.life)
         do { return (beginning.address, Self.header(try seal.sealed(way, for: "sign-on"), seconds: Self.life)) } catch {
-            throw APIError(.failed, "The way to the provider cannot be kept: \(error)")
+            throw APIError(.failed, "Cannot save the state of the single sign-on attempt: \(error)")
         }
     }
 
@@ -35,10 +35,10 @@ extension ConsoleSessions {
         guard let kept = cookies.first(where: { $0.hasPrefix(Self.cookie + "=") }),
             let way: Way = seal.opened(kept.dropFirst(Self.cookie.count + 1), for: "sign-on"),
             way.endsAt > Int64(Date().timeIntervalSince1970), value("state") == way.state
-        else { throw APIError(.forbidden, "This way from the provider was begun by another browser, or too long ago. Sign in anew.") }
+        else { throw APIError(.forbidden, "This single sign-on attempt has expired or was started in another browser. Sign in again.") }
         guard let code = value("code") else {
-            let reason = value("error_description") ?? value("error") ?? "it gave no code"
-            throw APIError(.forbidden, "The provider did not let you in: \(reason.prefix(300))")
+            let reason = value("error_description") ?? value("error") ?? "no authorization code was returned"
+            throw APIError(.forbidden, "The identity provider rejected the sign-in: \(reason.prefix(300))")
         }
         let user = try await authority.endSignOn(way.attempt, code: code, returningTo: try Self.place(request))
         let (session, cookie) = try await begin(Self.claims(of: user.name), user, for: request)
@@ -47,7 +47,7 @@ extension ConsoleSessions {
 
     /// The provider knows these addresses; it sends nobody elsewhere.
     private static func place(_ request: HTTPRequest) throws(APIError) -> String {
-        guard let host = request.authority else { throw APIError(.invalid, "The request names no host.") }
+        guard let host = request.authority else { throw APIError(.invalid, "The request has no Host header.") }
         return "https://\(host)\(Endpoints.endSignOn.description.path)"
     }
 
@@ -61,7 +61,9 @@ extension Routes {
     func addSignOnRoutes(to router: Router<APIContext>) {
         let (sessions, trail) = (sessions, trail)
         @Sendable func required() throws(APIError) -> ConsoleSessions {
-            guard let sessions else { throw APIError(.refused, "Sessions are for browsers, at the port of this node's console.") }
+            guard let sessions else {
+                throw APIError(.refused, "Sessions are available only to browsers, on the web console port of this node.")
+            }
             return sessions
         }
         register(Endpoints.signInWays.description, router) { _, _ in

@@ -33,7 +33,7 @@ final class ConsoleSessions: CallerFinder {
         let isSignIn = request.method == .post && Self.waysIn.contains(request.path ?? "")
         if ![.get, .head].contains(request.method), !isSignIn {
             guard let token = request.headerFields[Self.header], seal.isToken(token, for: claims.id) else {
-                throw APIError(.forbidden, "This request was not made by a page of the console. Load the page anew and try again.")
+                throw APIError(.forbidden, "This request did not come from the web console. Reload the page and try again.")
             }
         }
         // Without it there is only what a visitor may do: sign out, and set it up.
@@ -45,10 +45,12 @@ final class ConsoleSessions: CallerFinder {
     private func bearer(_ authorization: String) async throws(APIError) -> Caller {
         let words = authorization.split(separator: " ")
         guard words.count == 2, words[0].lowercased() == "bearer" else {
-            throw APIError(.signedOut, "Only tokens are taken here: Authorization: Bearer TOKEN. `apus user token` makes one.")
+            throw APIError(
+                .signedOut,
+                "Unsupported authorization. Send an API token as Authorization: Bearer TOKEN. Create one with `apus user token`.")
         }
         guard let user = await authority.user(bearing: String(words[1])) else {
-            throw APIError(.signedOut, "This token is good for nothing: it was removed, has expired, or belongs to another cluster.")
+            throw APIError(.signedOut, "The API token is not valid: it was revoked, has expired, or belongs to another cluster.")
         }
         return .user(user.name, user.role, user.sight)
     }
@@ -80,9 +82,9 @@ final class ConsoleSessions: CallerFinder {
     /// Why a browser has no session, for whoever had one.
     private func ending(of request: HTTPRequest) async -> String {
         guard let claims = claims(in: request), !(await hasEnded(claims)), let name = try? UserName(claims.user) else {
-            return "Nobody has signed in with this browser, or the session has ended."
+            return "You are not signed in with this browser, or your session has ended."
         }
-        return await authority.user(name) == nil ? "The user \(name) was removed." : "\(name) has a new password."
+        return await authority.user(name) == nil ? "The user \(name) was removed." : "The password of \(name) was changed."
     }
 
     /// A browser sends the cookies of a host to all its ports. Where several nodes are reached through one host they need different ones.
@@ -94,7 +96,7 @@ final class ConsoleSessions: CallerFinder {
     // MARK: What is asked
 
     static let wrong = APIError(.forbidden, "The user name or the password is wrong.")
-    static let wrongCode = APIError(.forbidden, "The user name, the password or the code is wrong, or the code was used before.")
+    static let wrongCode = APIError(.forbidden, "The user name, the password or the code is wrong, or the code was already used.")
 
     func session(for request: HTTPRequest) async throws(APIError) -> ConsoleSession {
         guard let (claims, user) = await session(of: request) else { throw APIError(.signedOut, await ending(of: request)) }
@@ -163,7 +165,7 @@ final class ConsoleSessions: CallerFinder {
         }
         return try await authority.setSecondFactor(of: user.name, SecondFactorRequest(key: typed.key, code: typed.code))
     }
-    private static let wrongPassword = APIError(.forbidden, "The present password is another one.")
+    private static let wrongPassword = APIError(.forbidden, "The current password is wrong.")
 
     /// - Parameter since: By the clock of another node perhaps, which may be ahead.
     static func claims(of user: UserName, since: Date = .distantPast) -> SessionClaims {
@@ -185,7 +187,7 @@ final class ConsoleSessions: CallerFinder {
         do {
             let left = Int64(claims.expires.timeIntervalSinceNow.rounded(.up))
             return (await session(claims, user), Self.cookie(for: request, try seal.cookie(for: claims), seconds: left))
-        } catch { throw APIError(.failed, "The session cannot be written: \(error)") }
+        } catch { throw APIError(.failed, "Cannot create the session: \(error)") }
     }
 
     // MARK: Other nodes
@@ -198,7 +200,7 @@ final class ConsoleSessions: CallerFinder {
             return try nodes.filter { $0 != node }.map { node in
                 SessionPass(node: node, pass: Secret(try seal.pass(for: PassClaims(of: claims, at: node, now: Date()))))
             }
-        } catch { throw APIError(.failed, "The session cannot be written: \(error)") }
+        } catch { throw APIError(.failed, "Cannot create the session: \(error)") }
     }
 
     /// The session that the browser has at another node, here.
@@ -209,7 +211,7 @@ final class ConsoleSessions: CallerFinder {
         guard let seal = await authority.passKey.map({ SessionSeal(key: $0) }),
             let claims = seal.claims(inPass: typed.pass.exposed, now: Date()), claims.node == node.rawValue,
             let user = await user(of: claims.session), isFirstUse(of: claims)
-        else { throw APIError(.signedOut, "Sign in here: the session of the other node does not go on.") }
+        else { throw APIError(.signedOut, "Cannot continue the session from the other node. Sign in again.") }
         return try await begin(claims.session, user, for: request)
     }
 
@@ -232,7 +234,7 @@ final class ConsoleSessions: CallerFinder {
     private func requireSameOrigin(_ request: HTTPRequest) throws(APIError) {
         guard let origin = request.headerFields[.origin] else { return }
         guard let host = request.authority, origin.lowercased() == "https://\(host.lowercased())" else {
-            throw APIError(.forbidden, "Sign in on the page of this console, not from \(origin).")
+            throw APIError(.forbidden, "Sign-in from \(origin) is not allowed. Use the sign-in page of this web console.")
         }
     }
 

@@ -17,7 +17,7 @@ final class EndedSessions: Sendable {
         let kept = path.flatMap { FileManager.default.contents(atPath: $0) }
         let known = kept.flatMap { data -> [UUID: Date]? in
             do { return try JSONDecoder().decode([UUID: Date].self, from: data) } catch {
-                logger.error("it is not known which sessions were ended", metadata: ["file": "\(path ?? "")", "reason": "\(error)"])
+                logger.error("cannot read the list of ended sessions", metadata: ["file": "\(path ?? "")", "reason": "\(error)"])
                 return nil
             }
         }
@@ -34,7 +34,7 @@ final class EndedSessions: Sendable {
             // In the lock: two who sign out must not write each other's list away.
             do { try DurableFile.replace(path, with: Array(try JSONEncoder().encode(sessions))) } catch {
                 logger.error(
-                    "a session that was ended comes back if the node service is restarted within twelve hours",
+                    "cannot save an ended session: it becomes valid again if the node service restarts within 12 hours",
                     metadata: ["reason": "\(error)"])
             }
         }

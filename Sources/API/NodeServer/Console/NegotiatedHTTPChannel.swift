@@ -81,7 +81,7 @@ struct NegotiatedHTTPChannel: ServerChildChannel {
                 }
             }
         } catch {
-            logger.debug("a browser's connection ended", metadata: ["reason": "\(error)"])
+            logger.debug("browser connection closed", metadata: ["reason": "\(error)"])
         }
     }
 }

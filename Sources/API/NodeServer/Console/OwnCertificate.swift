@@ -26,9 +26,9 @@ public struct OwnCertificate: Hashable, Sendable {
             shown = now
             do throws(NodeServerError) {
                 try show(on: identity)
-                logger.notice("the console shows its new certificate", metadata: ["file": "\(certificate)"])
+                logger.notice("loaded the new web console certificate", metadata: ["file": "\(certificate)"])
             } catch {
-                logger.error("the console's new certificate cannot be used; it goes on with the old one", metadata: ["reason": "\(error)"])
+                logger.error("cannot use the new web console certificate, keeping the previous one", metadata: ["reason": "\(error)"])
             }
         }
     }

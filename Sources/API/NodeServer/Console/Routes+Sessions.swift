@@ -8,7 +8,9 @@ extension Routes {
     func addSessionRoutes(to router: Router<APIContext>) {
         let (sessions, limits, deadlines, trail) = (sessions, limits, deadlines, trail)
         @Sendable func required() throws(APIError) -> ConsoleSessions {
-            guard let sessions else { throw APIError(.refused, "Sessions are for browsers, at the port of this node's console.") }
+            guard let sessions else {
+                throw APIError(.refused, "Sessions are available only to browsers, on the web console port of this node.")
+            }
             return sessions
         }
         register(Endpoints.session.description, router) { request, _ in

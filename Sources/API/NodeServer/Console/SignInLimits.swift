@@ -60,7 +60,7 @@ final class SignInLimits: Sendable {
         return value
     }
 
-    private static let crowded = APIError(.busy, "Many are signing in at this moment. Try again in a few seconds.")
+    private static let crowded = APIError(.busy, "Too many sign-ins are in progress. Try again in a few seconds.")
 
     private func join(_ visitor: Visitor) throws(APIError) -> UInt64 {
         try state.withLock { state throws(APIError) -> UInt64 in
@@ -76,7 +76,7 @@ final class SignInLimits: Sendable {
 
     private static func check(_ visitor: Visitor, _ state: State) throws(APIError) {
         guard let until = state.failures[visitor]?.pausedUntil, until > .now else { return }
-        throw APIError(.busy, "There were too many wrong passwords. Try again in \((until - .now).components.seconds + 1) seconds.")
+        throw APIError(.busy, "Too many failed sign-in attempts. Try again in \((until - .now).components.seconds + 1) seconds.")
     }
 
     /// The first in line whose network has nobody under way goes next.

@@ -126,8 +126,8 @@ enum WebFilesError: Error, CustomStringConvertible {
     var description: String {
         switch self {
         case .noPages(let folder):
-            "The console's pages are not in \(folder). Install them there, or name their folder in node.yaml: console: files:"
-        case .noLibrary(let package): "The console needs the Debian package \(package). Install it: apt install \(package)"
+            "The web console files are not in \(folder). Install them there, or set their directory in node.yaml: console: files:"
+        case .noLibrary(let package): "The web console requires the Debian package \(package). Install it: apt install \(package)"
         }
     }
 }

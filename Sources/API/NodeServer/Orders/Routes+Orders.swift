@@ -57,13 +57,13 @@ extension Routes {
         order(Endpoints.restoreMachine, router) { request, path in
             try await operations.restoreMachine(path.uuid("id"), request)
         } title: { request, _ in
-            "Restoring \(request.name.map { "\($0)" } ?? "a machine")"
+            "Restoring \(request.name.map { "\($0)" } ?? "a VM")"
         }
         order(Endpoints.discardMachine, router) { _, path in
             try await operations.discardMachine(path.uuid("id"))
             return NoContent()
         } title: { _, _ in
-            "Giving back the room of a deleted machine"
+            "Permanently deleting a VM"
         }
         order(Endpoints.addImage, router) { request, _ in
             try await operations.addImage(request)
@@ -80,7 +80,7 @@ extension Routes {
         order(Endpoints.stopMachine, router) { request, path in
             try await operations.stopMachine(path.name(), force: request.force)
         } title: {
-            "\($0.force ? "Turning off" : "Shutting down") \($1)"
+            "\($0.force ? "Powering off" : "Shutting down") \($1)"
         }
     }
 
