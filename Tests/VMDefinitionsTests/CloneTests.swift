@@ -50,7 +50,7 @@ struct CloneTests {
         after.cloudInit?.user = "bert"
         #expect(after.differences(from: before) == ["cloudInit.user: changed", "cloudInit.userData: new"])
         after.cloudInit = nil
-        #expect(after.differences(from: before) == ["cloudInit.user: none any more", "cloudInit.network: none any more"])
+        #expect(after.differences(from: before) == ["cloudInit.user: removed", "cloudInit.network: removed"])
     }
 
     @Test("A definition that was copied with its Markdown fence is told so")

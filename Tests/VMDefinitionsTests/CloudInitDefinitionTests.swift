@@ -105,32 +105,38 @@ struct CloudInitDefinitionTests {
     @Test(
         "What cloud-init would pass over in silence is told before",
         arguments: [
-            ("user: Shop", "6: cloudInit.user: \"Shop\" is no account name"),
-            ("user: a\npasswordHash: secret", "7: cloudInit.passwordHash: is no hash"),
-            ("passwordHash: $6$salt$0123456789abcdefghijkl", "6: cloudInit.passwordHash: needs to know whose it is; give `user`, too."),
+            ("user: Shop", "6: cloudInit.user: \"Shop\" is not a valid account name"),
+            ("user: a\npasswordHash: secret", "7: cloudInit.passwordHash: is not a password hash"),
+            ("passwordHash: $6$salt$0123456789abcdefghijkl", "6: cloudInit.passwordHash: requires an account name. Also set `user`."),
             (
                 "keys: \(key)\nuserData: |\n  #cloud-config\n  users: [{name: a}]\n",
-                "7: cloudInit.userData: lists users without \"default\", the image's own, so nobody would get the keys."
+                "7: cloudInit.userData: lists users without \"default\" (the image's default user), so no account would get the SSH keys."
             ),
-            ("key: a", "6: cloudInit: \"key\" is not known here; known are user, keys, passwordHash, userData, network."),
-            ("keys: hello", "6: cloudInit.keys: \"hello\" is no public SSH key"),
-            ("keys: \(key.prefix(60))", "6: cloudInit.keys: \"\(key.prefix(60))\" is no whole SSH key"),
+            ("key: a", "6: cloudInit: \"key\" is not a known field. Valid fields: user, keys, passwordHash, userData, network."),
+            ("keys: hello", "6: cloudInit.keys: \"hello\" is not a public SSH key"),
+            ("keys: \(key.prefix(60))", "6: cloudInit.keys: \"\(key.prefix(60))\" is not a complete SSH key"),
             ("keys: |\n  -----BEGIN OPENSSH PRIVATE KEY-----\n  secret\n", "6: cloudInit.keys: is a private key."),
             ("keys: |\n  PuTTY-User-Key-File-3: ssh-ed25519\n  secret\n", "6: cloudInit.keys: is a private key."),
-            ("userData: |\n  packages: [a]\n", "6: cloudInit.userData: begins with \"packages: [a]\", which cloud-init does not know."),
-            ("userData: |\n  #cloud-config\n  a: [\n", "6: cloudInit.userData: has a mistake in its line 3: is no valid YAML:"),
-            ("userData: |\n  #cloud-config\n  - a\n", "6: cloudInit.userData: holds no fields"),
-            ("userData:\n  packages: [a]\n", "7: cloudInit.userData: is no text; write \"userData: |\""),
-            ("userData: |\n  #!/bin/sh\n  echo '-----BEGIN RSA PRIVATE KEY-----\n", "6: cloudInit.userData: holds a private key"),
+            (
+                "userData: |\n  packages: [a]\n",
+                "6: cloudInit.userData: starts with \"packages: [a]\", which cloud-init does not recognize."
+            ),
+            ("userData: |\n  #cloud-config\n  a: [\n", "6: cloudInit.userData: has an error in line 3 of its text: invalid YAML:"),
+            ("userData: |\n  #cloud-config\n  - a\n", "6: cloudInit.userData: is not a YAML mapping"),
+            ("userData:\n  packages: [a]\n", "7: cloudInit.userData: must be a string. Write \"userData: |\""),
+            ("userData: |\n  #!/bin/sh\n  echo '-----BEGIN RSA PRIVATE KEY-----\n", "6: cloudInit.userData: contains a private key"),
             ("userData: \"#!/bin/sh\\r\\n\"", "6: cloudInit.userData: contains a control character"),
-            ("network: dhcp", "6: cloudInit.network: holds no fields"),
+            ("network: dhcp", "6: cloudInit.network: is not a YAML mapping"),
             ("network: {ethernets: {}}", "6: cloudInit.network: has no version"),
             (
                 "network: {version: 2, ethernets: {a: {match: {macaddress: wan}}}}",
-                "6: cloudInit.network: \"wan\" is neither a MAC address nor the name of one of the machine's networks."
+                "6: cloudInit.network: \"wan\" is neither a MAC address nor the name of a network adapter of the VM."
             ),
             ("network: {version: 2, ethernets: &a {}}", "6: cloudInit.network: uses a YAML anchor"),
-            ("userData: \"#!\(String(repeating: "x", count: 25_000))\"", "6: cloudInit: has 25002 bytes of keys, userData and network;"),
+            (
+                "userData: \"#!\(String(repeating: "x", count: 25_000))\"",
+                "6: cloudInit: has 25002 bytes of keys, userData and network, but the limit is"
+            ),
         ])
     func problem(text: String, expected: String) {
         let error = #expect(throws: DefinitionErrors.self) { try read("\n" + text) }

@@ -122,7 +122,7 @@ struct DefinitionFormTests {
             """
         let definition = try VMDefinitionFile.parse(text, fileName: "a.yaml", newID: someID)
         #expect(definition.interfaces.map(\.hasMACFilter) == [true, nil] && definition.interfaces.map(\.isFiltered) == [true, false])
-        #expect(definition.interfaces[0].senders == "its own MAC address and 192.0.2.10, 2001:db8::10, 198.51.100.0/24 alone")
+        #expect(definition.interfaces[0].senders == "its own MAC address and only 192.0.2.10, 2001:db8::10, 198.51.100.0/24")
         #expect(definition.level == 7)
         var changed = definition
         for (key, value) in [("addresses.lan", "any"), ("macFilter.lan", "no"), ("addresses.nested", "192.0.2.11"), ("network.new", "br1")]
@@ -143,7 +143,7 @@ struct DefinitionFormTests {
         let both = #expect(throws: DefinitionErrors.self) {
             try VMDefinitionFile.parse(text.replacing("198.51.100.0/24", with: "198.51.100.7/24"), fileName: "a.yaml")
         }
-        #expect(both?.description.contains("write 198.51.100.7 for the address, 198.51.100.0/24 for all") == true)
+        #expect(both?.description.contains("Use 198.51.100.7 for the single address, or 198.51.100.0/24 for the entire network") == true)
     }
 
     @Test("Freezing for backups can be turned off and on again", arguments: ["backupFreeze", "backup-freeze"])
@@ -185,7 +185,7 @@ struct DefinitionFormTests {
         #expect(try VMDefinitionFile.change(definition, "vcpus", to: "2") == other)
         #expect(other.differences(from: definition) == ["vcpus: 2 (was 1)"])
         let bare = try #require(try VMDefinitionFile.change(definition, "description", to: "none"))
-        #expect(bare.differences(from: definition) == ["description: none any more"])
+        #expect(bare.differences(from: definition) == ["description: removed"])
         #expect(try VMDefinitionFile.change(bare, "tags", to: "none")?.level == 4)
         #expect(throws: DefinitionErrors.self) { try VMDefinitionFile.change(definition, "tags", to: "Shop,shop") }
         #expect(throws: DefinitionErrors.self) { try VMDefinitionFile.change(definition, "tags", to: "the shop") }
@@ -261,7 +261,7 @@ struct DefinitionFormTests {
         arguments: [([0x61, 0x0a, 0xfc], 2), ([0xff, 0xfe, 0x61], 1), ([0xff, 0xfe, 0, 0xdc], 1)] as [([UInt8], Int)])
     func noText(bytes: [UInt8], line: Int) {
         let error = #expect(throws: DefinitionErrors.self) { try VMDefinitionFile.parse(Data(bytes), fileName: "a.yaml") }
-        #expect(error?.description == "a.yaml:\(line): is no UTF-8 text; a definition is a YAML file, saved as UTF-8.")
+        #expect(error?.description == "a.yaml:\(line): the file is not valid UTF-8. Save the definition as a YAML file in UTF-8.")
     }
 
     @Test("Every disk and adapter the form allows fits into one definition")

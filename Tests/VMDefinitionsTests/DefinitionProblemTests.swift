@@ -18,93 +18,101 @@ struct DefinitionProblemTests {
     @Test(
         "One wrong field, one precise sentence",
         arguments: [
-            ("memory: 1.1 GB", "2: memory: \"1.1 GB\" is no size; write a whole number and MiB, GiB or TiB, as in 512 MiB."),
-            ("memory: 512", "2: memory: \"512\" is no size; write a whole number and MiB, GiB or TiB, as in 512 MiB."),
-            ("memory: -1 GiB", "2: memory: \"-1 GiB\" is no size; write a whole number and MiB, GiB or TiB, as in 512 MiB."),
-            ("memory: 8 MiB", "2: memory: 8 MiB of memory; use 16 MiB to 4 TiB."),
-            ("memory: 999999999 TiB", "2: memory: 1048575998951424 MiB of memory; use 16 MiB to 4 TiB."),
+            ("memory: 1.1 GB", "2: memory: \"1.1 GB\" is not a valid size. Use a whole number with MiB, GiB or TiB, such as 512 MiB."),
+            ("memory: 512", "2: memory: \"512\" is not a valid size. Use a whole number with MiB, GiB or TiB, such as 512 MiB."),
+            ("memory: -1 GiB", "2: memory: \"-1 GiB\" is not a valid size. Use a whole number with MiB, GiB or TiB, such as 512 MiB."),
+            ("memory: 8 MiB", "2: memory: 8 MiB of memory is out of range. Use 16 MiB to 4 TiB."),
+            ("memory: 999999999 TiB", "2: memory: 1048575998951424 MiB of memory is out of range. Use 16 MiB to 4 TiB."),
             (
                 "memory: 99999999999999999999 GiB",
-                "2: memory: \"99999999999999999999 GiB\" is no size; write a whole number and MiB, GiB or TiB, as in 512 MiB."
+                "2: memory: \"99999999999999999999 GiB\" is not a valid size. Use a whole number with MiB, GiB or TiB, such as 512 MiB."
             ),
-            ("memory:", "2: memory: is empty; give a value or leave the field out."),
-            ("memory: [1]", "2: memory: is a list or a group of fields; give one value."),
-            ("memory: 1 GiB\nvcpus: 241", "3: vcpus: 241 vCPUs; use 1 to 240."),
-            ("memory: 1 GiB\nvcpus: 0", "3: vcpus: 0 vCPUs; use 1 to 240."),
-            ("memory: 1 GiB\nvcpus: two", "3: vcpus: \"two\" is no number of vCPUs; use 1 to 240."),
-            ("memory: 1 GiB\nvcpus: 99999999999999999999", "3: vcpus: \"99999999999999999999\" is no number of vCPUs; use 1 to 240."),
+            ("memory:", "2: memory: is empty. Specify a value or omit the field."),
+            ("memory: [1]", "2: memory: must be a single value, not a list or a mapping."),
+            ("memory: 1 GiB\nvcpus: 241", "3: vcpus: 241 vCPUs is out of range. Use 1 to 240."),
+            ("memory: 1 GiB\nvcpus: 0", "3: vcpus: 0 vCPUs is out of range. Use 1 to 240."),
+            ("memory: 1 GiB\nvcpus: two", "3: vcpus: \"two\" is not a valid number of vCPUs. Use 1 to 240."),
+            (
+                "memory: 1 GiB\nvcpus: 99999999999999999999",
+                "3: vcpus: \"99999999999999999999\" is not a valid number of vCPUs. Use 1 to 240."
+            ),
             (
                 "memory: 1 GiB\nmachine: q35",
-                "3: machine: \"q35\" is an alias whose meaning changes with QEMU, so two nodes could build different machines. "
-                    + "Use a versioned type, for instance pc-q35-7.2 or pc-i440fx-7.2; `qemu-system-x86_64 -machine help` lists them."
+                "3: machine: \"q35\" is an alias that depends on the QEMU version, so the virtual hardware could differ between nodes. "
+                    + "Use a versioned type from `qemu-system-x86_64 -machine help`, such as pc-q35-7.2 or pc-i440fx-7.2."
             ),
             (
                 "memory: 1 GiB\nmachine: pc-q35-7.2,accel=kvm",
-                "3: machine: \"pc-q35-7.2,accel=kvm\" is no machine type. "
-                    + "Use a versioned type, for instance pc-q35-7.2 or pc-i440fx-7.2; `qemu-system-x86_64 -machine help` lists them."
+                "3: machine: \"pc-q35-7.2,accel=kvm\" is not a valid machine type. "
+                    + "Use a versioned type from `qemu-system-x86_64 -machine help`, such as pc-q35-7.2 or pc-i440fx-7.2."
             ),
             (
                 "memory: 1 GiB\ncpu: host",
-                "3: cpu: \"host\" is whatever the host has, so the machine could not move to another one. "
-                    + "Use a model that `qemu-system-x86_64 -cpu help` lists, for instance Nehalem, a level such as x86-64-v3, or best."
+                "3: cpu: \"host\" depends on the host CPU, so the VM could not migrate to another host. "
+                    + "Use a model from `qemu-system-x86_64 -cpu help` such as Nehalem, a level such as x86-64-v3, or best."
             ),
             (
                 "memory: 1 GiB\ncpu: Nehalem,+vmx",
-                "3: cpu: \"Nehalem,+vmx\" is no CPU model; features have a field of their own, cpuFeatures. "
-                    + "Use a model that `qemu-system-x86_64 -cpu help` lists, for instance Nehalem, a level such as x86-64-v3, or best."
+                "3: cpu: \"Nehalem,+vmx\" is not a valid CPU model. Specify CPU features in cpuFeatures. "
+                    + "Use a model from `qemu-system-x86_64 -cpu help` such as Nehalem, a level such as x86-64-v3, or best."
             ),
-            ("memory: 1 GiB\nclock: gmt", "3: clock: \"gmt\" is no clock; use utc or local."),
+            ("memory: 1 GiB\nclock: gmt", "3: clock: \"gmt\" is not a valid clock setting. Use utc or local."),
             ("memory: 1 GiB\nvnc: maybe", "3: vnc: \"maybe\" is neither true nor false."),
-            ("memory: 1 GiB\nMemory: 2 GiB", "3: \"Memory\" says memory for a second time; give it once."),
-            ("memory: 1 GiB\nonCrash: panic", "3: onCrash: \"panic\" is no policy; use restart or stop."),
-            ("memory: 1 GiB\nuuid: 12", "3: uuid: \"12\" is no UUID; write it as 2c1f7a90-0000-4000-8000-000000000001."),
+            ("memory: 1 GiB\nMemory: 2 GiB", "3: \"Memory\" duplicates the field memory. Specify it only once."),
+            ("memory: 1 GiB\nonCrash: panic", "3: onCrash: \"panic\" is not a valid policy. Use restart or stop."),
+            ("memory: 1 GiB\nuuid: 12", "3: uuid: \"12\" is not a valid UUID. Use the format 2c1f7a90-0000-4000-8000-000000000001."),
             (
                 "memory: 1 GiB\ncolour: red",
-                "3: \"colour\" is not known here; known are name, uuid, description, tags, guest, memory, vcpus, cpu, cpuFeatures, machine, firmware, disks, cdrom, boot, "
-                    + "networks, vnc, onCrash, clock, cloudInit, secureBootKeys, backupFreeze."
+                "3: \"colour\" is not a known field. Valid fields: name, uuid, description, tags, guest, memory, vcpus, cpu, "
+                    + "cpuFeatures, machine, firmware, disks, cdrom, boot, networks, vnc, onCrash, clock, cloudInit, "
+                    + "secureBootKeys, backupFreeze."
             ),
             (
                 "memory: 1 GiB\nfirmware: efi",
-                "3: firmware: \"efi\" is no firmware; use bios, uefi, or { kernel: PATH, initrd: PATH, commandLine: TEXT }."
+                "3: firmware: \"efi\" is not a valid firmware type. Use bios, uefi, or { kernel: PATH, initrd: PATH, commandLine: TEXT }."
             ),
             (
                 "memory: 1 GiB\nfirmware:\n  kernel: vmlinuz",
-                "4: firmware.kernel: \"vmlinuz\" is no absolute path; it must start with / and exist on every node."
+                "4: firmware.kernel: \"vmlinuz\" is not an absolute path. The path must start with / and exist on every node."
             ),
             (
                 "memory: 1 GiB\nfirmware:\n  kernel: /k\n  commandLine: \"a\\nb\"",
-                "5: firmware.commandLine: contains a control character; use one line of printable text."
+                "5: firmware.commandLine: contains a control character. Use one line of printable text."
             ),
-            ("memory: 1 GiB\ndisks: {}", "3: disks: is no list; write [] for none, or one entry per line, each starting with a hyphen."),
+            (
+                "memory: 1 GiB\ndisks: {}",
+                "3: disks: must be a list. Write [] for none, or one entry per line, each starting with a hyphen."
+            ),
             (
                 "memory: 1 GiB\ndisks:\n  - name: Disk_1\n    size: 1 GiB",
-                "4: disks[0].name: \"Disk_1\" is no disk name: use 1 to 20 lower-case letters, digits and hyphens, "
+                "4: disks[0].name: \"Disk_1\" is not a valid disk name. Use 1 to 20 lowercase letters, digits and hyphens, "
                     + "starting and ending with a letter or digit."
             ),
             (
                 "memory: 1 GiB\ndisks:\n  - {name: a, size: 1 GiB}\n  - {name: a, size: 1 GiB}",
-                "5: disks[1].name: \"a\" names two disks; give each a name of its own."
+                "5: disks[1].name: \"a\" is the name of two disks. Give each disk a unique name."
             ),
             (
                 "memory: 1 GiB\ndisks:\n  - {name: a, size: 65 TiB}",
-                "4: disks[0].size: 71468255805440 bytes; use whole MiB from 1 MiB to 64 TiB."
+                "4: disks[0].size: 71468255805440 bytes is not a valid size. Use whole MiB from 1 MiB to 64 TiB."
             ),
             (
                 "memory: 1 GiB\ndisks:\n  - {name: a, size: 999999999 TiB}",
-                "4: disks[0].size: 18446744073709551615 bytes; use whole MiB from 1 MiB to 64 TiB."
+                "4: disks[0].size: 18446744073709551615 bytes is not a valid size. Use whole MiB from 1 MiB to 64 TiB."
             ),
             (
                 "memory: 1 GiB\nnetworks:\n  - {name: lan, bridge: \"br0,script=/bin/sh\"}",
-                "4: networks[0].bridge: \"br0,script=/bin/sh\" is no bridge name; use 1 to 15 letters, digits, hyphens, dots and underscores, "
-                    + "starting with a letter or digit."
+                "4: networks[0].bridge: \"br0,script=/bin/sh\" is not a valid bridge name. Use 1 to 15 letters, digits, hyphens, "
+                    + "dots and underscores, starting with a letter or digit."
             ),
             (
                 "memory: 1 GiB\nnetworks:\n  - name: lan\n    mac: 01:00:5e:00:00:01\n    bridge: br0",
-                "5: networks[0].mac: \"01:00:5e:00:00:01\" is no unicast MAC address; write it as 52:54:00:12:34:56 or leave it out."
+                "5: networks[0].mac: \"01:00:5e:00:00:01\" is not a unicast MAC address. "
+                    + "Use the format 52:54:00:12:34:56, or omit the field."
             ),
             (
                 "memory: 1 GiB\nnetworks:\n  - {name: lan}",
-                "4: networks[0].bridge: is missing; it names the bridge of the node to plug into."
+                "4: networks[0].bridge: is missing. Specify the bridge or the network to connect the adapter to."
             ),
         ])
     func oneProblem(body: String, expected: String) {
@@ -124,7 +132,7 @@ struct DefinitionProblemTests {
         ])
     func invisible(text: String, line: Int, character: String) {
         let found = problems(text)
-        #expect(found.contains { $0.contains("An invisible character stands here: \(character).") }, "\(found)")
+        #expect(found.contains { $0.contains("The line contains an invisible character: \(character).") }, "\(found)")
         // YAML itself may stumble over it only at the end of what it takes for one value.
         #expect(found.contains { $0.hasPrefix("m.yaml:\(line): ") || $0.hasPrefix("m.yaml:\(line + 1): ") }, "\(found)")
         #expect(!found.joined().unicodeScalars.contains { $0 == "\u{a0}" || $0 == "\u{200b}" })
@@ -133,8 +141,8 @@ struct DefinitionProblemTests {
     @Test("A tab that indents is told") func tab() {
         #expect(
             problems("name: a\nmemory: 64 MiB\ndisks:\n\t- name: d") == [
-                "m.yaml:4: is no valid YAML: found character that cannot start any token. "
-                    + "A tab stands at the beginning of a line; indent with spaces."
+                "m.yaml:4: invalid YAML: found character that cannot start any token. "
+                    + "The line is indented with a tab. Indent with spaces."
             ])
     }
 
@@ -170,11 +178,11 @@ struct DefinitionProblemTests {
     @Test("Too many disks or adapters are refused by number")
     func tooMany() {
         let disks = (0..<17).map { "{name: d\($0), size: 1 MiB}" }.joined(separator: ", ")
-        #expect(problems("name: n\nmemory: 1 GiB\ndisks: [\(disks)]") == ["m.yaml:3: disks: 17 disks; a machine has at most 16."])
+        #expect(problems("name: n\nmemory: 1 GiB\ndisks: [\(disks)]") == ["m.yaml:3: disks: 17 disks exceed the limit of 16 per VM."])
         let adapters = (0..<9).map { "{name: n\($0), bridge: br0}" }.joined(separator: ", ")
         #expect(
             problems("name: n\nmemory: 1 GiB\nnetworks: [\(adapters)]")
-                == ["m.yaml:3: networks: 9 network adapters; a machine has at most 8."])
+                == ["m.yaml:3: networks: 9 network adapters exceed the limit of 8 per VM."])
     }
 
     @Test("A definition that did not come from a file is held to the same rules")

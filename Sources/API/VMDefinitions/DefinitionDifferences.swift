@@ -16,7 +16,7 @@ extension VMDefinition {
 
     /// Of a text that is too long to be repeated.
     private static func difference(_ name: String, _ now: String?, _ before: String?) -> String? {
-        now == before ? nil : "\(name): " + (now == nil ? "none any more" : before == nil ? "new" : "changed")
+        now == before ? nil : "\(name): " + (now == nil ? "removed" : before == nil ? "new" : "changed")
     }
 
     private func cloudInitDifferences(from earlier: VMDefinition) -> [String] {
@@ -31,7 +31,7 @@ extension VMDefinition {
             Self.difference("cloudInit.\(name)", texts.0, texts.1)
         }
         guard changed.isEmpty, (cloudInit == nil) != (earlier.cloudInit == nil) else { return changed }
-        return [cloudInit == nil ? "cloudInit: none any more" : "cloudInit: new"]
+        return [cloudInit == nil ? "cloudInit: removed" : "cloudInit: new"]
     }
 
     /// The adapter's name, which stands for its address, in place of that.
@@ -84,6 +84,6 @@ extension VMInterface {
     /// What its guest may send from, in words.
     public var senders: String {
         let mac = hasMACFilter == true ? "its own MAC address" : "any MAC address"
-        return addresses.map { "\(mac) and \($0.map(\.description).joined(separator: ", ")) alone" } ?? mac
+        return addresses.map { "\(mac) and only \($0.map(\.description).joined(separator: ", "))" } ?? mac
     }
 }

@@ -36,7 +36,7 @@ extension DefinitionProblem {
         let invisible = suspects.lazy.compactMap { InvisibleCharacter.complaint(about: $0) }.first
         // YAML 1.2 section 6.1; its parser only finds a "character that cannot start any token".
         let hasTab = field.isEmpty && suspects.contains { $0.prefix(while: \.isWhitespace).contains("\t") }
-        guard let complaint = invisible ?? (hasTab ? "A tab stands at the beginning of a line; indent with spaces." : nil) else {
+        guard let complaint = invisible ?? (hasTab ? "The line is indented with a tab. Indent with spaces." : nil) else {
             return self
         }
         var copy = self

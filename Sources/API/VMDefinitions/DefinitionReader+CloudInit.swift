@@ -31,7 +31,7 @@ extension DefinitionReader {
 
     private mutating func userData(_ node: Node, path: String) -> String? {
         if case .scalar = node { return scalar(node, path: path) }
-        note(path, "is no text; write \"userData: |\" and below it, indented, #cloud-config and its fields.", line: line(node))
+        note(path, "must be a string. Write \"userData: |\", then indent #cloud-config and its fields below it.", line: line(node))
         return nil
     }
 

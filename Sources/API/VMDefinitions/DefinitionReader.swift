@@ -73,7 +73,7 @@ struct DefinitionReader {
 
     private mutating func name(_ fields: [String: Node]) -> VMName? {
         guard fields["name"] != nil else {
-            note("name", "is missing; every machine has one.", line: lines[""])
+            note("name", "is missing. Every VM needs a name.", line: lines[""])
             return nil
         }
         guard let text = text(fields, "name") else { return nil }
@@ -89,7 +89,7 @@ struct DefinitionReader {
         // Windows writes braces around it.
         let plain = text.hasPrefix("{") && text.hasSuffix("}") ? String(text.dropFirst().dropLast()) : text
         guard let id = UUID(uuidString: plain), id.uuidString.lowercased() == plain.lowercased() else {
-            note("uuid", "\(quoted(text)) is no UUID; write it as 2c1f7a90-0000-4000-8000-000000000001.", line: lines["uuid"])
+            note("uuid", "\(quoted(text)) is not a valid UUID. Use the format 2c1f7a90-0000-4000-8000-000000000001.", line: lines["uuid"])
             return nil
         }
         return id
@@ -99,14 +99,16 @@ struct DefinitionReader {
         guard let text = scalar(node, path: "guest") else { return nil }
         let guest = GuestSystem(rawValue: text.lowercased())
         if guest == nil {
-            note("guest", "\(quoted(text)) has no devices of its own; use windows, or leave the field out.", line: line(node))
+            note(
+                "guest", "\(quoted(text)) is not a valid guest type. Use windows, or omit the field for other operating systems.",
+                line: line(node))
         }
         return guest
     }
 
     private mutating func memory(_ fields: [String: Node]) -> Int? {
         guard fields["memory"] != nil else {
-            note("memory", "is missing; give it as \"512 MiB\" or \"4 GiB\".", line: lines[""])
+            note("memory", "is missing. Specify a size such as \"512 MiB\" or \"4 GiB\".", line: lines[""])
             return nil
         }
         return text(fields, "memory").flatMap { mebibytes($0, path: "memory") }.map { Int(clamping: $0) }
@@ -120,21 +122,21 @@ struct DefinitionReader {
     }
 
     private mutating func firmware(_ node: Node) -> Firmware? {
-        let allowed = "use bios, uefi, or { kernel: PATH, initrd: PATH, commandLine: TEXT }."
+        let allowed = "Use bios, uefi, or { kernel: PATH, initrd: PATH, commandLine: TEXT }."
         if case .scalar(let scalar) = node {
             refuseAnchor(node, path: "firmware")
             switch scalar.string.lowercased() {
             case "bios": return .bios
             case "uefi": return .uefi
             default:
-                note("firmware", "\(quoted(scalar.string)) is no firmware; \(allowed)", line: line(node))
+                note("firmware", "\(quoted(scalar.string)) is not a valid firmware type. \(allowed)", line: line(node))
                 return nil
             }
         }
         guard let fields = fields(of: node, path: "firmware", allowed: ["kernel", "initrd", "commandLine"], otherwise: allowed)
         else { return nil }
         guard fields["kernel"] != nil else {
-            note("firmware.kernel", "is missing; \(allowed)", line: line(node))
+            note("firmware.kernel", "is missing. \(allowed)", line: line(node))
             return nil
         }
         guard let kernel = text(fields, "kernel", in: "firmware") else { return nil }
@@ -148,7 +150,7 @@ struct DefinitionReader {
             let path = "disks[\(index)]"
             let standIn = VMDisk(name: "unreadable-\(index)", byteCount: 1 << 20)
             guard let fields = self.fields(of: node, path: path, allowed: ["name", "size", "thin"]) else { return standIn }
-            let name = required(fields, "name", in: path, hint: "the extent is called MACHINE/NAME.")
+            let name = required(fields, "name", in: path, hint: "Every disk needs a name. Its extent is named VM/NAME.")
             let isThin = fields["thin"].flatMap { boolean($0, path: path + ".thin") } == true ? true : nil
             guard fields["size"] != nil else { return VMDisk(name: name ?? standIn.name, byteCount: 0, isThin: isThin) }
             let size = text(fields, "size", in: path).flatMap { mebibytes($0, path: path + ".size") }
@@ -165,7 +167,7 @@ struct DefinitionReader {
             if word.lowercased() == Self.emptyDrive { return CDROMDrive(image: nil) }
             do throws(InvalidName) { return CDROMDrive(image: try ImageName(word)) } catch {
                 note(
-                    "cdrom[\(index)]", "\(quoted(word)) is no image; use a name that `apus image list` shows, or empty.",
+                    "cdrom[\(index)]", "\(quoted(word)) is not a valid image name. Use a name from `apus image list`, or empty.",
                     line: lines["cdrom"])
                 return CDROMDrive(image: nil)
             }
@@ -187,7 +189,7 @@ struct DefinitionReader {
         guard case .sequence(let sequence) = node else { return scalar(node, path: path).map { [$0] } }
         refuseAnchor(node, path: path)
         guard sequence.count <= DefinitionRules.maximumFeatures else {
-            note(path, "\(sequence.count) entries; that is more than a machine can have.", line: line(node))
+            note(path, "has \(sequence.count) entries, which is more than a VM supports.", line: line(node))
             return nil
         }
         let words = sequence.enumerated().compactMap { scalar($1, path: "\(path)[\($0)]") }
@@ -206,7 +208,7 @@ struct DefinitionReader {
             else {
                 return interface
             }
-            if let name = required(fields, "name", in: path, hint: "it tells the machine's adapters apart.") {
+            if let name = required(fields, "name", in: path, hint: "Every network adapter needs a name.") {
                 interface.name = name
                 interface.mac = .derived(machine: machine, adapter: name)
             }
@@ -220,7 +222,7 @@ struct DefinitionReader {
                 interface.mac = mac
             } else {
                 note(
-                    path + ".mac", "\(quoted(text)) is no unicast MAC address; write it as 52:54:00:12:34:56 or leave it out.",
+                    path + ".mac", "\(quoted(text)) is not a unicast MAC address. Use the format 52:54:00:12:34:56, or omit the field.",
                     line: lines[path + ".mac"])
             }
             return interface
@@ -234,7 +236,7 @@ struct DefinitionReader {
             return range
         }
         guard let name = text(fields, "network", in: path) else {
-            let hint = "it names the bridge of the node to plug into."
+            let hint = "Specify the bridge or the network to connect the adapter to."
             interface.bridge = required(fields, "bridge", in: path, hint: hint) ?? interface.bridge
             return
         }
@@ -255,21 +257,21 @@ struct DefinitionReader {
     private mutating func crashPolicy(_ node: Node) -> CrashPolicy? {
         guard let text = scalar(node, path: "onCrash") else { return nil }
         let policy = CrashPolicy(rawValue: text.lowercased())
-        if policy == nil { note("onCrash", "\(quoted(text)) is no policy; use restart or stop.", line: line(node)) }
+        if policy == nil { note("onCrash", "\(quoted(text)) is not a valid policy. Use restart or stop.", line: line(node)) }
         return policy
     }
 
     private mutating func clock(_ node: Node) -> GuestClock? {
         guard let text = scalar(node, path: "clock") else { return nil }
         let clock = GuestClock(rawValue: text.lowercased())
-        if clock == nil { note("clock", "\(quoted(text)) is no clock; use utc or local.", line: line(node)) }
+        if clock == nil { note("clock", "\(quoted(text)) is not a valid clock setting. Use utc or local.", line: line(node)) }
         return clock
     }
 
     private mutating func secureBootKeys(_ node: Node) -> SecureBootKeys? {
         guard let text = scalar(node, path: "secureBootKeys") else { return nil }
         let keys = SecureBootKeys(rawValue: text)
-        if keys == nil { note("secureBootKeys", "\(quoted(text)) names no keys; use 2023, or leave the field out.", line: line(node)) }
+        if keys == nil { note("secureBootKeys", "\(quoted(text)) is not a known key set. Use 2023, or omit the field.", line: line(node)) }
         return keys
     }
 
@@ -278,7 +280,7 @@ struct DefinitionReader {
     private mutating func vcpus(_ node: Node, path: String) -> Int? {
         guard let text = scalar(node, path: path) else { return nil }
         guard (1...6).contains(text.utf8.count), text.utf8.allSatisfy(isDigit), let number = Int(text) else {
-            note(path, "\(quoted(text)) is no number of vCPUs; use 1 to 240.", line: line(node))
+            note(path, "\(quoted(text)) is not a valid number of vCPUs. Use 1 to 240.", line: line(node))
             return nil
         }
         return number
@@ -308,13 +310,13 @@ struct DefinitionReader {
     private mutating func mebibytes(_ text: String, path: String) -> UInt64? {
         let size = BinarySize.mebibytes(text)
         if size == nil {
-            note(path, "\(quoted(text)) is no size; write a whole number and MiB, GiB or TiB, as in 512 MiB.", line: lines[path])
+            note(path, "\(quoted(text)) is not a valid size. Use a whole number with MiB, GiB or TiB, such as 512 MiB.", line: lines[path])
         }
         return size
     }
 
     private mutating func required(_ fields: [String: Node], _ key: String, in path: String, hint: String) -> String? {
-        if fields[key] == nil { note("\(path).\(key)", "is missing; \(hint)", line: lines[path]) }
+        if fields[key] == nil { note("\(path).\(key)", "is missing. \(hint)", line: lines[path]) }
         return text(fields, key, in: path)
     }
 
@@ -327,11 +329,11 @@ struct DefinitionReader {
     mutating func scalar(_ node: Node, path: String, mayBeEmpty: Bool = false) -> String? {
         refuseAnchor(node, path: path)
         guard case .scalar(let scalar) = node else {
-            note(path, "is a list or a group of fields; give one value.", line: line(node))
+            note(path, "must be a single value, not a list or a mapping.", line: line(node))
             return nil
         }
         if Self.isEmpty(node), !mayBeEmpty {
-            note(path, "is empty; give a value or leave the field out.", line: line(node))
+            note(path, "is empty. Specify a value or omit the field.", line: line(node))
             return nil
         }
         return Self.isEmpty(node) ? "" : scalar.string
@@ -341,17 +343,19 @@ struct DefinitionReader {
         lines[path] = line(node)
         refuseAnchor(node, path: path)
         guard case .mapping(let mapping) = node else {
-            note(path, otherwise ?? "is no group of fields; use \(allowed.joined(separator: ", ")).", line: line(node))
+            note(path, otherwise ?? "must be a mapping. Valid fields: \(allowed.joined(separator: ", ")).", line: line(node))
             return nil
         }
         var fields: [String: Node] = [:]
         for (key, value) in mapping {
             guard case .scalar(let scalar) = key, let name = allowed.first(where: { $0.lowercased() == scalar.string.lowercased() }) else {
-                let shown = key.scalar.map { quoted($0.string) } ?? "a field whose name is no text"
-                note(path, "\(shown) is not known here; known are \(allowed.joined(separator: ", ")).", line: line(key))
+                let shown = key.scalar.map { quoted($0.string) } ?? "a key that is not a string"
+                note(path, "\(shown) is not a known field. Valid fields: \(allowed.joined(separator: ", ")).", line: line(key))
                 continue
             }
-            if fields[name] != nil { note(path, "\(quoted(scalar.string)) says \(name) for a second time; give it once.", line: line(key)) }
+            if fields[name] != nil {
+                note(path, "\(quoted(scalar.string)) duplicates the field \(name). Specify it only once.", line: line(key))
+            }
             fields[name] = value
             lines[path.isEmpty ? name : "\(path).\(name)"] = line(key)
         }
@@ -362,18 +366,20 @@ struct DefinitionReader {
         guard let node = fields[key] else { return [] }
         refuseAnchor(node, path: key)
         guard case .sequence(let sequence) = node else {
-            note(key, "is no list; write [] for none, or one entry per line, each starting with a hyphen.", line: line(node))
+            note(key, "must be a list. Write [] for none, or one entry per line, each starting with a hyphen.", line: line(node))
             return []
         }
         if sequence.count > maximum {
-            note(key, "\(sequence.count) \(noun); a machine has at most \(maximum).", line: lines[key])
+            note(key, "\(sequence.count) \(noun) exceed the limit of \(maximum) per VM.", line: lines[key])
         }
         return Array(sequence.prefix(maximum).enumerated()).map { ($0.offset, $0.element) }
     }
 
     /// Anchors exist only to be repeated by aliases; a definition in which lines stand for other lines is hard to review.
     mutating func refuseAnchor(_ node: Node, path: String) {
-        if node.anchor != nil { note(path, "uses a YAML anchor or alias; write the value out.", line: line(node)) }
+        if node.anchor != nil {
+            note(path, "uses a YAML anchor or alias, which is not supported. Write the value in full.", line: line(node))
+        }
     }
 
     mutating func note(_ field: String, _ message: String, line: Int?) {

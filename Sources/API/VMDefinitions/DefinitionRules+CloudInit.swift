@@ -19,8 +19,10 @@ extension DefinitionRules {
         guard byteCount <= maximumCloudInitByteCount else {
             add(
                 "",
-                "has \(byteCount) bytes of keys, userData and network; use at most \(maximumCloudInitByteCount). "
-                    + "userData can name what the guest fetches: #include, and an address in the next line.")
+                """
+                has \(byteCount) bytes of keys, userData and network, but the limit is \(maximumCloudInitByteCount). To have the \
+                guest download larger userData, write #include with a URL on the next line.
+                """)
             return problems
         }
         add(".user", cloudInit.user.flatMap(userProblem))
@@ -42,20 +44,25 @@ extension DefinitionRules {
     private static func userProblem(_ user: String) -> String? {
         if user.wholeMatch(of: /[a-z_][a-z0-9_-]{0,31}/) != nil { return nil }
         return
-            "\(quoted(user)) is no account name: use 1 to 32 lower-case letters, digits, hyphens and underscores, starting with a letter."
+            """
+            \(quoted(user)) is not a valid account name. Use 1 to 32 lowercase letters, digits, hyphens and underscores, starting \
+            with a letter.
+            """
     }
 
     /// crypt(5), without the methods that it calls too weak. The text is not repeated: it may be the password itself.
     private static func hashProblem(_ hash: String, user: String?) -> String? {
-        if user == nil { return "needs to know whose it is; give `user`, too." }
+        if user == nil { return "requires an account name. Also set `user`." }
         if hash.utf8.count <= 400, hash.wholeMatch(of: /\$(y|gy|7|2[aby]|6|5)\$[.\/0-9A-Za-z$,=+-]{20,}/) != nil { return nil }
-        return "is no hash of a password. Everybody who may see the machine can read it, so never give the password itself: "
-            + "`openssl passwd -6` asks for it and prints its hash."
+        return """
+            is not a password hash. Anyone who can view the VM can read this field, so never enter the password itself. Create a \
+            hash with `openssl passwd -6`.
+            """
     }
 
     private static func keyProblem(_ key: String) -> String? {
         if holdsPrivateKey(key) {
-            return "is a private key. Keep it to yourself, and give the public one: its file has a name that ends in .pub."
+            return "is a private key. Do not share it. Use the public key from the .pub file instead."
         }
         let types = [
             "ssh-ed25519", "ssh-rsa", "ecdsa-sha2-nistp256", "ecdsa-sha2-nistp384", "ecdsa-sha2-nistp521", "sk-ssh-ed25519@openssh.com",
@@ -64,10 +71,10 @@ extension DefinitionRules {
         let words = key.split(separator: " ")
         // Options may stand before the type (sshd(8), "AUTHORIZED_KEYS FILE FORMAT").
         guard !hasControlCharacters(key), let place = words.firstIndex(where: { types.contains(String($0)) }) else {
-            return "\(quoted(key)) is no public SSH key; it begins with its type, as in \"ssh-ed25519 AAAA... name\"."
+            return "\(quoted(key)) is not a public SSH key. A key starts with its type, as in \"ssh-ed25519 AAAA... name\"."
         }
         guard words.count > place + 1, isWhole(String(words[place + 1]), type: String(words[place])) else {
-            return "\(quoted(key)) is no whole SSH key; copy it again, as one line."
+            return "\(quoted(key)) is not a complete SSH key. Copy it again, as one line."
         }
         return nil
     }
@@ -96,8 +103,10 @@ extension DefinitionRules {
         let kinds = ["#cloud-config", "#!", "#include", "#cloud-boothook", "#part-handler", "## template: jinja"]
         guard isMessage || kinds.contains(where: start.hasPrefix) else {
             let line = text.split(whereSeparator: \.isNewline).first ?? ""
-            return "begins with \(quoted(String(line))), which cloud-init does not know. Its first line is #cloud-config, "
-                + "or names a program as in #!/bin/sh."
+            return """
+                starts with \(quoted(String(line))), which cloud-init does not recognize. The first line must be #cloud-config, or \
+                an interpreter such as #!/bin/sh.
+                """
         }
         let isConfiguration = !isMessage && start.hasPrefix("#cloud-config") && !start.hasPrefix("#cloud-config-")
         // Anchors are good here, but with many of them reading would take too long.
@@ -105,7 +114,10 @@ extension DefinitionRules {
         return EmbeddedYAML.problem(in: text) { root in
             guard needsDefaultUser, let root, root["user"] == nil, let users = root["users"], !hasDefault(users) else { return nil }
             return
-                "lists users without \"default\", the image's own, so nobody would get the keys. Add \"- default\" to users, or give user."
+                """
+                lists users without \"default\" (the image's default user), so no account would get the SSH keys. Add \"- default\" \
+                to users, or set cloudInit.user.
+                """
         }
     }
 
@@ -124,10 +136,10 @@ extension DefinitionRules {
                 let fields = root?["network"] ?? root  // as cloud-init takes it, too
                 let isKnown = ["1", "2"].contains(fields?["version"]?.scalar?.string) || fields?["config"]?.scalar?.string == "disabled"
                 guard let fields, isKnown else {
-                    return "has no version; give version: 2 and then ethernets, as in a file of netplan, or version: 1 and config."
+                    return "has no version. Specify version: 2 with ethernets (netplan format), or version: 1 with config."
                 }
                 guard let unknown = unknownAddress(in: fields, adapters: adapters) else { return nil }
-                return "\(quoted(unknown)) is neither a MAC address nor the name of one of the machine's networks."
+                return "\(quoted(unknown)) is neither a MAC address nor the name of a network adapter of the VM."
             }
     }
 
@@ -150,9 +162,9 @@ extension DefinitionRules {
 
     private static func textProblem(_ text: String) -> String? {
         if holdsPrivateKey(text) {
-            return "holds a private key, and everybody who may see the machine can read it. Let the guest make one, or fetch it."
+            return "contains a private key, which anyone who can view the VM can read. Generate or download the key in the guest instead."
         }
-        return hasControlCharacters(text) ? "contains a control character; use printable text, with plain ends of lines." : nil
+        return hasControlCharacters(text) ? "contains a control character. Use printable text with Unix (LF) line endings." : nil
     }
 
     private static func hasControlCharacters(_ text: String) -> Bool {

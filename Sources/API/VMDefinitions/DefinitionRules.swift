@@ -48,25 +48,27 @@ public enum DefinitionRules {
         var found = Findings()
         found.add("description", definition.description.flatMap(descriptionProblem))
         let tags = definition.tags ?? []
-        if tags.count > maximumTags { found.add("tags", "\(tags.count) tags; a machine has at most \(maximumTags).") }
-        if Set(tags).count != tags.count { found.add("tags", "names one twice; upper and lower case are the same.") }
+        if tags.count > maximumTags { found.add("tags", "\(tags.count) tags exceed the limit of \(maximumTags) per VM.") }
+        if Set(tags).count != tags.count { found.add("tags", "contains a duplicate tag. Tags are not case-sensitive.") }
         found.add("memory", memoryProblem(definition.memoryMiB))
-        found.add("vcpus", vcpus.contains(definition.vcpus) ? nil : "\(definition.vcpus) vCPUs; use 1 to 240.")
+        found.add("vcpus", vcpus.contains(definition.vcpus) ? nil : "\(definition.vcpus) vCPUs is out of range. Use 1 to 240.")
         found.add("cpu", cpuProblem(definition.cpuModel))
         let features = definition.cpuFeatures ?? []
         if features.count > maximumFeatures {
-            found.add("cpuFeatures", "\(features.count) features; a machine names at most \(maximumFeatures).")
+            found.add("cpuFeatures", "\(features.count) features exceed the limit of \(maximumFeatures) per VM.")
         }
         for (index, feature) in features.enumerated() where !isWord(feature, extra: "-._", maximumLength: 40) {
             found.add(
-                "cpuFeatures[\(index)]", "\(quoted(feature)) is no feature of a processor; QEMU calls them aes, avx2, pcid and so on.")
+                "cpuFeatures[\(index)]", "\(quoted(feature)) is not a valid CPU feature. Use QEMU names such as aes, avx2 or pcid.")
         }
         found.add("machine", machineTypeProblem(definition.machineType))
         if definition.isTrusted, !definition.machineType.hasPrefix("pc-q35-") {
-            found.add("machine", "has no Secure Boot. For Windows with firmware uefi use pc-q35-VERSION; with bios any type will do.")
+            found.add(
+                "machine",
+                "does not support Secure Boot. For Windows with firmware uefi, use pc-q35-VERSION. With bios, you can use any type.")
         }
         if definition.secureBootKeys != nil, !definition.isTrusted {
-            found.add("secureBootKeys", "are for machines with Secure Boot: guest windows, firmware uefi. Leave the field out.")
+            found.add("secureBootKeys", "applies only to VMs with Secure Boot (guest windows and firmware uefi). Omit the field.")
         }
         firmwareProblems(definition.firmware, into: &found)
         diskProblems(definition, mayLackSizes: mayLackSizes, into: &found)
@@ -78,35 +80,35 @@ public enum DefinitionRules {
 
     private static func descriptionProblem(_ text: String) -> String? {
         let count = text.unicodeScalars.count
-        if text.allSatisfy(\.isWhitespace) { return "is empty; say something, or leave it out." }
-        if count > maximumDescriptionLength { return "has \(count) characters; use at most \(maximumDescriptionLength)." }
+        if text.allSatisfy(\.isWhitespace) { return "is empty. Enter a description or omit the field." }
+        if count > maximumDescriptionLength { return "has \(count) characters, but the limit is \(maximumDescriptionLength)." }
         return hasControlCharacters(text.filter { !$0.isNewline && $0 != "\t" })
-            ? "contains a control character; use lines of printable text." : nil
+            ? "contains a control character. Use lines of printable text." : nil
     }
 
     static func queuesProblem(_ text: String) -> String {
-        "\(quoted(text)) is not a valid number of queues; use \(queues.lowerBound) to \(queues.upperBound)."
+        "\(quoted(text)) is not a valid number of queues. Use \(queues.lowerBound) to \(queues.upperBound)."
     }
 
     private static func memoryProblem(_ memory: Int) -> String? {
-        memoryMiB.contains(memory) ? nil : "\(memory) MiB of memory; use 16 MiB to 4 TiB."
+        memoryMiB.contains(memory) ? nil : "\(memory) MiB of memory is out of range. Use 16 MiB to 4 TiB."
     }
 
     private static func cpuProblem(_ model: String) -> String? {
-        let hint = "Use a model that `qemu-system-x86_64 -cpu help` lists, for instance Nehalem, a level such as x86-64-v3, or best."
+        let hint = "Use a model from `qemu-system-x86_64 -cpu help` such as Nehalem, a level such as x86-64-v3, or best."
         if ["host", "max"].contains(model) {
-            return "\"\(model)\" is whatever the host has, so the machine could not move to another one. \(hint)"
+            return "\"\(model)\" depends on the host CPU, so the VM could not migrate to another host. \(hint)"
         }
         guard isWord(model, extra: "-._", maximumLength: 40) else {
-            return "\(quoted(model)) is no CPU model; features have a field of their own, cpuFeatures. \(hint)"
+            return "\(quoted(model)) is not a valid CPU model. Specify CPU features in cpuFeatures. \(hint)"
         }
         return nil
     }
 
     private static func machineTypeProblem(_ type: String) -> String? {
-        let hint = "Use a versioned type, for instance pc-q35-7.2 or pc-i440fx-7.2; `qemu-system-x86_64 -machine help` lists them."
+        let hint = "Use a versioned type from `qemu-system-x86_64 -machine help`, such as pc-q35-7.2 or pc-i440fx-7.2."
         if ["q35", "pc"].contains(type) {
-            return "\"\(type)\" is an alias whose meaning changes with QEMU, so two nodes could build different machines. \(hint)"
+            return "\"\(type)\" is an alias that depends on the QEMU version, so the virtual hardware could differ between nodes. \(hint)"
         }
         let version = ["pc-q35-", "pc-i440fx-"].compactMap { type.hasPrefix($0) ? type.dropFirst($0.count) : nil }.first
         let parts = version?.split(separator: ".", omittingEmptySubsequences: false) ?? []
@@ -115,7 +117,7 @@ public enum DefinitionRules {
             && parts.allSatisfy { part in
                 (1...3).contains(part.utf8.count) && part.utf8.allSatisfy { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }
             }
-        return isVersion ? nil : "\(quoted(type)) is no machine type. \(hint)"
+        return isVersion ? nil : "\(quoted(type)) is not a valid machine type. \(hint)"
     }
 
     private static func firmwareProblems(_ firmware: Firmware, into found: inout Findings) {
@@ -123,76 +125,87 @@ public enum DefinitionRules {
         found.add("firmware.kernel", pathProblem(path))
         if let initrd { found.add("firmware.initrd", pathProblem(initrd)) }
         if commandLine.utf8.count > maximumCommandLineLength {
-            found.add("firmware.commandLine", "\(commandLine.utf8.count) bytes; Linux takes at most \(maximumCommandLineLength).")
+            found.add("firmware.commandLine", "has \(commandLine.utf8.count) bytes, but Linux accepts at most \(maximumCommandLineLength).")
         } else if hasControlCharacters(commandLine) {
-            found.add("firmware.commandLine", "contains a control character; use one line of printable text.")
+            found.add("firmware.commandLine", "contains a control character. Use one line of printable text.")
         }
     }
 
     private static func pathProblem(_ path: String) -> String? {
-        if !path.hasPrefix("/") { return "\(quoted(path)) is no absolute path; it must start with / and exist on every node." }
+        if !path.hasPrefix("/") { return "\(quoted(path)) is not an absolute path. The path must start with / and exist on every node." }
         if path.utf8.count > maximumPathLength { return "is longer than \(maximumPathLength) bytes." }
-        return hasControlCharacters(path) ? "contains a control character; use a path of printable text." : nil
+        return hasControlCharacters(path) ? "contains a control character. Use only printable characters." : nil
     }
 
     private static func diskProblems(_ definition: VMDefinition, mayLackSizes: Bool, into found: inout Findings) {
         if definition.disks.count > maximumDisks {
-            found.add("disks", "\(definition.disks.count) disks; a machine has at most \(maximumDisks).")
+            found.add("disks", "\(definition.disks.count) disks exceed the limit of \(maximumDisks) per VM.")
         }
         var names: Set<String> = []
         for (index, disk) in definition.disks.prefix(maximumDisks).enumerated() {
             let field = "disks[\(index)]"
             found.add(field + ".name", labelProblem(disk.name, noun: "disk name", maximumLength: maximumDiskNameLength))
             if !names.insert(disk.name).inserted {
-                found.add(field + ".name", "\(quoted(disk.name)) names two disks; give each a name of its own.")
+                found.add(field + ".name", "\(quoted(disk.name)) is the name of two disks. Give each disk a unique name.")
             }
             if disk.name == firmwareVariablesName {
-                found.add(field + ".name", "\"\(disk.name)\" is kept for the extent of UEFI variables; choose another name.")
+                found.add(field + ".name", "\"\(disk.name)\" is reserved for the UEFI variables. Choose another name.")
             }
             let extentName = definition.name.rawValue + "/" + disk.name
             if extentName.utf8.count > maximumExtentNameLength, disk.name.utf8.count <= maximumDiskNameLength {
                 found.add(
                     field + ".name",
-                    "\(quoted(extentName)) has \(extentName.utf8.count) characters; the name of an extent, MACHINE/DISK, "
-                        + "has at most \(maximumExtentNameLength) because it stands in a partition table. Shorten one of them.")
+                    """
+                    \(quoted(extentName)) has \(extentName.utf8.count) characters. The extent name (VM/DISK) is stored in a \
+                    partition table, which allows at most \(maximumExtentNameLength). Shorten the VM name or the disk name.
+                    """)
             }
             if disk.byteCount == 0 {
-                if !mayLackSizes { found.add(field + ".size", "is missing; give it as \"20 GiB\", or name an image for the disk.") }
+                if !mayLackSizes {
+                    found.add(field + ".size", "is missing. Specify a size such as \"20 GiB\", or a source image for the disk.")
+                }
             } else if disk.byteCount % (1 << 20) != 0 || !diskMiB.contains(disk.byteCount >> 20) {
-                found.add(field + ".size", "\(disk.byteCount) bytes; use whole MiB from 1 MiB to 64 TiB.")
+                found.add(field + ".size", "\(disk.byteCount) bytes is not a valid size. Use whole MiB from 1 MiB to 64 TiB.")
             }
         }
         let variablesName = definition.name.rawValue + "/" + firmwareVariablesName
         if definition.firmware == .uefi, variablesName.utf8.count > maximumExtentNameLength {
             found.add(
                 "name",
-                "is too long for a UEFI machine: its variables lie in an extent called \(quoted(variablesName)), "
-                    + "and such names have at most \(maximumExtentNameLength) characters.")
+                """
+                is too long for a UEFI VM. The UEFI variables are stored in an extent named \(quoted(variablesName)), and extent \
+                names can have at most \(maximumExtentNameLength) characters.
+                """)
         }
     }
 
     private static func bootProblems(_ definition: VMDefinition, into found: inout Findings) {
         let drives = definition.cdroms ?? []
-        if drives.count > maximumCDROMs { found.add("cdrom", "\(drives.count) CD-ROM drives; a machine has at most \(maximumCDROMs).") }
+        if drives.count > maximumCDROMs { found.add("cdrom", "\(drives.count) CD-ROM drives exceed the limit of \(maximumCDROMs) per VM.") }
         let known = definition.disks.map(\.name) + (drives.isEmpty ? [] : [CDROMDrive.bootName])
         for (index, name) in (definition.boot ?? []).enumerated() where !known.contains(name) {
             found.add(
                 "boot[\(index)]",
-                "\(quoted(name)) is nothing to boot from; the machine has: \(known.isEmpty ? "no disk" : known.joined(separator: ", ")).")
+                """
+                \(quoted(name)) is not a boot device of the VM. Available devices: \
+                \(known.isEmpty ? "none" : known.joined(separator: ", ")).
+                """)
         }
-        if let boot = definition.boot, Set(boot).count != boot.count { found.add("boot", "names something twice; name each once.") }
+        if let boot = definition.boot, Set(boot).count != boot.count {
+            found.add("boot", "contains a duplicate. List each device only once.")
+        }
         // Only programs give places.
         for (field, ports, limit, areGiven) in [
             ("disks", definition.diskPorts, maximumDisks, definition.disks.contains { $0.port != nil }),
             ("networks", definition.interfacePorts, maximumInterfaces, definition.interfaces.contains { $0.port != nil }),
         ] where areGiven && (Set(ports).count != ports.count || ports.contains { !(0..<limit).contains($0) }) {
-            found.add(field, "sit in places that are not there, or two in one; leave port out.")
+            found.add(field, "has a port that is out of range or used twice. Omit the port field.")
         }
     }
 
     private static func interfaceProblems(_ interfaces: [VMInterface], into found: inout Findings) {
         if interfaces.count > maximumInterfaces {
-            found.add("networks", "\(interfaces.count) network adapters; a machine has at most \(maximumInterfaces).")
+            found.add("networks", "\(interfaces.count) network adapters exceed the limit of \(maximumInterfaces) per VM.")
         }
         var names: Set<String> = []
         var addresses: Set<MACAddress> = []
@@ -201,38 +214,40 @@ public enum DefinitionRules {
             found.add(field + ".name", labelProblem(interface.name, noun: "network adapter name", maximumLength: 15))
             let isNewName = names.insert(interface.name).inserted
             if !isNewName {
-                found.add(field + ".name", "\(quoted(interface.name)) names two network adapters; give each a name of its own.")
+                found.add(field + ".name", "\(quoted(interface.name)) is the name of two network adapters. Give each a unique name.")
             }
             if interface.mac.bytes.allSatisfy({ $0 == 0 }) {
-                found.add(field + ".mac", "00:00:00:00:00:00 is no address; leave the field out to have one derived.")
+                found.add(field + ".mac", "00:00:00:00:00:00 is not a valid MAC address. Omit the field to generate one.")
             } else if !addresses.insert(interface.mac).inserted, isNewName {  // two of one name derive one address: said already
-                found.add(field + ".mac", "\(interface.mac) is given twice; each adapter needs its own.")
+                found.add(field + ".mac", "\(interface.mac) is used twice. Each adapter needs a unique MAC address.")
             }
             found.add(field + ".addresses", interface.addresses.flatMap(addressProblem))
             if let count = interface.queues, !queues.contains(count) { found.add(field + ".queues", queuesProblem("\(count)")) }
             let bridge = interface.bridge
             if interface.network != nil {
-                if !bridge.isEmpty { found.add(field + ".bridge", "an adapter has a network or a bridge; leave one of them out.") }
+                if !bridge.isEmpty { found.add(field + ".bridge", "cannot be combined with network. Specify only one of them.") }
             } else if interface.vlans != nil {
-                found.add(field + ".vlans", "VLANs are those of a network's uplink; name a network in place of the bridge.")
+                found.add(field + ".vlans", "requires a network, because VLANs use its uplink. Specify network instead of bridge.")
             } else if !isWord(bridge, extra: "-._", maximumLength: maximumBridgeNameLength) {
                 found.add(
                     field + ".bridge",
-                    "\(quoted(bridge)) is no bridge name; use 1 to 15 letters, digits, hyphens, dots and underscores, "
-                        + "starting with a letter or digit.")
+                    """
+                    \(quoted(bridge)) is not a valid bridge name. Use 1 to 15 letters, digits, hyphens, dots and underscores, \
+                    starting with a letter or digit.
+                    """)
             }
         }
     }
 
     private static func addressProblem(_ addresses: [IPNetwork]) -> String? {
-        if addresses.isEmpty { return "names none; leave it out for a guest that may send from any." }
+        if addresses.isEmpty { return "is empty. Omit the field to allow the guest to send from any address." }
         if addresses.count > maximumAddresses {
-            return "\(addresses.count) addresses; name at most \(maximumAddresses), or whole networks."
+            return "\(addresses.count) addresses exceed the limit of \(maximumAddresses). Specify fewer addresses, or use networks."
         }
         // As systems write their own address. Either could be meant, and one would let the guest send from all others.
         guard let both = addresses.first(where: { $0.bounds.first != $0.bytes }) else { return nil }
         return
-            "\(both) is an address and its network; write \(both.addressText) for the address, \(both.networkText) for all of the network."
+            "\(both) is ambiguous. Use \(both.addressText) for the single address, or \(both.networkText) for the entire network."
     }
 
     /// The rules of a DNS label, as for all names an operator gives, and a length of its own.
@@ -242,8 +257,10 @@ public enum DefinitionRules {
                 || byte == UInt8(ascii: "-")
         }
         if isLabel, (1...maximumLength).contains(text.utf8.count), text.first != "-", text.last != "-" { return nil }
-        return "\(quoted(text)) is no \(noun): use 1 to \(maximumLength) lower-case letters, digits and hyphens, "
-            + "starting and ending with a letter or digit."
+        return """
+            \(quoted(text)) is not a valid \(noun). Use 1 to \(maximumLength) lowercase letters, digits and hyphens, starting and \
+            ending with a letter or digit.
+            """
     }
 
     /// ASCII letters and digits, then also `extra`: nothing that could end a QEMU option or start a new one.

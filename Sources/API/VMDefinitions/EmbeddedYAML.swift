@@ -2,7 +2,7 @@ import Yams
 
 /// YAML that a definition carries for the guest.
 enum EmbeddedYAML {
-    static let anchorProblem = "uses a YAML anchor or alias; write the value out."
+    static let anchorProblem = "uses a YAML anchor or alias, which is not supported. Write the value in full."
 
     /// What is wrong with a text that is to be a group of fields, or nothing but comments; nil when it is.
     ///
@@ -12,12 +12,12 @@ enum EmbeddedYAML {
         do {
             let parser = try Parser(yaml: text, encoding: .utf8)
             guard let root = try parser.singleRoot() else { return judge(nil) }
-            guard case .mapping = root else { return "holds no fields; each has a name, a colon and a value." }
+            guard case .mapping = root else { return "is not a YAML mapping. Write each field as name: value." }
             // Nodes know their anchors only as long as the parser, which owns them, is there.
             return withExtendedLifetime(parser) { judge(root) }
         } catch let error as YamlError {
             let (line, message) = VMDefinitionFile.explanation(of: error)
-            return "has a mistake in its line \(line): \(message)"
+            return "has an error in line \(line) of its text: \(message)"
         } catch {
             return "cannot be read: \(error)"
         }

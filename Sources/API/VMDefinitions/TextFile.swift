@@ -35,7 +35,7 @@ public enum TextFile {
 public struct NotText: Error, Hashable, CustomStringConvertible {
     /// Counted from 1.
     public var line: Int
-    public var description: String { "line \(line) is no UTF-8 text. Save the file as UTF-8." }
+    public var description: String { "line \(line) is not valid UTF-8. Save the file as UTF-8." }
 }
 
 /// Characters that take no ink, and that YAML does not take for a space.
@@ -46,7 +46,7 @@ enum InvisibleCharacter {
         let digits = String(found.value, radix: 16, uppercase: true)
         let code = "U+" + String(repeating: "0", count: max(0, 4 - digits.count)) + digits
         let name = found.properties.name.map { "\($0.lowercased()) (\(code))" } ?? code
-        return "An invisible character stands here: \(name). Type a plain space, or nothing, in its place."
+        return "The line contains an invisible character: \(name). Delete it or replace it with a normal space."
     }
 
     static func isOne(_ scalar: Unicode.Scalar) -> Bool {

@@ -73,7 +73,10 @@ extension VMDefinitionFile {
             throw DefinitionErrors([
                 DefinitionProblem(
                     field: "disk.\(name)",
-                    message: "\(quoted(value)) is no size; write it as 40GiB, as 40GiB,thin for a new disk, or none to take it out.")
+                    message: """
+                        \(quoted(value)) is not a valid size. Use a size such as 40GiB, 40GiB,thin for a new thin disk, or none to \
+                        detach the disk.
+                        """)
             ])
         }
         if let index = changed.disks.firstIndex(where: { $0.name == name }) {
@@ -109,7 +112,7 @@ extension VMDefinitionFile {
         var changed = definition
         guard let index = changed.interfaces.firstIndex(where: { $0.name == name }) else {
             let names = definition.interfaces.map(\.name).joined(separator: ", ")
-            throw wrong("\(definition.name) has no network adapter \(quoted(name)). It has: \(names.isEmpty ? "none" : names)")
+            throw wrong("\(definition.name) has no network adapter \(quoted(name)). Available adapters: \(names.isEmpty ? "none" : names)")
         }
         switch (field, value.lowercased()) {
         case ("queues", _):

@@ -35,7 +35,7 @@ public enum VMDefinitionFile {
     ) throws(DefinitionErrors) -> VMDefinition {
         let text: String
         do { text = try TextFile.text(of: data) } catch {
-            let message = "is no UTF-8 text; a definition is a YAML file, saved as UTF-8."
+            let message = "the file is not valid UTF-8. Save the definition as a YAML file in UTF-8."
             throw DefinitionErrors([DefinitionProblem(fileName: fileName, line: error.line, field: "", message: message)])
         }
         return try parse(text, fileName: fileName, newID: newID, mayLackSizes: mayLackSizes)
@@ -48,21 +48,25 @@ public enum VMDefinitionFile {
             DefinitionErrors([DefinitionProblem(fileName: fileName, line: line, field: "", message: message)])
         }
         guard text.utf8.count <= maximumByteCount else {
-            throw refusal("has \(text.utf8.count) bytes; a definition has at most \(maximumByteCount).")
+            throw refusal("the file has \(text.utf8.count) bytes, but the limit for a definition is \(maximumByteCount).")
         }
         if let line = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).firstIndex(where: isMarkdownFence) {
-            throw refusal("is a fence of Markdown, and no part of the definition. Take out such lines.", line: line + 1)
+            throw refusal("this line is a Markdown code fence, not part of the definition. Remove all such lines.", line: line + 1)
         }
         // Aliases are refused below, where they are met.
         guard !EmbeddedYAML.hasManyAliases(text) else {
-            throw refusal("has more than 24 asterisks before a letter or digit; YAML takes them for aliases, which definitions do not use.")
+            throw refusal(
+                """
+                the file has more than 24 asterisks that are followed by a letter or digit. YAML treats them as aliases, which are \
+                not supported in definitions.
+                """)
         }
         var reader = DefinitionReader(fileName: fileName, mayLackSizes: mayLackSizes)
         let definition: VMDefinition?
         do {
             let parser = try Parser(yaml: text, encoding: .utf8)
             guard let root = try parser.singleRoot(), !DefinitionReader.isEmpty(root) else {
-                throw refusal("is empty; a definition has at least a name and memory.")
+                throw refusal("the file is empty. A definition requires at least name and memory.")
             }
             // Nodes know their anchors only as long as the parser, which owns them, is there.
             definition = withExtendedLifetime(parser) { reader.definition(root, newID: newID) }
@@ -72,7 +76,7 @@ public enum VMDefinitionFile {
         } catch let error as DefinitionErrors {
             throw error
         } catch {
-            throw refusal("cannot be read: \(error)")
+            throw refusal("the file cannot be read: \(error)")
         }
         guard let definition else { throw DefinitionErrors(reader.sortedProblems) }
         return definition
@@ -85,15 +89,15 @@ public enum VMDefinitionFile {
     package static func explanation(of error: YamlError) -> (line: Int, message: String) {
         switch error {
         case .scanner(_, let problem, let mark, _), .parser(_, let problem, let mark, _), .composer(_, let problem, let mark, _):
-            return (max(1, mark.line), "is no valid YAML: \(problem).")
+            return (max(1, mark.line), "invalid YAML: \(problem).")
         case .reader(let problem, let offset, _, let yaml):
             let before = yaml.utf8.prefix(max(0, offset ?? 0))
-            return (1 + before.count { $0 == UInt8(ascii: "\n") }, "is no valid YAML: \(problem).")
+            return (1 + before.count { $0 == UInt8(ascii: "\n") }, "invalid YAML: \(problem).")
         case .duplicatedKeysInMapping(let duplicates, let context):
             let keys = duplicates.prefix(5).map(quoted).joined(separator: ", ")
-            return (max(1, context.mark.line), "\(keys) given twice; each field is given once.")
-        case .memory: return (1, "cannot be read: out of memory.")
-        default: return (1, "is no valid YAML.")
+            return (max(1, context.mark.line), "duplicate field \(keys). Specify each field only once.")
+        case .memory: return (1, "cannot read the YAML: out of memory.")
+        default: return (1, "invalid YAML.")
         }
     }
 }
