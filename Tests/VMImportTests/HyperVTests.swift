@@ -67,7 +67,7 @@ struct HyperVTests {
         #expect(refusal("/srv/web", files)?.contains("Get-VM") == true)
         var damaged = files
         damaged.contents["/srv/web/Virtual Hard Disks/data.vhd"] = Data(count: 8_192)
-        #expect(refusal("/srv/web", damaged)?.contains("cut off: data.vhd") == true)
+        #expect(refusal("/srv/web", damaged)?.contains("truncated: data.vhd") == true)
     }
 
     @Test("Of two disks that BIOS knows, the active one is booted from") func active() throws {
@@ -103,7 +103,9 @@ struct HyperVTests {
         #expect((definition.name.rawValue, definition.memoryMiB, definition.vcpus, definition.firmware) == ("web-1", 4_096, 2, .uefi))
         #expect(machine.images == ["disk1": "/srv/data.vhdx", "disk2": "/srv/system.vhdx"])
         #expect(definition.interfaces.map(\.mac.description) == ["00:15:5d:0a:0b:0c"] && definition.interfaces.map(\.bridge) == ["LAN"])
-        for word in ["dynamic", "front", "VLAN \"20\""] { #expect(machine.told.contains { $0.contains(word) }, "\(word) is not told") }
+        for word in ["Dynamic Memory", "front", "VLAN \"20\""] {
+            #expect(machine.told.contains { $0.contains(word) }, "\(word) is not told")
+        }
     }
 
     @Test("A disk that is missing from the directory is named")
@@ -124,7 +126,7 @@ struct HyperVTests {
     @Test("Of several machines, and of disks of a checkpoint, it is said what to do")
     func unusable() {
         let two = MemoryFiles("/srv/all.json", "[\(Self.printed()), \(Self.printed())]")
-        #expect(refusal("/srv/all.json", two)?.contains("describes 2 machines") == true)
+        #expect(refusal("/srv/all.json", two)?.contains("describes 2 VMs") == true)
         let checkpoint = MemoryFiles("/srv/web.json", Self.printed(#"{ "Path": "D:\\VMs\\a.avhdx" }"#), beside: ["a.avhdx"])
         #expect(refusal("/srv/web.json", checkpoint)?.contains("Remove-VMSnapshot") == true)
     }

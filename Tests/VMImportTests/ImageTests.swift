@@ -51,7 +51,7 @@ struct ImageTests {
         }
         // Both are named, so that is meant.
         let twice = try imported("/srv/113.conf", files) { $0.images = ["scsi0": "/srv/slow.qcow2", "scsi1": "/srv/slow.qcow2"] }.get()
-        #expect(twice.leftOut.contains { $0.contains("both begin with /srv/slow.qcow2") })
+        #expect(twice.leftOut.contains { $0.contains("both use the source image /srv/slow.qcow2") })
     }
 
     @Test(
@@ -76,12 +76,12 @@ struct ImageTests {
         }
         let machine = try result.get()
         #expect(machine.definition.disks.map(\.byteCount) == [mebibytes << 20])
-        #expect(machine.leftOut.contains { $0.contains("By its source") } == (told != nil))
+        #expect(machine.leftOut.contains { $0.contains("According to the source") } == (told != nil))
         if let told { #expect(machine.leftOut.contains { $0.contains("4 MiB") && $0.contains(told) }) }
     }
 
     @Test(
-        "An image of QEMU's that is no disk by itself is not taken", arguments: [(8, "differs from another image"), (35, "is encrypted")])
+        "An image of QEMU's that is no disk by itself is not taken", arguments: [(8, "depends on a backing image"), (35, "is encrypted")])
     func needs(place: Int, words: String) throws {
         var files = MemoryFiles("/srv/1.conf", "memory: 512\nscsi0: local:vm-1-disk-0,size=4M\n")
         var image = Self.qcow2(4 << 20)

@@ -270,7 +270,7 @@ struct LibvirtTests {
     @Test(
         "A disk that is not here is named, with what to do",
         arguments: [
-            ("<source file='/old/a.qcow2'/>", "Copy it beside /srv/a.xml"),
+            ("<source file='/old/a.qcow2'/>", "Copy it to the same directory as /srv/a.xml"),
             ("<source pool='fast' volume='a'/>", "virsh vol-path --pool fast a"),
             ("<source protocol='rbd' name='pool/a'/>", "qemu-img convert"), ("", "--disk vda=PATH"),
         ])

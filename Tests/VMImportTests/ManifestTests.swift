@@ -53,8 +53,8 @@ struct ManifestTests {
     @Test("What it does not answer is told")
     func remarks() throws {
         let cases: [(manifest: String, others: [String: Data], words: String)] = [
-            (Self.line(.sha256, "web.ovf", Self.description), [:], "does not name \"web-1.vmdk\""),
-            ("", [:], "does not name \"web-1.vmdk\""),
+            (Self.line(.sha256, "web.ovf", Self.description), [:], "has no checksum for \"web-1.vmdk\""),
+            ("", [:], "has no checksum for \"web-1.vmdk\""),
             ("SHA3-256(web-1.vmdk)= \(Self.digits)\n", [:], "SHA3-256"),
             (Self.whole + "SHA256(drivers.iso)= \(Self.digits)\n", [:], "\"drivers.iso\""),
             (Self.whole, ["web.cert": Data("SHA256(web.mf)= 00".utf8)], "web.cert"),

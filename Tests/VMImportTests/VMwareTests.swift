@@ -95,16 +95,16 @@ struct VMwareTests {
         let told = try Self.machine(disks[0], disks[1], "bios.hddOrder = \"ide0:0,scsi1:2\"")
         #expect(told.definition.disks.map(\.name) == ["ide0-0", "scsi1-2"] && !told.leftOut.contains { $0.contains("is a guess") })
         let off = try Self.machine(disks[0], disks[1], "scsi1.present = \"FALSE\"", "ethernet0.present = \"FALSE\"")
-        #expect(off.definition.disks.map(\.name) == ["ide0-0"] && off.leftOut.contains { $0.contains("\"b.vmdk\", was switched off") })
+        #expect(off.definition.disks.map(\.name) == ["ide0-0"] && off.leftOut.contains { $0.contains("\"b.vmdk\", was disabled") })
         #expect(off.definition.interfaces.isEmpty)
     }
 
     @Test(
         "Disks that are not whole are told before anything is copied",
         arguments: [
-            ("parentCID=ffffffff\nRW 8 SPARSE \"a-s001.vmdk\"\nRW 8 SPARSE \"a-s002.vmdk\"", "needs \"a-s002.vmdk\""),
+            ("parentCID=ffffffff\nRW 8 SPARSE \"a-s001.vmdk\"\nRW 8 SPARSE \"a-s002.vmdk\"", "needs its data in \"a-s002.vmdk\""),
             ("parentCID=12345678\nRW 8 VMFSSPARSE \"a-delta.vmdk\"", "Delete the snapshots in VMware"),
-            ("parentCID=ffffffff\nRW 8 VMFSRDM \"a-rdm.vmdk\"", "stands for a LUN"),
+            ("parentCID=ffffffff\nRW 8 VMFSRDM \"a-rdm.vmdk\"", "raw device mapping (RDM) of a LUN"),
         ])
     func parts(description: String, words: String) throws {
         let text = "config.version = \"8\"\nmemsize = \"512\"\nscsi0:0.present = \"TRUE\"\nscsi0:0.fileName = \"a.vmdk\""

@@ -31,8 +31,10 @@ enum DiskFile {
         if let text = try vmdkDescription(of: path, in: files) { return try need(of: text, path, in: files) }
         guard head.starts(with: [0x51, 0x46, 0x49, 0xfb]) else { return nil }
         let convert = "qemu-img convert -O qcow2 \(shellWord(path)) whole.qcow2"
-        if head.number(at: 8, bytes: 8) != 0 { return "holds only what differs from another image. Make one of both: \(convert)" }
-        return head.number(at: 32, bytes: 4) == 0 ? nil : "is encrypted. Make a plain copy of it with qemu-img convert"
+        if head.number(at: 8, bytes: 8) != 0 {
+            return "is an overlay that depends on a backing image. Merge both into one image (\(convert))"
+        }
+        return head.number(at: 32, bytes: 4) == 0 ? nil : "is encrypted. Create an unencrypted copy with qemu-img convert"
     }
 
     /// The text in a VMDK, or that is one and names the files with the data. nil for other images.
@@ -49,17 +51,23 @@ enum DiskFile {
     private static func need(of description: String, _ path: String, in files: any SourceFiles) throws(ImportProblem) -> String? {
         if let parent = description.firstMatch(of: /(?mi)^ *parentCID *= *([0-9a-f]+)/)?.1.lowercased(), parent != "ffffffff" {
             return
-                "belongs to a snapshot, and holds only what differs from another image. Delete the snapshots in VMware, or copy all of the "
-                + "machine's files here and make one image of them: qemu-img convert -O qcow2 \(shellWord(path)) whole.qcow2"
+                """
+                is a snapshot delta that depends on another image. Delete the snapshots in VMware, or copy all files of the VM here \
+                and merge them into one image (qemu-img convert -O qcow2 \(shellWord(path)) whole.qcow2)
+                """
         }
         if description.contains("VMFSRDM") || description.contains("VMFSRAW") {
-            return "stands for a LUN that the machine used directly (raw device mapping). Copy that LUN to a file"
+            return "is a raw device mapping (RDM) of a LUN that the VM used directly. Copy that LUN to a file"
         }
         // One with data in it names itself, as it was called once.
         guard try files.read(path, at: 0, count: 1) == Data("#".utf8) else { return nil }
         let absent = extents(of: description).compactMap(\.file).filter { files.byteCount(of: folderName(path) + "/" + $0) == nil }
         return absent.isEmpty
-            ? nil : "needs \(Remarks.list(absent)), with the data, beside it. Copy that there, too, or make one image of the disk"
+            ? nil
+            : """
+            needs its data in \(Remarks.list(absent)) in the same directory. Copy the missing files there, or convert the disk \
+            to a single image
+            """
     }
 
     /// Virtual Disk Format 5.0, "The Extent Description": `RW 4192256 SPARSE "web-s001.vmdk"`.

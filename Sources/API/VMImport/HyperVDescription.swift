@@ -16,7 +16,7 @@ struct HyperVDescription {
         let all = ((root as? [Any]) ?? [root]).compactMap(Self.object).filter { $0["memorystartup"] != nil && $0["generation"] != nil }
         guard let first = all.first else { return nil }
         guard all.count == 1 else {
-            throw ImportProblem(path, "describes \(all.count) machines: \(Remarks.list(all.map(Self.name))). Print one: Get-VM NAME")
+            throw ImportProblem(path, "describes \(all.count) VMs: \(Remarks.list(all.map(Self.name))). Export only one: Get-VM NAME")
         }
         fields = first
     }
@@ -59,11 +59,14 @@ struct HyperVDescription {
         }
         if fields["dynamicmemoryenabled"] as? Bool == true {
             draft.leftOut.append(
-                "Its memory was dynamic. It gets what it had at its start (MemoryStartup), always; another size: --memory 8GiB")
+                """
+                Dynamic Memory is not imported. The VM gets a fixed amount, its startup memory (MemoryStartup). To set another size: \
+                --memory 8GiB
+                """)
         }
         let adapters = objects("networkadapters")
         if adapters.isEmpty, fields["networkadapters"] is [Any] || fields["networkadapters"] is String {
-            draft.leftOut.append("Its network adapters are not told. Print them, too: Get-VM NAME | ConvertTo-Json -Depth 4")
+            draft.leftOut.append("The file has no details of the network adapters. To include them: Get-VM NAME | ConvertTo-Json -Depth 4")
         } else {
             draft.isOnlyDisks = false
         }
@@ -77,11 +80,11 @@ struct HyperVDescription {
                 .init(mac: adapter["macaddress"] as? String, network: adapter["switchname"] as? String ?? adapter["name"] as? String ?? ""))
         }
         let media = objects("dvddrives").compactMap { $0["path"] as? String }.filter { !$0.isEmpty }
-        if !media.isEmpty { draft.leftOut.append("What was in its CD drives is left out: \(Remarks.list(media)).") }
+        if !media.isEmpty { draft.leftOut.append("The media in the CD drives are not imported: \(Remarks.list(media)).") }
         draft.describe([fields["notes"] as? String])
         let lost = [
             ("fibrechannelhostbusadapters", "Fibre Channel adapters"), ("remotefxadapter", "a RemoteFX adapter"),
-            ("groups", "groups of machines"), ("replicationrelationshiptype", "replication"),
+            ("groups", "VM groups"), ("replicationrelationshiptype", "replication"),
         ].filter { key, _ in
             switch fields[key] {
             case let list as [Any]: !list.isEmpty
@@ -90,6 +93,6 @@ struct HyperVDescription {
             default: true
             }
         }.map(\.1)
-        if !lost.isEmpty { draft.leftOut.append("It had what has no counterpart here: \(lost.joined(separator: ", ")).") }
+        if !lost.isEmpty { draft.leftOut.append("These features are not supported and are not imported: \(lost.joined(separator: ", ")).") }
     }
 }

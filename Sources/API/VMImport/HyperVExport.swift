@@ -5,7 +5,10 @@ import VMDefinitions
 /// What Hyper-V exports: a folder with the machine's disks and a description that only Hyper-V reads.
 enum HyperVExport {
     private static let memoryHint =
-        "Hyper-V tells it: Get-VM NAME | ConvertTo-Json -Depth 4 > machine.json. Put that file beside the disks, or give it: --memory 4GiB"
+        """
+        Export the settings in Hyper-V: Get-VM NAME | ConvertTo-Json -Depth 4 > machine.json. Put that file in the same directory as \
+        the disks, or specify the size: --memory 4GiB
+        """
 
     static func draft(folder: String, _ inside: [String], in files: some SourceFiles) throws(ImportProblem) -> MachineDraft {
         // Differencing disks of checkpoints; the others hold what was before.
@@ -18,7 +21,7 @@ enum HyperVExport {
                 disks.append((path, image))
             } else if isDisk(path) {
                 let name = path.split(separator: "/").last ?? ""
-                throw ImportProblem(folder, "has a disk that is empty, damaged or cut off: \(name). Copy it again.")
+                throw ImportProblem(folder, "has a disk that is empty, damaged or truncated: \(name). Copy it again.")
             }
         }
         guard !disks.isEmpty else {
@@ -27,9 +30,9 @@ enum HyperVExport {
             }
             throw ImportProblem(
                 folder,
-                "is a folder without a disk of Hyper-V."
-                    + (descriptions.first.map { " Name one file in it, for instance: \($0)" }
-                        ?? " Name the description of a machine, or its disk."))
+                "is a directory that contains no Hyper-V disk."
+                    + (descriptions.first.map { " Specify a file in it, for example: \($0)" }
+                        ?? " Specify a VM configuration file or a disk image."))
         }
         var draft = MachineDraft(path: folder, name: String(folder.split(separator: "/").last ?? ""))
         // The first is booted from, so one that has a system comes first.
@@ -65,7 +68,7 @@ enum HyperVExport {
         _ index: Int, named name: String, at found: String?, describedIn path: String, in files: some SourceFiles
     ) -> MachineDraft.Disk {
         let disk = "disk\(index + 1)"
-        let hint = "\(quoted(name)) is not found. \(files.cure(for: disk, at: nil, beside: path))"
+        let hint = "\(quoted(name)) was not found. \(files.cure(for: disk, at: nil, beside: path))"
         return .init(name: disk, image: found.map { .at($0) } ?? .missing(hint), source: name)
     }
 
@@ -90,8 +93,10 @@ enum HyperVExport {
     private static func checkpoints(_ path: String, _ disk: String) -> ImportProblem {
         ImportProblem(
             path,
-            "has a machine with checkpoints (\(fileName(disk))). Delete them in Hyper-V, and export it or copy its disks again: "
-                + "Get-VM NAME | Remove-VMSnapshot")
+            """
+            contains a VM with checkpoints (\(fileName(disk))). Delete the checkpoints in Hyper-V, then export the VM or copy its \
+            disks again. To delete them: Get-VM NAME | Remove-VMSnapshot
+            """)
     }
 
     private static func isDisk(_ path: String) -> Bool { [".vhd", ".vhdx"].contains { path.lowercased().hasSuffix($0) } }
@@ -106,7 +111,7 @@ enum HyperVExport {
     private static func fill(
         _ draft: inout MachineDraft, _ disk: String, _ image: DiskFile, in files: some SourceFiles
     ) throws(ImportProblem) {
-        draft.memoryHint = image == .other ? "Give it: --memory 4GiB" : memoryHint
+        draft.memoryHint = image == .other ? "Specify the size: --memory 4GiB" : memoryHint
         draft.isOnlyDisks = true
         switch image {
         case .vhdx:
@@ -114,10 +119,10 @@ enum HyperVExport {
             draft.firmware = isUEFI ? .uefi : .bios
             draft.firmwareGuess =
                 isUEFI
-                ? "It starts with UEFI, as generation 2: its disk has an EFI system partition. Otherwise: --firmware bios"
-                : "It starts with BIOS, as generation 1: its disk has no EFI system partition. Otherwise: --firmware uefi"
-        case .vhd: draft.firmwareGuess = "It starts with BIOS: only generation 1 has disks of this kind (VHD). Otherwise: --firmware uefi"
-        case .other: draft.firmwareGuess = "It starts with BIOS. If it was installed with UEFI: --firmware uefi"
+                ? "The VM uses UEFI (generation 2) because its disk has an EFI system partition. To override: --firmware bios"
+                : "The VM uses BIOS (generation 1) because its disk has no EFI system partition. To override: --firmware uefi"
+        case .vhd: draft.firmwareGuess = "The VM uses BIOS because only generation 1 VMs have VHD disks. To override: --firmware uefi"
+        case .other: draft.firmwareGuess = "The VM uses BIOS. If the guest was installed with UEFI, use: --firmware uefi"
         }
     }
 }

@@ -8,7 +8,7 @@ enum LibvirtDomain {
         let system = domain.first("os")
         let type = system?.first("type")
         if let architecture = type?["arch"], !["x86_64", "i686"].contains(architecture) {
-            throw ImportProblem(path, "describes a machine for \(quoted(architecture)); Apus runs x86_64.")
+            throw ImportProblem(path, "describes a VM for the architecture \(quoted(architecture)). Apus supports only x86_64.")
         }
         var draft = MachineDraft(path: path, name: domain.text(of: "name") ?? "")
         draft.id = domain.text(of: "uuid").flatMap { UUID(uuidString: $0) }
@@ -37,13 +37,18 @@ enum LibvirtDomain {
         if name?.contains("microsoft") ?? knowsHyperV { draft.guest = .windows }
         draft.isOtherSystem = name != nil && draft.guest == nil
         let offset = clock?["offset"] ?? "utc"
-        if !["utc", "localtime"].contains(offset) { draft.leftOut.append("Its clock (\(quoted(offset))) starts with UTC here.") }
+        if !["utc", "localtime"].contains(offset) {
+            draft.leftOut.append("The clock offset \(quoted(offset)) is not supported. The VM's clock uses UTC.")
+        }
         let isLocal = offset == "localtime"
         if isLocal != (draft.guest == .windows), clock != nil { draft.clock = isLocal ? .local : .utc }
         if let policy = domain.text(of: "on_crash"), ["destroy", "preserve", "coredump-destroy"].contains(policy) {
             draft.onCrash = .stop
             draft.leftOut.append(
-                "After a crash it stays off, as it did there (on_crash). To have it started again: apus vm set NAME onCrash=restart")
+                """
+                The VM stays off after a crash, as in the source (on_crash). To restart it automatically: \
+                apus vm set NAME onCrash=restart
+                """)
         }
     }
 
@@ -56,7 +61,7 @@ enum LibvirtDomain {
         ]
         guard let unit = units[(memory["unit"] ?? "KiB").lowercased()], let number = UInt64(memory.text) else {
             throw ImportProblem(
-                path, "gives the memory as \(quoted(memory.text + " " + (memory["unit"] ?? ""))), which is no size. Give it: --memory 4GiB")
+                path, "has an invalid memory size, \(quoted(memory.text + " " + (memory["unit"] ?? ""))). Specify the size: --memory 4GiB")
         }
         let bytes = number.multipliedReportingOverflow(by: unit)
         return bytes.overflow ? .max : bytes.partialValue >> 20 + (bytes.partialValue.isMultiple(of: 1 << 20) ? 0 : 1)
@@ -65,7 +70,8 @@ enum LibvirtDomain {
     private static func firmware(_ system: MarkupElement?, _ draft: inout MachineDraft) {
         if let kernel = system?.text(of: "kernel") {
             draft.firmware = .kernel(path: kernel, initrd: system?.text(of: "initrd"), commandLine: system?.text(of: "cmdline") ?? "")
-            draft.leftOut.append("It boots the kernel \(quoted(kernel)); copy it, and its initrd, to the same place on every node.")
+            draft.leftOut.append(
+                "The VM boots the kernel \(quoted(kernel)). Copy the kernel and its initrd to the same path on every node.")
             return
         }
         let loader = system?.first("loader")
@@ -84,7 +90,7 @@ enum LibvirtDomain {
             let features = cpu.all("feature").compactMap { $0["name"] }
             if !features.isEmpty {
                 draft.leftOut.append(
-                    "Its CPU is a plain \(quoted(model)), without what was added or taken away: \(Remarks.list(features)).")
+                    "The VM gets the CPU model \(quoted(model)) without these added or removed features: \(Remarks.list(features)).")
             }
         } else if let mode = cpu["mode"], mode.hasPrefix("host-") || mode == "maximum" {
             draft.leftOut.append(Remarks.hostProcessor(mode))
@@ -97,14 +103,15 @@ enum LibvirtDomain {
             AllowedNames.label(target?["dev"] ?? "", maximumLength: DefinitionRules.maximumDiskNameLength) ?? "disk\(draft.disks.count + 1)"
         let kind = disk["device"] ?? "disk"
         guard kind == "disk" || kind == "lun", !draft.disks.contains(where: { $0.name == name }) else {
-            draft.leftOut.append("Its \(kind == "cdrom" ? "CD drive" : kind) \(name) is left out.")
+            draft.leftOut.append("The \(kind == "cdrom" ? "CD drive" : kind) \(name) is not imported.")
             return
         }
         let source = disk.first("source")
         let isEncrypted = disk.first("encryption") != nil || source?.first("encryption") != nil
         let image =
             isEncrypted
-            ? .missing("Its image is encrypted. Make a plain copy of it with qemu-img convert, and say where that is: --disk \(name)=PATH")
+            ? .missing(
+                "The image is encrypted. Create an unencrypted copy with qemu-img convert, then specify its path: --disk \(name)=PATH")
             : image(source, of: name, draft.path, in: files)
         let place = source?["file"] ?? source?["dev"] ?? source?["volume"].map { (source?["pool"] ?? "") + "/" + $0 }
         let new = MachineDraft.Disk(name: name, image: image, source: place, isVirtio: target?["bus"] == "virtio")
@@ -117,17 +124,21 @@ enum LibvirtDomain {
     ) -> MachineDraft.Disk.Image {
         if let path = source?["file"] ?? source?["dev"] {
             if let found = files.find(path, beside: description) { return .at(found) }
-            return .missing("\(quoted(path)) is not found. \(files.cure(for: name, at: path, beside: description))")
+            return .missing("\(quoted(path)) was not found. \(files.cure(for: name, at: path, beside: description))")
         }
         if let pool = source?["pool"], let volume = source?["volume"] {
             // Where libvirt keeps the images of its first pool.
             if let found = files.find("/var/lib/libvirt/images/\(volume)", beside: description) { return .at(found) }
             return .missing(
-                "It is the volume \(quoted(volume)) of a pool. Find it with `virsh vol-path --pool \(shellWord(pool)) \(shellWord(volume))`, and say: --disk \(name)=PATH"
+                """
+                The disk is the volume \(quoted(volume)) in a libvirt storage pool. Find its path with `virsh vol-path --pool \
+                \(shellWord(pool)) \(shellWord(volume))`, then specify it: --disk \(name)=PATH
+                """
             )
         }
-        let server = source?["protocol"].map { " by way of \(quoted($0))" } ?? ""
-        return .missing("It is reached\(server), not as a file. Copy it to one with qemu-img convert, and say: --disk \(name)=PATH")
+        let server = source?["protocol"].map { " (it uses the protocol \(quoted($0)))" } ?? ""
+        return .missing(
+            "The disk is not a file\(server). Copy it to a file with qemu-img convert, then specify the path: --disk \(name)=PATH")
     }
 
     private static func add(_ interface: MarkupElement, to draft: inout MachineDraft) {

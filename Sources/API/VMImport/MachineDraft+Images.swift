@@ -19,7 +19,7 @@ extension MachineDraft {
     ) throws(ImportProblem) -> Images {
         if let stranger = choices.images.keys.sorted().first(where: { name in !disks.contains { $0.name == name } }) {
             let names = disks.isEmpty ? "none" : disks.map(\.name).joined(separator: ", ")
-            throw ImportProblem(path, "has no disk \(quoted(stranger)) for --disk. Its disks: \(names)")
+            throw ImportProblem(path, "has no disk \(quoted(stranger)) for --disk. Available disks: \(names)")
         }
         var images = Images(found: choices.images)
         for disk in disks where choices.images[disk.name] == nil {
@@ -32,7 +32,7 @@ extension MachineDraft {
         for (name, image) in images.found where !(choices.imagesAreElsewhere && choices.images[name] != nil) {
             guard let need = try DiskFile.need(of: image, in: files) else { continue }
             images.found[name] = nil
-            images.missing[name] = "\(image) \(need), and say where it is: --disk \(name)=PATH"
+            images.missing[name] = "\(image) \(need), then specify the path: --disk \(name)=PATH"
         }
         try requireOwnFiles(disks, images.found, choices, in: files, &notes)
         for disk in disks {
@@ -48,15 +48,18 @@ extension MachineDraft {
                 images.larger[disk.name] = byteCount
                 continue
             }
-            let sizes = "\(Self.size(disk.byteCount)), and its image \(image) holds \(Self.size(byteCount))"
+            let sizes = "\(Self.size(disk.byteCount)), but its image \(image) contains \(Self.size(byteCount))"
             guard byteCount > disk.byteCount else {
                 throw ImportProblem(
                     path,
-                    "says that disk \(disk.name) has \(sizes): a part of it is missing, or it is another disk's. Copy it again, or say where "
-                        + "the right one is: --disk \(disk.name)=PATH. If the description is out of date, correct the size there.")
+                    """
+                    specifies that disk \(disk.name) has \(sizes). The image is incomplete or belongs to another disk. Copy it \
+                    again, or specify the correct image: --disk \(disk.name)=PATH. If the source configuration is out of date, \
+                    correct the size there.
+                    """)
             }
             images.larger[disk.name] = byteCount
-            notes.append("By its source disk \(disk.name) has \(sizes). It gets all of that.")
+            notes.append("According to the source, disk \(disk.name) has \(sizes). The disk gets the larger size.")
         }
         return images
     }
@@ -77,10 +80,12 @@ extension MachineDraft {
                 let options = [other, disk].filter { choices.images[$0.name] == nil }.map { " --disk \($0.name)=PATH" }.joined()
                 throw ImportProblem(
                     path,
-                    "has two disks for which one file is found, \(image): \(both[0]) and \(both[1]). Give their copies different names, and say "
-                        + "which is whose:\(options)")
+                    """
+                    has two disks that resolve to the same file, \(image): \(both[0]) and \(both[1]). Give their copies different \
+                    names, then specify the file of each disk:\(options)
+                    """)
             }
-            notes.append("Disks \(other.name) and \(disk.name) both begin with \(image), each with a copy of its own.")
+            notes.append("Disks \(other.name) and \(disk.name) both use the source image \(image). Each gets its own copy.")
         }
     }
 

@@ -36,7 +36,7 @@ struct MachineDraft {
     var id: UUID?
     var memoryMiB: UInt64?
     /// How to find out the memory where the source does not say it: a sentence.
-    var memoryHint = "Give it: --memory 4GiB"
+    var memoryHint = "Specify the size: --memory 4GiB"
     var vcpus = 1
     var cpuModel = VMDefinitionFile.defaultCPUModel
     var machineType = VMDefinitionFile.defaultMachineType
@@ -96,12 +96,14 @@ struct MachineDraft {
         var notes = leftOut
         if choices.firmware == nil, let firmwareGuess { notes.append(firmwareGuess) }
         guard let memory = choices.memoryMiB ?? memoryMiB.map({ Int(clamping: $0) }) else {
-            throw ImportProblem(path, "does not say how much memory the machine has. \(memoryHint)")
+            throw ImportProblem(path, "does not specify the memory size of the VM. \(memoryHint)")
         }
         let firmware = choices.firmware ?? firmware
         let wantedVCPUs = choices.vcpus ?? vcpus
         let allowedVCPUs = choices.vcpus ?? min(max(vcpus, DefinitionRules.vcpus.lowerBound), DefinitionRules.vcpus.upperBound)
-        if allowedVCPUs != wantedVCPUs { notes.append("Its source says \(wantedVCPUs) vCPUs; it gets \(allowedVCPUs), of 1 to 240.") }
+        if allowedVCPUs != wantedVCPUs {
+            notes.append("The source has \(wantedVCPUs) vCPUs. The VM gets \(allowedVCPUs), because the valid range is 1 to 240.")
+        }
         let disks = allowedDisks(&notes)
         let name = try allowedName(choices, firmware, disks, &notes)
         let images = try images(of: disks, choices, in: files, &notes)
@@ -118,16 +120,18 @@ struct MachineDraft {
             notes.removeAll { $0 == Remarks.secureBoot }
         }
         if DefinitionRules.problems(in: definition, mayLackSizes: true).contains(where: { $0.field == "cpu" }) {
-            notes.append("CPU model \(quoted(cpuModel)) is not known here; it gets the best that all nodes have.")
+            notes.append("CPU model \(quoted(cpuModel)) is not supported. The VM gets the best model that all nodes support.")
             definition.cpuModel = VMDefinitionFile.defaultCPUModel
         }
         do { try DefinitionRules.check(definition, mayLackSizes: true) } catch {
-            throw ImportProblem(path, "cannot become a machine here. " + error.problems.map(\.description).joined(separator: " "))
+            throw ImportProblem(path, "cannot be imported. " + error.problems.map(\.description).joined(separator: " "))
         }
         if firmware == .uefi {
             notes.append(
-                "Its UEFI settings are left out, so it starts \\EFI\\BOOT\\BOOTX64.EFI of its first disk. Debian has that file only after: "
-                    + "grub-install --force-extra-removable")
+                """
+                The UEFI variables are not imported, so the VM boots \\EFI\\BOOT\\BOOTX64.EFI from its first disk. In a Debian \
+                guest, create that file first: grub-install --force-extra-removable
+                """)
         }
         notes += driverNotes(disks)
         return ImportedMachine(
@@ -145,9 +149,11 @@ struct MachineDraft {
         let behind = disks.map(\.name.utf8.count).reduce(variables, max) + 1
         let longest = behind > 1 ? DefinitionRules.maximumExtentNameLength - behind : 63
         guard let label = AllowedNames.label(name, maximumLength: longest), let allowed = try? VMName(label) else {
-            throw ImportProblem(path, "calls the machine \(quoted(name)), which has no letter that is allowed here. Name it: --name web")
+            throw ImportProblem(path, "has the VM name \(quoted(name)), which contains no valid characters. Specify a name: --name web")
         }
-        if label != name { notes.append("\(quoted(name)) is called \(label) here: names have lower-case letters, digits and hyphens.") }
+        if label != name {
+            notes.append("\(quoted(name)) is renamed to \(label), because VM names allow only lowercase letters, digits and hyphens.")
+        }
         return allowed
     }
 
@@ -161,25 +167,29 @@ struct MachineDraft {
         }
         var allowed = CloudInit(user: all.user)
         if let why = problem(allowed) {
-            notes.append("cloud-init is told no user: \(why)")
+            notes.append("The cloud-init user is not imported: \(why)")
             allowed.user = nil
         }
         func add(_ what: String, _ change: (inout CloudInit) -> Void) {
             var more = allowed
             change(&more)
-            if let why = problem(more) { notes.append("cloud-init is not told \(what): it \(why)") } else { allowed = more }
+            if let why = problem(more) {
+                notes.append("\(what) is not imported: \(why.hasPrefix("\"") ? "" : "it ")\(why)")
+            } else {
+                allowed = more
+            }
         }
-        add("the password") { $0.passwordHash = all.passwordHash }
-        for key in all.sshKeys { add("an SSH key") { $0.sshKeys.append(key) } }
-        add("its userData") { $0.userData = all.userData }
-        add("its network") { $0.network = all.network }
+        add("The cloud-init password") { $0.passwordHash = all.passwordHash }
+        for key in all.sshKeys { add("A cloud-init SSH key") { $0.sshKeys.append(key) } }
+        add("The cloud-init user data") { $0.userData = all.userData }
+        add("The cloud-init network configuration") { $0.network = all.network }
         return allowed
     }
 
     private func allowedDisks(_ notes: inout [String]) -> [Disk] {
         let left = disks.dropFirst(DefinitionRules.maximumDisks).map(\.name)
         if !left.isEmpty {
-            notes.append("A machine has at most \(DefinitionRules.maximumDisks) disks; left out: \(left.joined(separator: ", ")).")
+            notes.append("A VM can have at most \(DefinitionRules.maximumDisks) disks. Not imported: \(left.joined(separator: ", ")).")
         }
         return Array(disks.prefix(DefinitionRules.maximumDisks))
     }
@@ -191,16 +201,20 @@ struct MachineDraft {
         let wanted = isOnlyDisks && choices.otherBridge != nil ? [Adapter(network: "")] : adapters
         let adapters = wanted.prefix(DefinitionRules.maximumInterfaces)
         if adapters.count < wanted.count {
-            notes.append("A machine has at most \(adapters.count) network adapters; \(wanted.count - adapters.count) are left out.")
+            notes.append(
+                "A VM can have at most \(adapters.count) network adapters. Adapters not imported: \(wanted.count - adapters.count).")
         }
         if isOnlyDisks, choices.vcpus == nil || choices.otherBridge == nil {
             notes.append(
-                "Disks say nothing of vCPUs and network adapters. Without --vcpus it has 1 vCPU, without --bridge BRIDGE no adapter.")
+                """
+                Disk images do not specify vCPUs or network adapters. Without --vcpus, the VM gets 1 vCPU. Without --bridge BRIDGE, \
+                it gets no network adapter.
+                """)
         }
         let networks = adapters.map(\.network)
         if let stranger = choices.bridges.keys.sorted().first(where: { !networks.contains($0) }) {
             let names = networks.isEmpty ? "none" : Set(networks).sorted().map(quoted).joined(separator: ", ")
-            throw ImportProblem(path, "has no network \(quoted(stranger)) for --bridge. Its networks: \(names)")
+            throw ImportProblem(path, "has no network \(quoted(stranger)) for --bridge. Available networks: \(names)")
         }
         var result: [VMInterface] = []
         var renewed: [String] = []
@@ -215,14 +229,18 @@ struct MachineDraft {
                 bridge = Self.bridge(like: adapter.network, besides: Array(ownBridges.values))
                 ownBridges[adapter.network] = bridge
                 notes.append(
-                    "Its network \(quoted(adapter.network)) is the nodes' bridge \(bridge ?? "") here. Another one: --bridge \(shellWord(adapter.network + "=BRIDGE"))"
+                    """
+                    Network \(quoted(adapter.network)) is mapped to the bridge \(bridge ?? "") on the nodes. To use another bridge: \
+                    --bridge \(shellWord(adapter.network + "=BRIDGE"))
+                    """
                 )
             }
             result.append(
                 VMInterface(name: name, mac: mac ?? .derived(machine: id, adapter: name), bridge: bridge ?? "", hasMACFilter: true))
         }
         if !renewed.isEmpty {
-            notes.append("New MAC addresses, because its source gives none that can be used: \(renewed.joined(separator: ", ")).")
+            notes.append(
+                "These adapters get new MAC addresses, because the source has no usable address: \(renewed.joined(separator: ", ")).")
         }
         return result
     }
@@ -242,12 +260,14 @@ struct MachineDraft {
         if isOtherSystem { return [] }
         if let first = disks.first, !first.isVirtio {
             return [
-                "Disk \(first.name) is attached by virtio now. Windows starts from it only with the drivers of virtio-win: install them where it "
-                    + "runs now, before its disks are copied."
+                """
+                Disk \(first.name) is now attached as a virtio device. Windows boots from it only with the virtio-win drivers. \
+                Install them in the source VM before you copy its disks.
+                """
             ]
         }
         return adapters.contains { !$0.isVirtio }
-            ? ["Its network adapters are attached by virtio now; Windows needs virtio-win's driver."] : []
+            ? ["The network adapters are now virtio devices. Windows needs the virtio-win network driver."] : []
     }
 
     /// Rounded up; what is too large stays so, for the rules to refuse.

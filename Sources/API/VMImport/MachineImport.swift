@@ -32,7 +32,8 @@ public enum MachineImport {
             return try HyperVExport.draft(folder: path, inside, in: files)
         }
         guard let byteCount = files.byteCount(of: path) else {
-            throw ImportProblem(path, "is not there. Name the description of a machine, a disk image, or the folder of a Hyper-V export.")
+            throw ImportProblem(
+                path, "does not exist. Specify a VM configuration file, a disk image, or the directory of a Hyper-V export.")
         }
         guard !head.isEmpty else { throw ImportProblem(path, "is empty. Export or copy it again.") }
         if let problem = foreign(head, path) { throw problem }
@@ -52,13 +53,19 @@ public enum MachineImport {
         case "configuration":
             throw ImportProblem(
                 path,
-                "is the description of an old Hyper-V, which is not read. Name the machine's disk: apus vm import DISK.vhdx --memory 4GiB")
+                """
+                is a configuration file of an old Hyper-V version, which Apus cannot read. Import the VM's disk instead: \
+                apus vm import DISK.vhdx --memory 4GiB
+                """)
         case "VirtualBox":
-            throw ImportProblem(path, "is VirtualBox's own description. Export the machine: VBoxManage export NAME -o machine.ova")
+            throw ImportProblem(path, "is a VirtualBox settings file. Export the VM first: VBoxManage export NAME -o machine.ova")
         default:
             throw ImportProblem(
                 path,
-                "is XML that describes no machine (<\(root.name.prefix(40))>). Of libvirt take `virsh dumpxml NAME`, of VMware an OVF or OVA."
+                """
+                is an XML file that does not describe a VM (<\(root.name.prefix(40))>). For libvirt, use the output of `virsh \
+                dumpxml NAME`. For VMware, use an OVF or OVA.
+                """
             )
         }
     }
@@ -120,13 +127,18 @@ public enum MachineImport {
         if head.starts(with: [0x14, 0x20, 0x28, 0x01]) {
             return ImportProblem(
                 path,
-                "is Hyper-V's own description, which only Hyper-V reads. Name the folder of the export, or the machine's disk: "
-                    + "apus vm import DISK.vhdx --memory 4GiB")
+                """
+                is a binary Hyper-V configuration file, which only Hyper-V can read. Specify the directory of the export, or the \
+                VM's disk: apus vm import DISK.vhdx --memory 4GiB
+                """)
         }
         if head.starts(with: "VMA\0".utf8) {
             return ImportProblem(
                 path,
-                "is a backup of Proxmox. Unpack it there (vma extract \(shellWord(path)) FOLDER), and name the qemu-server.conf in it.")
+                """
+                is a Proxmox backup. Extract it on the Proxmox host (vma extract \(shellWord(path)) DIRECTORY), then specify the \
+                extracted qemu-server.conf.
+                """)
         }
         return nil
     }
@@ -134,7 +146,10 @@ public enum MachineImport {
     static func notADescription(_ path: String) -> ImportProblem {
         ImportProblem(
             path,
-            "describes no machine that is known here. Name a libvirt domain (virsh dumpxml), an OVF or OVA, a .vmx file, a configuration of "
-                + "Proxmox, or a VHDX. For another disk image write a definition, and use: apus vm create FILE --image \(shellWord(path))")
+            """
+            is not in a supported VM format. Specify a libvirt domain (virsh dumpxml), an OVF or OVA, a .vmx file, a Proxmox \
+            configuration, or a VHDX. For other disk images, write a VM definition and run: \
+            apus vm create FILE --image \(shellWord(path))
+            """)
     }
 }

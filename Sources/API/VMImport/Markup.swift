@@ -51,7 +51,7 @@ struct MarkupParser {
                 try skip(past: "]]>")
                 if !open.isEmpty { open[open.count - 1].element.text += String(decoding: bytes[start..<place - 3], as: UTF8.self) }
             } else if skip("<!") {
-                throw problem("has a document type, which no description of a machine needs. Export the machine again.")
+                throw problem("has a document type declaration (DOCTYPE), which is not supported. Export the VM again.")
             } else if skip("</") {
                 if let root = try close() { return root }
             } else {
@@ -59,7 +59,7 @@ struct MarkupParser {
                 if let root = try element() { return root }
             }
         }
-        let missing = open.last.map { "the end of <\($0.element.name)> is missing" } ?? "there is no element in it"
+        let missing = open.last.map { "the closing tag of <\($0.element.name)> is missing" } ?? "it contains no XML element"
         throw problem("is not complete: \(missing). Export or copy it again.")
     }
 
@@ -68,7 +68,7 @@ struct MarkupParser {
         let tag = try name()
         elements += 1
         guard elements <= Self.maximumElements, open.count < Self.maximumDepth else {
-            throw problem("is too large or too deeply nested for the description of a machine.")
+            throw problem("is too large or too deeply nested for a VM configuration.")
         }
         var element = MarkupElement(name: Self.local(tag))
         while true {
@@ -135,7 +135,7 @@ struct MarkupParser {
         if let text = entities[name] { return Array(text.utf8) }
         let number = name.hasPrefix("#x") ? UInt32(name.dropFirst(2), radix: 16) : name.hasPrefix("#") ? UInt32(name.dropFirst()) : nil
         guard let number, number > 0, let scalar = Unicode.Scalar(number) else {
-            throw problem("names an entity of its own, \"&\(name);\". Export the machine again.")
+            throw problem("uses an unsupported XML entity, \"&\(name);\". Export the VM again.")
         }
         return Array(String(Character(scalar)).utf8)
     }
@@ -179,6 +179,6 @@ struct MarkupParser {
 
     private var invalid: ImportProblem {
         let line = 1 + bytes[..<min(place, bytes.count)].count { $0 == UInt8(ascii: "\n") }
-        return problem("is no valid XML, at line \(line). Export or copy it again.")
+        return problem("has invalid XML at line \(line). Export or copy it again.")
     }
 }

@@ -23,7 +23,7 @@ struct OVAArchive: SourceFiles {
     /// The path of the description in it.
     func description() throws(ImportProblem) -> String {
         guard let found = members.first(where: { $0.path.lowercased().hasSuffix(".ovf") }) else {
-            throw ImportProblem(path, "is an archive without the description of a machine (.ovf). Unpack it: tar -xf \(shellWord(path))")
+            throw ImportProblem(path, "is an archive that contains no OVF descriptor (.ovf). Unpack it: tar -xf \(shellWord(path))")
         }
         return found.path
     }
@@ -52,7 +52,7 @@ struct OVAArchive: SourceFiles {
             let start = offset + block
             guard let size = size(header[124..<136]), size <= byteCount - start else {
                 throw ImportProblem(
-                    path, "is not complete: \(quoted(longName ?? text(header[0..<100]))) ends in the middle. Copy or download it again.")
+                    path, "is not complete: \(quoted(longName ?? text(header[0..<100]))) is truncated. Copy or download it again.")
             }
             switch header[156] {
             // A long name comes as a member of its own before the one that it is for, in GNU's form or in that of pax.

@@ -23,14 +23,14 @@ struct OVFEnvelope {
         let root = standard(root)
         let systems = root.all("VirtualSystem") + root.all("VirtualSystemCollection").flatMap { $0.all("VirtualSystem") }
         guard let system = systems.first else {
-            throw ImportProblem(path, "is an OVF without a machine in it. Export the machine again, as OVF 1.0 or newer.")
+            throw ImportProblem(path, "is an OVF that contains no VM. Export the VM again, as OVF 1.0 or newer.")
         }
         guard systems.count == 1 else {
             let names = Remarks.list(systems.map { $0.text(of: "Name") ?? $0["id"] ?? "" })
-            throw ImportProblem(path, "describes \(systems.count) machines: \(names). Export each by itself.")
+            throw ImportProblem(path, "describes \(systems.count) VMs: \(names). Export each VM separately.")
         }
         guard let hardware = system.first("VirtualHardwareSection") else {
-            throw ImportProblem(path, "does not describe the machine's hardware. Export the machine again.")
+            throw ImportProblem(path, "does not describe the VM's hardware. Export the VM again.")
         }
         let name = system.text(of: "Name") ?? system["id"] ?? baseName(path)
         var envelope = OVFEnvelope(root: root, system: system, find: find, draft: MachineDraft(path: path, name: name))
@@ -70,13 +70,13 @@ struct OVFEnvelope {
             default: break
             }
         }
-        if !others.isEmpty { draft.leftOut.append("Left out: \(Remarks.list(others)).") }
+        if !others.isEmpty { draft.leftOut.append("These devices are not imported: \(Remarks.list(others)).") }
     }
 
     private func memory(_ quantity: UInt64?, unit: String?) throws(ImportProblem) -> UInt64? {
         guard let quantity else { return nil }
         guard let factor = Self.factor(unit ?? "byte * 2^20") else {
-            throw ImportProblem(draft.path, "gives the memory in \(quoted(unit ?? "")), which is no unit. Give it: --memory 4GiB")
+            throw ImportProblem(draft.path, "has an unknown memory unit, \(quoted(unit ?? "")). Specify the size: --memory 4GiB")
         }
         let bytes = quantity.multipliedReportingOverflow(by: factor)
         return bytes.overflow ? .max : bytes.partialValue >> 20 + (bytes.partialValue.isMultiple(of: 1 << 20) ? 0 : 1)
@@ -127,22 +127,26 @@ struct OVFEnvelope {
 
     private func image(_ reference: String?, of name: String, _ byteCount: UInt64) -> MachineDraft.Disk.Image {
         guard let reference else {
-            return byteCount > 0 ? .blank : .missing("Its description names no file. Say where it is: --disk \(name)=PATH")
+            return byteCount > 0 ? .blank : .missing("The OVF descriptor has no file for this disk. Specify its path: --disk \(name)=PATH")
         }
         guard let file = root.first("References")?.all("File").first(where: { $0["id"] == reference || $0["href"] == reference }),
             let address = file["href"]
         else {
-            return .missing("Its description names no file. Say where it is: --disk \(name)=PATH")
+            return .missing("The OVF descriptor has no file for this disk. Specify its path: --disk \(name)=PATH")
         }
         let plain = address.removingPercentEncoding ?? address
         if file["chunkSize"] != nil {
             return .missing(
-                "\(quoted(plain)) is cut into pieces. Join them: cat \(shellWord(plain)).* > disk.vmdk, and say: --disk \(name)=PATH")
+                """
+                \(quoted(plain)) is split into chunks. Join them with `cat \(shellWord(plain)).* > disk.vmdk`, then specify the \
+                path: --disk \(name)=PATH
+                """)
         }
         // The files of a package lie beside its description (DSP0243 section 7.1); a path to elsewhere is a mistake, or worse.
         let isInside = !plain.hasPrefix("/") && !plain.contains("://") && !plain.split(separator: "/").contains("..")
         if isInside, let found = find(plain) ?? find(address) { return .at(found) }
-        return .missing("\(quoted(plain)) does not lie beside its description. Copy it there, or say where it is: --disk \(name)=PATH")
+        return .missing(
+            "\(quoted(plain)) is not in the directory of the OVF descriptor. Copy it there, or specify its path: --disk \(name)=PATH")
     }
 
     /// What VMware and VirtualBox write beside the standard's items.
@@ -168,7 +172,7 @@ struct OVFEnvelope {
         if let clock, (clock == "local") != (draft.guest == .windows) { draft.clock = clock == "local" ? .local : .utc }
         if system.all("ProductSection").contains(where: { $0.first("Property") != nil }) {
             draft.leftOut.append(
-                "The settings that it gets at its first start (OVF properties) are not handed to it. Make them in the guest.")
+                "The OVF properties (first-boot settings) are not passed to the VM. Configure these settings in the guest.")
         }
     }
 }

@@ -22,8 +22,11 @@ enum PackageManifest {
             guard found == expected else {
                 throw ImportProblem(
                     description.path,
-                    "was damaged or changed: it has the \(found.short), and \(name) says \(expected.short). Copy or download the package again. "
-                        + "If you changed it yourself, \(isPacked ? "unpack the archive, delete \(name), and name the .ovf" : "delete \(name)")."
+                    """
+                    was damaged or changed: it has the \(found.short), but \(name) specifies \(expected.short). Copy or download the \
+                    package again. If you changed the file yourself, \
+                    \(isPacked ? "unpack the archive, delete \(name), and import the .ovf file" : "delete \(name)").
+                    """
                 )
             }
         }
@@ -45,11 +48,13 @@ enum PackageManifest {
         let unnamed = open.filter { !strange.contains($0) }
         if !strange.isEmpty {
             draft.leftOut.append(
-                "\(name) has checksums of a kind that is not known here (\(Remarks.list(manifest.unknown.map(\.algorithm)))), so it is not checked "
-                    + "whether \(Remarks.list(strange)) is whole.")
+                """
+                \(name) uses an unsupported checksum algorithm (\(Remarks.list(manifest.unknown.map(\.algorithm)))), so the \
+                integrity of \(Remarks.list(strange)) is not verified.
+                """)
         }
         if !unnamed.isEmpty {
-            draft.leftOut.append("\(name) does not name \(Remarks.list(unnamed)), so it is not checked whether that is whole.")
+            draft.leftOut.append("\(name) has no checksum for \(Remarks.list(unnamed)), so this data is not verified.")
         }
         let folder = folderName(description)
         let absent = manifest.files.map(\.name).filter { file in
@@ -61,10 +66,10 @@ enum PackageManifest {
             return !isThere
         }
         if !absent.isEmpty {
-            draft.leftOut.append("\(name) also names \(Remarks.list(absent)), which is not there. No disk of the machine lies in it.")
+            draft.leftOut.append("\(name) also lists files that are missing: \(Remarks.list(absent)). They contain no disk of the VM.")
         }
         if let certificate = find(".cert", besides: description, in: files) {
-            draft.leftOut.append("It is signed (\(fileName(certificate))). The signature is not verified.")
+            draft.leftOut.append("The package is signed (\(fileName(certificate))). The signature is not verified.")
         }
     }
 

@@ -13,7 +13,11 @@ extension ProxmoxConfiguration {
         seed.sshKeys = (options["sshkeys"]?.removingPercentEncoding ?? "").split(whereSeparator: \.isNewline).map(String.init)
         if let password = options["cipassword"] {
             if seed.user == nil {
-                leftOut.append("The password of the image's own user is left out; set one in the guest, or give a user in cloudInit.")
+                leftOut.append(
+                    """
+                    The password of the image's default user is not imported. Set a password in the guest, or specify a user in \
+                    cloudInit.
+                    """)
             } else {
                 seed.passwordHash = password
             }
@@ -44,7 +48,7 @@ extension ProxmoxConfiguration {
                 if let gateway = fields[key], gateway.wholeMatch(of: /[0-9A-Fa-f.:]+/) != nil { lines.append("    \(name): \(gateway)") }
             }
             let strange = known.filter { !["dhcp", "auto"].contains($0) && !fixed.contains($0) }
-            if !strange.isEmpty { leftOut.append("\(adapter) has an address that is none: \(Remarks.list(strange)).") }
+            if !strange.isEmpty { leftOut.append("\(adapter) has an invalid IP address: \(Remarks.list(strange)).") }
             if !servers.isEmpty || !domains.isEmpty { lines.append("    nameservers:") }
             if !servers.isEmpty { lines += ["      addresses:"] + servers.map { "      - \($0)" } }
             if !domains.isEmpty { lines += ["      search:"] + domains.map { "      - \($0)" } }

@@ -14,7 +14,7 @@ enum ProxmoxConfiguration {
         let (options, sections, notes) = try options(text, path)
         var draft = MachineDraft(path: path, name: options["name"].flatMap { $0.isEmpty ? nil : $0 } ?? "vm-" + baseName(path))
         if let architecture = options["arch"], architecture != "x86_64" {
-            throw ImportProblem(path, "describes a machine for \(quoted(architecture)); Apus runs x86_64.")
+            throw ImportProblem(path, "describes a VM for the architecture \(quoted(architecture)). Apus supports only x86_64.")
         }
         draft.id = properties(options["smbios1"] ?? "")["uuid"].flatMap { UUID(uuidString: $0) }
         // 512 MiB, one core and BIOS are what Proxmox takes where nothing is said.
@@ -60,10 +60,10 @@ enum ProxmoxConfiguration {
     /// Texts that are the wrong ones.
     private static func refusal(of lines: [String], _ path: String) -> ImportProblem {
         if lines.contains(where: { $0.hasPrefix("rootfs:") }) {
-            return ImportProblem(path, "is a container of Proxmox, not a machine. Apus runs machines with a kernel of their own.")
+            return ImportProblem(path, "is a Proxmox container, not a VM. Apus runs only VMs.")
         }
         if lines.contains(where: { $0.hasPrefix("disks:") || $0.hasPrefix("networks:") || $0.hasPrefix("firmware:") }) {
-            return ImportProblem(path, "looks like a definition of Apus. Create the machine from it: apus vm create \(shellWord(path))")
+            return ImportProblem(path, "looks like an Apus VM definition. Create the VM from it: apus vm create \(shellWord(path))")
         }
         return MachineImport.notADescription(path)
     }
@@ -133,7 +133,7 @@ enum ProxmoxConfiguration {
     ) -> MachineDraft.Disk.Image {
         if volume.hasPrefix("/") {
             if let found = files.find(volume, beside: description) { return .at(found) }
-            return .missing("\(quoted(volume)) is not found. \(files.cure(for: name, at: volume, beside: description))")
+            return .missing("\(quoted(volume)) was not found. \(files.cure(for: name, at: volume, beside: description))")
         }
         let copy = copyName(volume) ?? name
         let stem = [".qcow2", ".raw", ".vmdk"].contains { copy.hasSuffix($0) } ? baseName(copy) : copy
@@ -144,8 +144,11 @@ enum ProxmoxConfiguration {
         }
         let file = shellWord(target)
         return .missing(
-            "It is the volume \(quoted(volume)) of Proxmox. With the machine shut down, make a file of it there: qemu-img convert -p -O qcow2 "
-                + "$(pvesm path \(shellWord(volume))) \(file). \(files.cure(for: name, at: nil, beside: description))")
+            """
+            The disk is the Proxmox volume \(quoted(volume)). Shut down the VM, then convert the volume to a file on the Proxmox \
+            host: qemu-img convert -p -O qcow2 $(pvesm path \(shellWord(volume))) \(file). \
+            \(files.cure(for: name, at: nil, beside: description))
+            """)
     }
 
     /// As a copy of a volume is called: `vm-100-disk-0` of `local-lvm:vm-100-disk-0`.
@@ -179,13 +182,13 @@ enum ProxmoxConfiguration {
         if !isWindows, options["localtime"] == "1" { draft.clock = .local }
         if let order = options["startup"] {
             draft.leftOut.append(
-                "Its place in the order of starts (\(quoted(order))) is left out. Here: apus vm set NAME priority=high|normal|low")
+                "The startup order (\(quoted(order))) is not imported. Set a priority instead: apus vm set NAME priority=high|normal|low")
         }
         let words = (options["tags"] ?? "").split { ";, ".contains($0) }.compactMap { AllowedNames.label(String($0), maximumLength: 63) }
         let tags = words.enumerated().filter { !words.prefix($0).contains($1) }.compactMap { try? MachineTag($1) }
         draft.tags = tags.isEmpty ? nil : Array(tags.prefix(DefinitionRules.maximumTags))
         for (key, volume) in options.values where Self.kind(key) == "unused" {
-            draft.leftOut.append("Its disk \(key), \(quoted(volume)), was in no use and is left out.")
+            draft.leftOut.append("The unused disk \(key), \(quoted(volume)), is not imported.")
         }
         let keys = options.values.flatMap { key, value in
             guard Self.read.contains(Self.kind(key)) else { return [key] }
@@ -199,8 +202,10 @@ enum ProxmoxConfiguration {
             key.firstIndex(of: "/").map { String(key[$0...]) } ?? Self.kind(key)
         }
         let snapshots = sections.filter { $0 != "PENDING" && !$0.hasPrefix("special:") }
-        if !snapshots.isEmpty { draft.leftOut.append("Its snapshots are left out: \(Remarks.list(snapshots)). It comes as it is now.") }
-        if sections.contains("PENDING") { draft.leftOut.append("Changes that wait for its next start at Proxmox are left out.") }
+        if !snapshots.isEmpty {
+            draft.leftOut.append("Snapshots are not imported: \(Remarks.list(snapshots)). Only the current state is imported.")
+        }
+        if sections.contains("PENDING") { draft.leftOut.append("Pending configuration changes in Proxmox are not imported.") }
     }
 
     /// `net` of `net0`.

@@ -3,29 +3,34 @@ import VMDefinitions
 /// Sentences about what several products have and Apus does not.
 enum Remarks {
     static let tpm =
-        "What its TPM kept is left out. Have the recovery key of an encrypted disk ready, or suspend BitLocker before the move."
+        "The TPM state is not imported. Have the recovery keys of encrypted disks ready, or suspend BitLocker before the import."
     static let suspended =
         "The VM is suspended (saved or hibernated). Its memory is not imported, so its disks are in the same state as after a power cut. "
         + "Resume it on the old host, shut it down, and copy it again."
-    static let secureBoot = "Secure Boot is off here."
+    static let secureBoot = "Secure Boot is disabled in the imported VM."
 
     static func hostProcessor(_ word: String) -> String {
-        "Its CPU was that of its host (\(quoted(word))). It gets the best that all nodes have."
+        "The source VM used the host CPU (\(quoted(word))). The VM gets the best CPU model that all nodes support."
     }
 
     static func vlan(_ tag: String, adapter: Int) -> String {
-        "net\(adapter) was in VLAN \(quoted(tag)); give the nodes a bridge for it, and name that with --bridge."
+        "net\(adapter) was in VLAN \(quoted(tag)). Create a bridge for this VLAN on the nodes, and specify it with --bridge."
     }
 
-    static func unplugged(adapter: Int) -> String { "net\(adapter) was not connected when the machine started. Here it is." }
+    static func unplugged(adapter: Int) -> String {
+        "net\(adapter) was not connected at startup in the source. It is connected in the imported VM."
+    }
 
     /// - Parameter medium: What lay in it, if that is known.
     static func cdDrive(_ name: String, _ medium: String?) -> String {
-        "Its CD drive \(name)\(medium.map { " with " + quoted($0) } ?? "") is left out."
+        "The CD drive \(name)\(medium.map { " with " + quoted($0) } ?? "") is not imported."
     }
 
     static func guessedOrder(_ disk: String) -> String {
-        "It boots from \(quoted(disk)), which is a guess. For another order change what --dry-run prints, and use: apus vm create FILE"
+        """
+        The VM boots from \(quoted(disk)), which is a guess. To change the boot order, edit the output of --dry-run and run: apus vm \
+        create FILE
+        """
     }
 
     /// Each once, and not more than can be read.
@@ -41,8 +46,10 @@ enum Remarks {
     static func unread(_ keys: [String], usual: Set<String>, name: (String) -> String = { $0 }) -> [String] {
         let (plain, others) = (keys.filter { usual.contains(name($0)) }, keys.filter { !usual.contains(name($0)) })
         return [
-            others.isEmpty ? nil : "What its description calls \(list(others, limit: 200)) has no counterpart here.",
-            plain.isEmpty ? nil : "Every machine here has the same of these, or needs none: \(list(plain, limit: 200)).",
+            others.isEmpty ? nil : "These settings have no equivalent in Apus and are not imported: \(list(others, limit: 200)).",
+            plain.isEmpty
+                ? nil
+                : "These settings are ignored because Apus uses fixed values or does not need them: \(list(plain, limit: 200)).",
         ].compactMap(\.self)
     }
 }

@@ -20,7 +20,7 @@ public protocol SourceFiles {
 
 extension SourceFiles {
     public func cure(for disk: String, at path: String?, beside description: String) -> String {
-        "Copy it beside \(description), or say where it is: --disk \(disk)=PATH"
+        "Copy it to the same directory as \(description), or specify its path: --disk \(disk)=PATH"
     }
 
     /// A file by its path, else by its name in the folder of the description: who moves a machine copies both to one place.

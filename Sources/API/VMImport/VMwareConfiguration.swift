@@ -44,7 +44,7 @@ struct VMwareConfiguration {
     func draft(_ path: String, in files: some SourceFiles) throws(ImportProblem) -> MachineDraft {
         guard self["encryption.data"] == nil || self["memsize"] != nil else {
             throw ImportProblem(
-                path, "is encrypted. Remove the encryption in VMware (the machine's settings, Access Control), and copy it again.")
+                path, "is encrypted. Remove the encryption in VMware (VM settings, Access Control), then copy the VM again.")
         }
         var draft = MachineDraft(path: path, name: self["displayName"] ?? baseName(path))
         draft.id = self["uuid.bios"].flatMap(Self.uuid)
@@ -95,7 +95,7 @@ struct VMwareConfiguration {
             if kind.contains("cdrom") || file.lowercased().hasSuffix(".iso") {
                 if !isAbsent(device) { draft.leftOut.append(Remarks.cdDrive(device, kind == "cdrom-image" ? file : nil)) }
             } else if isAbsent(device) || !isTrue(device + ".present") {
-                if !file.isEmpty { draft.leftOut.append("Its disk \(device), \(quoted(file)), was switched off and is left out.") }
+                if !file.isEmpty { draft.leftOut.append("The disk \(device), \(quoted(file)), was disabled and is not imported.") }
             } else {
                 add(device, file, to: &draft, in: files)
             }
@@ -114,12 +114,15 @@ struct VMwareConfiguration {
         let place = file.replacing("\\", with: "/")
         // Who copies from a datastore may take only the file with the data.
         let flat = baseName(place) + "-flat.vmdk"
-        let hint = "\(quoted(file)) is not found. \(files.cure(for: name, at: place, beside: draft.path))"
+        let hint = "\(quoted(file)) was not found. \(files.cure(for: name, at: place, beside: draft.path))"
         let found = files.find(place, beside: draft.path) ?? files.find(flat, beside: draft.path)
         draft.disks.append(.init(name: name, image: found.map { .at($0) } ?? .missing(hint), source: file))
         if self[device + ".mode"]?.lowercased().hasSuffix("nonpersistent") == true {
             draft.leftOut.append(
-                "Disk \(name) forgot at each start what was written to it (\(quoted(self[device + ".mode"] ?? ""))). Here it keeps that.")
+                """
+                Disk \(name) was nonpersistent (\(quoted(self[device + ".mode"] ?? ""))). In the imported VM, changes to it are \
+                permanent.
+                """)
         }
     }
 
