@@ -16,13 +16,13 @@ extension ConsoleTests {
                 try await browser.press(.tab)
                 try await browser.type(ConsoleStage.password)
                 try await browser.press(.enter)
-                try await browser.see("What may fail next")
+                try await browser.see("Cluster summary")
                 // Ctrl-K finds the machine by its name.
                 try await browser.press("k", with: .control)
                 try await browser.type("web2")
                 try await browser.see("Stopped on")
                 try await browser.press(.enter)
-                try await browser.see("All about web2")
+                try await browser.see("All events for web2")
                 // F6 goes on to the next pane, Tab to what can be done.
                 try await browser.press(.f6)
                 try await browser.tab(to: "Start")

@@ -18,18 +18,18 @@ extension ConsoleTests {
                 // Nothing but the page itself is to bring the session to n1.
                 try await browser.forgetCookies()
                 try await stage.visit("machines/web1", at: "n2")
-                try await browser.see("All about web1")
+                try await browser.see("All events for web1")
                 let node = try stage.node("n2")
                 try await giveCertificate(to: node)
                 try await node.powerOff()
-                try await browser.see("This node has not answered since")
-                try await browser.see("Another node tells how the machines are now.")
+                try await browser.see("This node has not responded since")
+                try await browser.see("Connect to another node for the current status.")
                 try await browser.picture("disconnected")
-                try await browser.click(.link, "Go on at n1")
-                try await browser.see("All about web1")
+                try await browser.click(.link, "Connect to n1")
+                try await browser.see("All events for web1")
                 #expect(try await !browser.value("location.hash.includes('pass')"))
-                try await browser.click(.link, "n2 Lost")
-                try await browser.see("What became of its machines")
+                try await browser.click(.link, "n2 Failed")
+                try await browser.see("Failover events")
                 try await browser.see("web1 failed over from n2 to n1.", within: .seconds(60))
                 try await browser.picture("node lost")
                 try await stage.open("events?about=web1")
@@ -43,12 +43,12 @@ extension ConsoleTests {
 
                 // What it measured before is there again.
                 try await stage.visit("nodes/n2")
-                try await browser.see("May fail", within: .seconds(60))
+                try await browser.see("Failure tolerated", within: .seconds(60))
                 try await browser.click(.button, "Week")
                 try await browser.see("≤ 3 TiB")
                 try await browser.picture("load of a week")
                 try await stage.visit("")
-                try await browser.see("csv1 is full in", within: .seconds(60))
+                try await browser.see("csv1 will be full in", within: .seconds(60))
             }
         }
 

@@ -17,21 +17,21 @@ extension ConsoleTests {
                 let catching =
                     "(window.kept = [], URL.createObjectURL = file => { kept.push(file) }, HTMLAnchorElement.prototype.click = () => {}, true)"
                 let _: Bool = try await browser.value(catching)
-                try await browser.click(.button, "Pack a bundle for support")
+                try await browser.click(.button, "Download support bundle")
                 try await browser.wait(until: "the bundle is there", within: .seconds(60), "kept.length === 1")
                 #expect(try await browser.value("kept[0].size") > 1_000)
-                try await browser.click(.button, "Save the configuration")
+                try await browser.click(.button, "Download configuration")
                 try await browser.wait(until: "the configuration is there", "kept.length === 2")
                 let saved: String = try await browser.value("kept[1].text()")
                 let file = FileManager.default.temporaryDirectory.appending(path: "backup-\(UUID()).json")
                 try Data(saved.utf8).write(to: file)
                 defer { try? FileManager.default.removeItem(at: file) }
 
-                try await browser.click(.link, "Restore from a backup…")
+                try await browser.click(.link, "Restore configuration…")
                 try await browser.give(file: file.path, to: "File")
-                try await browser.see("Of the cluster lab")
+                try await browser.see("Backup of the cluster lab")
                 try await browser.picture("restore")
-                try await browser.click(.checkbox, "All nodes of that cluster are off")
+                try await browser.click(.checkbox, "All nodes of that cluster are permanently powered off")
                 try await browser.click(.button, "Restore")
                 try await browser.see("The backup is of this very cluster.")
             }
@@ -49,7 +49,7 @@ extension ConsoleTests {
                     try await restoreBackup(stage, browser)
                     try await stage.open("backups")
                     try await findBackupByName(stage, browser)
-                    try await browser.click(.button, "Remove the plan…")
+                    try await browser.click(.button, "Remove plan…")
                     try await browser.click(.button, "Remove")
                     try await browser.see("The cluster has no backup plan.")
                 } catch {
@@ -71,7 +71,7 @@ extension ConsoleTests {
             try await stage.visit("")
             try await browser.click(.link, "Backups")
             try await browser.see("The cluster has no backup plan.")
-            try await browser.click(.link, "Create a plan…")
+            try await browser.click(.link, "Create plan…")
             try await browser.write("nightly", into: "Name")
             try await browser.write(repository, into: "Repository")
             try await browser.write("web1", into: "VMs")
@@ -85,10 +85,10 @@ extension ConsoleTests {
             let key = try await client.backupKey().key
             try await browser.see(key.exposed)
             try await browser.click(.link, "Close")
-            try await browser.see(row: "nightly", "1 machine", "Every day at \(expected.time)", "Not due yet")
+            try await browser.see(row: "nightly", "1 VM", "Every day at \(expected.time)", "Not due yet")
 
             expected.minute = (expected.minute + 1) % BackupPlan.minutesOfDay
-            try await browser.click(.link, "Edit the plan…")
+            try await browser.click(.link, "Edit plan…")
             try await browser.write(expected.time, into: "Start time")
             try await browser.click(.button, "Save plan")
             try await browser.see(row: "nightly", "Every day at \(expected.time)")
@@ -104,9 +104,9 @@ extension ConsoleTests {
             // Nothing listens there.
             let request = VerifyBackupRequest(machine: VMName(unchecked: "web1"), port: 9, seconds: 1)
             #expect(try await stage.client("n1").waiting(.seconds(90)).verifyBackup(request).problem != nil)
-            try await browser.see(row: "web1", "Not verified")
-            try await browser.click(.button, "Screen of web1")
-            try await browser.see("The screen of the backup of web1")
+            try await browser.see(row: "web1", "Verification failed")
+            try await browser.click(.button, "Show screenshot of web1")
+            try await browser.see("Screenshot of the backup of web1")
             try await browser.picture("backed up")
             try await stage.open("machines")
             try await browser.see("Last backup")
@@ -136,7 +136,7 @@ extension ConsoleTests {
         }
 
         private func findBackupByName(_ stage: ConsoleStage, _ browser: Browser) async throws {
-            try await browser.click(.button, "Restore a VM…")
+            try await browser.click(.button, "Restore VM…")
             try await browser.write("web1", into: "VM name")
             try await browser.click(.button, "Find backup")
             try await browser.see("This restore uses backup")

@@ -12,7 +12,7 @@ extension ConsoleTests {
             try await story { stage, browser in
                 try await stage.enterMachines(1_000)
                 try await stage.visit("machines", at: "n6")
-                try await browser.see("1,000 machines")
+                try await browser.see("1,000 VMs")
 
                 let frames = try await browser.frames { try await browser.scroll(by: 20_000, in: .seconds(2)) }
                 // One of twenty may wait for somebody else who needs the processor.

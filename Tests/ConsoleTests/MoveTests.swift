@@ -18,15 +18,15 @@ extension ConsoleTests {
                 try await stage.machine("web1")
                 let other = try await stage.owner(of: "web1") == "n1" ? "n2" : "n1"
                 try await stage.visit("machines/web1")
-                try await browser.click(.link, "Move…")
+                try await browser.click(.link, "Migrate…")
                 try await browser.click(.radio, other)
                 try await browser.picture("move, where to")
-                try await browser.click(.button, "Move to \(other)")
-                try await browser.see("Blackout to expect")
+                try await browser.click(.button, "Migrate to \(other)")
+                try await browser.see("Expected downtime")
                 try await browser.wait(until: "something was measured", "document.querySelector('.chart path.under, .verdict')")
                 try await browser.picture("move, under way")
-                try await browser.see("web1 runs on \(other)")
-                try await browser.see(row: "Blackout", "ms")
+                try await browser.see("web1 is running on \(other)")
+                try await browser.see(row: "Downtime", "ms")
                 try await browser.picture("move, done")
                 #expect(try await stage.owner(of: "web1") == other)
             }
@@ -55,8 +55,8 @@ extension ConsoleTests {
                 for name in ["web1", "web2"] { try await browser.click(.checkbox, "Select \(name)") }
                 try await browser.see("2 selected")
                 try await browser.press("m")
-                try await browser.click(.button, "Move 2 machines")
-                for name in ["web1", "web2"] { try await browser.see(row: name, "Moved") }
+                try await browser.click(.button, "Migrate 2 VMs")
+                for name in ["web1", "web2"] { try await browser.see(row: name, "Migrated") }
                 try await browser.picture("move many, done")
                 try await stage.stop("web2")
             }
@@ -69,13 +69,13 @@ extension ConsoleTests {
                 let node = try await stage.owner(of: "web1")
                 try await stage.visit("nodes/\(node)")
                 try await browser.click(.link, "Drain…")
-                try await browser.see(row: "web1", "Moves live")
+                try await browser.see(row: "web1", "Live migration")
                 try await browser.picture("drain")
                 try await browser.click(.button, "Drain \(node)")
                 try await browser.see("Paused, ")
                 // No node has room for web1 if the other one is lost, and more memory is not what is missing.
                 try await stage.open("")
-                try await browser.see("Resume \(node), which takes no machines now")
+                try await browser.see("Resume \(node), which currently accepts no VMs")
                 try await stage.open("nodes/\(node)")
                 try await browser.click(.button, "Resume")
                 try await browser.see("Up, ")

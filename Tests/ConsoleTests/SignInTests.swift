@@ -16,7 +16,7 @@ extension ConsoleTests {
                 try await browser.wait(until: "it says why not", "document.querySelector('[role=\"alert\"]')?.textContent")
                 try await browser.picture("sign-in refused")
                 try await stage.signIn()
-                try await browser.see("May it fail?")
+                try await browser.see("Failure tolerance")
             }
         }
 
@@ -28,9 +28,9 @@ extension ConsoleTests {
                 _ = try await stage.client("n1").setUser(reader, request)
                 try await browser.forgetCookies()
                 try await stage.visit("nodes/n1", as: reader)
-                try await browser.see("Only administrators.")
+                try await browser.see("Requires the administrator role.")
                 try await stage.open("create-machine")
-                try await browser.see("Only operators and administrators create machines")
+                try await browser.see("You do not have permission to create VMs")
                 try await browser.forgetCookies()
             }
         }
@@ -39,10 +39,10 @@ extension ConsoleTests {
         func sessionEnds() async throws {
             try await story(expecting: ["status of 401"]) { stage, browser in
                 try await stage.visit("events")
-                try await browser.click(.button, "Write a note into the events…")
-                try await browser.write("The air conditioning is repaired.", into: "One line")
+                try await browser.click(.button, "Add note to event log…")
+                try await browser.write("The air conditioning is repaired.", into: "Note")
                 try await browser.forgetCookies(keepingPage: true)
-                try await browser.click(.button, "Write")
+                try await browser.click(.button, "Add note")
                 try await browser.see("Sign in again")
                 try await stage.signIn()
                 try await browser.see(row: "The air conditioning is repaired.", ConsoleStage.user.rawValue)

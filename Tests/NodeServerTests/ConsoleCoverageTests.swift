@@ -6,33 +6,40 @@ import Testing
 struct ConsoleCoverageTests {
     /// What does the same on the console's pages: words that stand there.
     private static let places = [
-        "backup add": "Create a plan…", "backup check": "Check repository…", "backup key": "Show the encryption key",
+        "backup add": "Create plan…", "backup check": "Check repository…", "backup key": "Show encryption key",
         "backup list": "Backups of", "backup restore": "Restore as a new VM",
-        "backup remove": "Remove the plan…", "backup run": "Back up now", "backup show": "Last backup",
-        "cluster backup": "Save the configuration", "cluster balance": "Use the nodes more evenly…", "cluster create": "Form the cluster",
-        "cluster destroy": "End the cluster…", "cluster fencing": "How lost nodes are fenced",
-        "cluster memory": "How much memory hosts promise…",
-        "cluster quorum set": "Change quorum and witness…", "cluster quorum show": "What may fail next",
-        "cluster restore": "Restore from a backup…", "cluster shutdown": "Shut down all machines…", "cluster start": "Force quorum…",
-        "cluster status": "What may fail next", "cluster update": "Update all hosts…",
-        "disk init": "Make a disk a volume…", "disk list": "All disks",
-        "events": "All events", "events notify": "Add a receiver…", "load": "Over time",
-        "image add": "Add an image…", "image list": "Images", "image remove": "Remove the image",
-        "migration list": "Moves", "node add": "Add a node…", "node confirm-off": "Confirm that it is off…", "node evict": "Evict…",
-        "node fence": "Fence…", "node fencing": "What switches it off…", "node list": "All nodes", "node pause": "Drain…",
+        "backup remove": "Remove plan…", "backup run": "Back up now", "backup show": "Last backup",
+        "cluster backup": "Download configuration", "cluster balance": "Balance VMs…", "cluster create": "Create cluster…",
+        "cluster destroy": "Destroy cluster…", "cluster fencing": "Fencing order…",
+        "cluster memory": "Memory overcommit…",
+        "cluster quorum set": "Configure quorum and witness…", "cluster quorum show": "Cluster summary",
+        "cluster restore": "Restore configuration…", "cluster shutdown": "Shut down all VMs…", "cluster start": "Force quorum…",
+        "cluster status": "Cluster summary", "cluster update": "Update hosts…",
+        "disk init": "Create volume…", "disk list": "All disks",
+        "events": "All events", "events notify": "Add receiver…", "load": "Usage history",
+        "image add": "Add image…", "image list": "Images", "image remove": "Remove the image",
+        "migration list": "Migration history", "node add": "Add node…", "node confirm-off": "Confirm node is off…", "node evict": "Evict…",
+        "node fence": "Fence…", "node fencing": "Fencing…", "node list": "All nodes", "node pause": "Drain…",
         "node resume": "Resume",
-        "node start": "Start", "node stop": "Stop…", "node token": "Making a word",
-        "network list": "Networks of the machines", "network show": "Networks of the machines",
-        "report diff": "What changed from", "report list": "Validation reports", "report show": "Validation reports",
-        "support bundle": "Pack a bundle for support",
-        "user add": "Add a user…", "user list": "Users", "user remove": "Remove…", "user remove-token": "Remove",
-        "user second-factor": "Second factor", "user role": "What the user may do",
-        "user set": "Change role or password…", "user token": "Make a token…", "validate": "Validate a configuration…",
-        "vm backup": "Back up…", "vm clone": "Clone…", "vm delete": "Delete…", "vm list": "All machines", "vm migrate": "Move…",
-        "vm move-disks": "Move its disks…", "vm rename": "Name", "vm restore": "Restore…", "vm set": "Where and when it runs…",
-        "vm show": "Settings", "vm snapshot create": "Take a snapshot…", "vm snapshot delete": "Delete", "vm snapshot list": "Snapshots",
+        "node start": "Start", "node stop": "Stop…", "node token": "Create join token",
+        "network list": "VM networks", "network show": "VM networks",
+        "report diff": "Changes from", "report list": "Validation reports", "report show": "Validation reports",
+        "support bundle": "Download support bundle",
+        "user add": "Add user…", "user list": "Users", "user remove": "Remove…", "user remove-token": "Remove",
+        "user 2fa": "Two-factor authentication…", "user role": "Edit role or password…",
+        "user set": "Edit role or password…", "user token": "Create API token…", "validate": "Validate configuration…",
+        "vm backup": "Back up…", "vm clone": "Clone…", "vm delete": "Delete…", "vm list": "All VMs", "vm migrate": "Migrate…",
+        "vm move-disks": "Move disks…", "vm rename": "Name", "vm restore": "Undelete…", "vm set": "High availability…",
+        "vm show": "Settings", "vm snapshot create": "Take snapshot…", "vm snapshot delete": "Delete", "vm snapshot list": "Snapshots",
         "vm snapshot revert": "Revert", "vm start": "Start", "vm stop": "Shut down…",
     ]
+
+    /// Maps a command alias to the name that `places` uses.
+    private static func canonicalPath(_ path: String) -> String {
+        let aliases = ["volume": "disk", "user second-factor": "user 2fa", "user sign-on": "user sso"]
+        guard let alias = aliases.first(where: { path == $0.key || path.hasPrefix($0.key + " ") }) else { return path }
+        return alias.value + String(path.dropFirst(alias.key.count))
+    }
 
     private struct Help: Decodable {
         struct Command: Decodable {
@@ -58,13 +65,15 @@ struct ConsoleCoverageTests {
     @Test("Each command has a place there, or stands in the manual's table; and the table names nothing that there is not")
     func table() async throws {
         let run = await CommandRun.apus(["--experimental-dump-help"], socket: "")
-        let commands = try JSONDecoder().decode(Help.self, from: Data(run.output.utf8)).command.leaves().filter { !$0.path.isEmpty }
+        let leaves = try JSONDecoder().decode(Help.self, from: Data(run.output.utf8)).command.leaves().filter { !$0.path.isEmpty }
+        let commands = leaves.map { (path: Self.canonicalPath($0.path), options: $0.options) }
         #expect(commands.count > 50)
         let root = URL(filePath: #filePath).appending(path: "../../..").standardized
         let manual = try String(contentsOf: root.appending(path: "Docs/console.md"), encoding: .utf8)
-        let section = try #require(manual.components(separatedBy: "## What it cannot do").last?.components(separatedBy: "\n## ").first)
+        let section = try #require(manual.components(separatedBy: "## Limitations").last?.components(separatedBy: "\n## ").first)
         let cells = section.split(separator: "\n").filter { $0.hasPrefix("| `") }.compactMap { $0.split(separator: "|").first }
-        let exceptions = cells.flatMap { $0.matches(of: /`(?:apus )?([a-z][a-z -]*?)(?: --[^`]*| \.\.\.)?`/).map { String($0.1) } }
+        let documented = cells.flatMap { $0.matches(of: /`(?:apus )?([a-z][a-z -]*?)(?: --[^`]*| \.\.\.)?`/).map { String($0.1) } }
+        let exceptions = documented.map { Self.canonicalPath($0) }
 
         let web = root.appending(path: "Web")
         let files = try #require(FileManager.default.enumerator(at: web, includingPropertiesForKeys: nil)).compactMap { $0 as? URL }

@@ -12,9 +12,9 @@ import { refusal } from '../state/session.js'
 export function generalBackupActions(session) {
   const reason = refusal(session, 'administrator')
   return [
-    { label: 'Create a plan…', key: 'n', to: pageOf('create-backup-plan'), reason },
-    { label: 'Restore a VM…', key: 'r', run: restoreByName, reason },
-    { label: 'Show the encryption key', to: pageOf('backup-key'), reason },
+    { label: 'Create plan…', key: 'n', to: pageOf('create-backup-plan'), reason },
+    { label: 'Restore VM…', key: 'r', run: restoreByName, reason },
+    { label: 'Show encryption key', to: pageOf('backup-key'), reason },
   ]
 }
 
@@ -27,20 +27,20 @@ export function generalBackupActions(session) {
  * @returns {Action[][]}
  */
 export function backupActions({ plan: { name, repository }, run }, session, orders, reload) {
-  const isUnderWay = run && !run.endedAt ? 'It makes its backups now.' : undefined
+  const isUnderWay = run && !run.endedAt ? 'A backup run is in progress.' : undefined
   const isChecking = orders.some(({ title, problem }) => title === checkTitle(repository) && !problem)
   return [
     [{
-      label: 'Back up now', key: 'b', run: () => order(`Beginning the backups of ${name}`, 'POST', route('cluster', 'backups', name, 'run')).then(reload),
+      label: 'Back up now', key: 'b', run: () => order(`Starting the backup plan ${name}`, 'POST', route('cluster', 'backups', name, 'run')).then(reload),
       reason: refusal(session, 'operator') ?? isUnderWay,
     }, {
-      label: 'Edit the plan…', key: 'e', to: pageOf('backups', name, 'edit'), reason: refusal(session, 'administrator'),
+      label: 'Edit plan…', key: 'e', to: pageOf('backups', name, 'edit'), reason: refusal(session, 'administrator'),
     }, {
       label: 'Check repository…', run: () => check(repository).then(reload),
       reason: refusal(session, 'administrator') ?? (isChecking ? 'A check is in progress.' : undefined),
     }],
     [{
-      label: 'Remove the plan…', run: () => remove(name, repository).then(reload), isDangerous: true, reason: refusal(session, 'administrator'),
+      label: 'Remove plan…', run: () => remove(name, repository).then(reload), isDangerous: true, reason: refusal(session, 'administrator'),
     }],
   ]
 }
@@ -71,7 +71,7 @@ async function check(location) {
 async function remove(name, repository) {
   const yes = await ask({
     title: `Remove the backup plan ${name}?`, yes: 'Remove', isDangerous: true,
-    text: `Its machines are backed up no more, unless another plan does it. What it has made stays in ${repository}.`,
+    text: `The VMs of this plan are no longer backed up, unless another plan includes them. Existing backups are kept in ${repository}.`,
   })
   if (yes !== undefined) await order(`Removing the backup plan ${name}`, 'DELETE', route('cluster', 'backups', name))
 }

@@ -11,12 +11,12 @@ import { machineRefusal, refusal } from '../state/session.js'
  * @returns {Action[]}
  */
 export function copyActions({ machine: { definition: { name, disks } } }, session) {
-  const hasNone = disks.length ? undefined : 'It has no disks.'
-  const isThick = disks.every(disk => disk.isThin) ? undefined : 'All of its disks must be thin.'
+  const hasNone = disks.length ? undefined : 'The VM has no disks.'
+  const isThick = disks.every(disk => disk.isThin) ? undefined : 'All disks must be thin-provisioned.'
   return [
-    { label: 'Take a snapshot…', run: () => takeSnapshot(name), reason: machineRefusal(session, 'operator') ?? hasNone ?? isThick },
+    { label: 'Take snapshot…', run: () => takeSnapshot(name), reason: machineRefusal(session, 'operator') ?? hasNone ?? isThick },
     { label: 'Back up…', run: () => backUp(name), reason: refusal(session, 'administrator') ?? hasNone },
-    { label: 'Move its disks…', to: pageOf('machines', name, 'move-disks'), reason: refusal(session, 'operator') ?? hasNone },
+    { label: 'Move disks…', to: pageOf('machines', name, 'move-disks'), reason: refusal(session, 'operator') ?? hasNone },
   ]
 }
 
@@ -27,15 +27,15 @@ export function copyActions({ machine: { definition: { name, disks } } }, sessio
  * @returns {Action[]}
  */
 export const snapshotActions = (machine, snapshot, isOn) => [
-  { label: 'Revert to…', run: () => revert(machine, snapshot), reason: isOn ? 'Shut the machine down first.' : undefined },
+  { label: 'Revert…', run: () => revert(machine, snapshot), reason: isOn ? 'Shut down the VM first.' : undefined },
   { label: 'Delete…', run: () => deleteSnapshot(machine, snapshot) },
 ]
 
 /** @param {string} machine */
 async function takeSnapshot(machine) {
   const name = await ask({
-    title: `Take a snapshot of ${machine}?`, yes: 'Take it', field: { label: 'Name, in lower-case letters, digits and hyphens' },
-    text: 'Its disks keep what they hold now. The machine goes on, and its memory is no part of it.',
+    title: `Take a snapshot of ${machine}?`, yes: 'Take snapshot', field: { label: 'Name (lowercase letters, digits and hyphens)' },
+    text: 'The snapshot saves the current contents of the disks, but not the memory. A running VM keeps running.',
   })
   if (name) order(`Taking the snapshot ${name} of ${machine}`, 'POST', route('machines', machine, 'snapshots'), { name })
 }
@@ -43,8 +43,8 @@ async function takeSnapshot(machine) {
 /** @param {string} machine @param {string} snapshot */
 async function revert(machine, snapshot) {
   const yes = await ask({
-    title: `Revert ${machine} to ${snapshot}?`, yes: 'Revert', isDangerous: true, text: 'What was written to its disks since then is lost.',
-    field: { label: `Write "${machine}" to confirm.`, mustBe: machine },
+    title: `Revert ${machine} to ${snapshot}?`, yes: 'Revert', isDangerous: true, text: 'All data written to the disks since the snapshot was taken is lost.',
+    field: { label: `Type "${machine}" to confirm.`, mustBe: machine },
   })
   if (yes !== undefined) order(`Reverting ${machine}`, 'POST', route('machines', machine, 'snapshots', snapshot, 'revert'))
 }
@@ -52,7 +52,7 @@ async function revert(machine, snapshot) {
 /** @param {string} machine @param {string} snapshot */
 async function deleteSnapshot(machine, snapshot) {
   const yes = await ask({
-    title: `Delete the snapshot ${snapshot}?`, yes: 'Delete', isDangerous: true, text: `${machine} stays as it is, and cannot go back to it any more.`,
+    title: `Delete the snapshot ${snapshot}?`, yes: 'Delete', isDangerous: true, text: `The current data of ${machine} does not change. You can no longer revert to this snapshot.`,
   })
   if (yes !== undefined) order(`Deleting a snapshot of ${machine}`, 'DELETE', route('machines', machine, 'snapshots', snapshot))
 }
@@ -62,8 +62,8 @@ async function backUp(machine) {
   // Each has a folder of its own: 2026-12-24T153011.
   const now = new Date().toISOString().slice(0, 19).replaceAll(':', '')
   const folder = await ask({
-    title: `Back up ${machine}?`, yes: 'Back up', field: { label: 'Folder, with its full path', first: `/var/backups/${machine}/${now}` },
-    text: 'Its definition and its disks become files on the node that owns it. The machine may run meanwhile.',
+    title: `Back up ${machine}?`, yes: 'Back up', field: { label: 'Target directory (absolute path)', first: `/var/backups/${machine}/${now}` },
+    text: 'The VM definition and disks are saved as files on the owner node. The VM can keep running.',
   })
   if (folder) order(`Backing up ${machine} to ${folder}`, 'POST', route('machines', machine, 'backup'), { folder })
 }

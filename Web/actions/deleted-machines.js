@@ -16,16 +16,16 @@ import { refusal } from '../state/session.js'
 export function deletedMachineActions({ definition: { id, name } }, cluster, session, reload) {
   const reason = refusal(session, 'operator')
   return [
-    [{ label: 'Restore…', key: 'r', run: () => restore(id, name, freeName(name, cluster)).then(reload), reason }],
-    [{ label: 'Give its room back…', run: () => discard(id, name).then(reload), isDangerous: true, reason }],
+    [{ label: 'Undelete…', key: 'r', run: () => restore(id, name, freeName(name, cluster)).then(reload), reason }],
+    [{ label: 'Delete permanently…', run: () => discard(id, name).then(reload), isDangerous: true, reason }],
   ]
 }
 
 /** @param {string} id @param {string} name @param {string} first */
 async function restore(id, name, first) {
   const next = await ask({
-    title: `Restore ${name}?`, yes: 'Restore', field: { label: 'Name', first },
-    text: 'It comes back with all that was on its disks, and is left stopped.',
+    title: `Undelete ${name}?`, yes: 'Undelete', field: { label: 'Name', first },
+    text: 'The VM is recovered with all data on its disks. It is not started.',
   })
   if (next && await order(`Restoring ${name}`, 'POST', route('deleted-machines', id, 'restore'), { name: next })) go(pageOf('machines'))
 }
@@ -33,8 +33,8 @@ async function restore(id, name, first) {
 /** @param {string} id @param {string} name */
 async function discard(id, name) {
   const yes = await ask({
-    title: `Give back the room of ${name}?`, yes: 'Give it back', isDangerous: true,
-    text: 'What is on its disks is lost then: the machine cannot be restored any more.',
+    title: `Permanently delete ${name}?`, yes: 'Delete permanently', isDangerous: true,
+    text: 'This frees the disk space and destroys the data on the disks. You can no longer undelete the VM.',
   })
-  if (yes !== undefined) await order(`Giving back the room of ${name}`, 'DELETE', route('deleted-machines', id))
+  if (yes !== undefined) await order(`Permanently deleting ${name}`, 'DELETE', route('deleted-machines', id))
 }

@@ -6,13 +6,13 @@ import { refusal } from '../state/session.js'
 
 /** @param {Session | null | undefined} session @returns {Action} */
 export const addImage = session =>
-  ({ label: 'Add an image…', key: 'a', to: pageOf('add-image'), reason: refusal(session, 'administrator') })
+  ({ label: 'Add image…', key: 'a', to: pageOf('add-image'), reason: refusal(session, 'administrator') })
 
 /** @param {string} name */
 export async function removeImage(name) {
   const yes = await ask({
     title: `Remove the image ${name}?`, yes: 'Remove', isDangerous: true,
-    text: 'Machines whose disks began with it have disks of their own, and stay as they are.',
+    text: 'VMs that were created from this image have their own disks and are not affected.',
   })
   if (yes !== undefined) await order(`Removing the image ${name}`, 'DELETE', route('images', name))
 }

@@ -20,30 +20,30 @@ export function machineActions(machines, session) {
   const isOne = machines.length === 1
   const mayNot = machineRefusal(session, 'operator')
   const mayNotHere = refusal(session, 'operator')
-  const mayNotIfOff = mayNot ?? (on.length ? undefined : isOne ? 'It does not run.' : 'None of them runs.')
-  const mayNotIfOn = mayNot ?? (off.length ? undefined : isOne ? 'It runs.' : 'All of them run.')
+  const mayNotIfOff = mayNot ?? (on.length ? undefined : isOne ? 'The VM is not running.' : 'None of the VMs is running.')
+  const mayNotIfOn = mayNot ?? (off.length ? undefined : isOne ? 'The VM is already running.' : 'All VMs are already running.')
   const query = names.map(name => `machines=${encodeURIComponent(name)}`).join('&')
   return [
     isOne ? [
-      { label: 'Open the screen', key: 'o', to: pageOf('machines', names[0], 'screen'), reason: mayNotIfOff ?? screenReason(machines[0]) },
-      { label: 'Open the serial console', to: pageOf('machines', names[0], 'serial'), reason: mayNotIfOff },
+      { label: 'Open console', key: 'o', to: pageOf('machines', names[0], 'screen'), reason: mayNotIfOff ?? screenReason(machines[0]) },
+      { label: 'Open serial console', to: pageOf('machines', names[0], 'serial'), reason: mayNotIfOff },
     ] : [],
     [
-      { label: 'Move…', key: 'm', to: `${pageOf('move')}?${query}`, reason: mayNotIfOff },
+      { label: 'Migrate…', key: 'm', to: `${pageOf('move')}?${query}`, reason: mayNotIfOff },
       { label: 'Start', run: () => start(off), reason: mayNotIfOn },
       { label: 'Shut down…', key: 's', run: () => shutDown(on), reason: mayNotIfOff },
     ],
     isOne ? [
-      { label: 'Change…', key: 'e', to: pageOf('machines', names[0], 'change'), reason: mayNot },
-      { label: 'Where and when it runs…', key: 'w', to: pageOf('machines', names[0], 'policy'), reason: mayNotHere },
+      { label: 'Edit settings…', key: 'e', to: pageOf('machines', names[0], 'change'), reason: mayNot },
+      { label: 'High availability…', key: 'w', to: pageOf('machines', names[0], 'policy'), reason: mayNotHere },
       { label: 'Clone…', to: pageOf('machines', names[0], 'clone'), reason: mayNotHere },
     ] : [],
     isOne ? copyActions(machines[0], session) : [],
     [
-      { label: 'Turn off…', run: () => turnOff(on), isDangerous: true, reason: mayNotIfOff },
+      { label: 'Power off…', run: () => turnOff(on), isDangerous: true, reason: mayNotIfOff },
       {
         label: 'Delete…', run: () => remove(machines), isDangerous: true,
-        reason: mayNotHere ?? (on.length ? 'Shut down first what runs.' : undefined),
+        reason: mayNotHere ?? (on.length ? 'Running VMs cannot be deleted.' : undefined),
       },
     ],
   ]
@@ -54,7 +54,7 @@ export function machineActions(machines, session) {
  * @param {VMStatus} machine
  */
 export const screenReason = machine =>
-  !machine.machine.definition.vnc ? 'It has no display; use its serial console.' : isOn(machine) ? undefined : 'It does not run.'
+  !machine.machine.definition.vnc ? 'The VM has no display. Use the serial console.' : isOn(machine) ? undefined : 'The VM is not running.'
 
 /** @param {VMStatus[]} machines */
 const start = machines => machines.forEach(machine =>
@@ -62,13 +62,13 @@ const start = machines => machines.forEach(machine =>
 
 /** @param {VMStatus[]} machines @param {boolean} force */
 const stop = (machines, force) => machines.forEach(machine =>
-  order(`${force ? 'Turning off' : 'Shutting down'} ${nameOf(machine)}`, 'POST', route('machines', nameOf(machine), 'stop'), { force }))
+  order(`${force ? 'Powering off' : 'Shutting down'} ${nameOf(machine)}`, 'POST', route('machines', nameOf(machine), 'stop'), { force }))
 
 /** @param {VMStatus[]} machines */
 async function shutDown(machines) {
   const yes = await ask({
     title: `Shut down ${some(machines.map(nameOf))}?`, yes: 'Shut down',
-    text: 'The guest is asked to shut down, and ends its programs in order.',
+    text: 'The guest receives a shutdown request and shuts down gracefully.',
   })
   if (yes !== undefined) stop(machines, false)
 }
@@ -76,22 +76,22 @@ async function shutDown(machines) {
 /** @param {VMStatus[]} machines */
 async function turnOff(machines) {
   const yes = await ask({
-    title: `Turn off ${some(machines.map(nameOf))}?`, yes: 'Turn off', isDangerous: true,
-    text: 'This pulls the power cord: what the guest has not written yet is lost.',
+    title: `Power off ${some(machines.map(nameOf))}?`, yes: 'Power off', isDangerous: true,
+    text: 'Powering off is like pulling the power cord. Data that the guest has not written to disk is lost.',
   })
   if (yes !== undefined) stop(machines, true)
 }
 
 /** @param {VMStatus[]} machines */
 async function remove(machines) {
-  const what = machines.length === 1 ? nameOf(machines[0]) : counted(machines.length, 'machine')
+  const what = machines.length === 1 ? nameOf(machines[0]) : counted(machines.length, 'VM')
   let isForGood = false
   const yes = await ask({
     title: `Delete ${some(machines.map(nameOf))}?`, yes: 'Delete', isDangerous: true,
-    text: 'The disks are kept until somebody needs their room. '
-      + `Until then ${machines.length === 1 ? 'the machine' : 'each'} can be restored on the page "Deleted machines".`,
-    field: { label: `Write "${what}" to confirm.`, mustBe: what },
-    choice: { label: 'Give the room back at once: nothing can be restored then', set: isOn => { isForGood = isOn } },
+    text: 'The disks are kept until their space is needed. '
+      + `Until then, you can undelete ${machines.length === 1 ? 'the VM' : 'the VMs'} on the "Deleted VMs" page.`,
+    field: { label: `Type "${what}" to confirm.`, mustBe: what },
+    choice: { label: 'Delete permanently and free the disk space now', set: isOn => { isForGood = isOn } },
   })
   if (yes !== undefined) for (const machine of machines) removeOne(machine, isForGood)
 }

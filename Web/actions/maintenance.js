@@ -20,45 +20,45 @@ export function maintenanceActions(cluster, session, update) {
   return [
     [
       {
-        label: 'Update all hosts…', to: pageOf('update-hosts'),
-        reason: mayNot ?? (update?.isUnderWay ? 'They are being updated.' : undefined),
+        label: 'Update hosts…', to: pageOf('update-hosts'),
+        reason: mayNot ?? (update?.isUnderWay ? 'An update is in progress.' : undefined),
       },
       {
-        label: 'Update no further host', run: () => order('Ending the update', 'DELETE', route('cluster', 'update')),
-        reason: mayNot ?? (update?.isUnderWay ? undefined : 'No update is under way.'),
+        label: 'Stop update', run: () => order('Stopping the update', 'DELETE', route('cluster', 'update')),
+        reason: mayNot ?? (update?.isUnderWay ? undefined : 'No update is in progress.'),
       },
-      { label: 'Shut down all machines…', run: () => shutDown(name, cluster.machines.size), isDangerous: true, reason: mayNot },
+      { label: 'Shut down all VMs…', run: () => shutDown(name, cluster.machines.size), isDangerous: true, reason: mayNot },
     ],
     [
-      { label: 'Save the configuration', run: () => saveConfiguration(name), reason: mayNot },
-      { label: 'Restore from a backup…', to: pageOf('restore'), reason: mayNot },
+      { label: 'Download configuration', run: () => saveConfiguration(name), reason: mayNot },
+      { label: 'Restore configuration…', to: pageOf('restore'), reason: mayNot },
     ],
-    [{ label: 'Pack a bundle for support', run: () => saveBundle(name), reason: mayNot }],
+    [{ label: 'Download support bundle', run: () => saveBundle(name), reason: mayNot }],
   ]
 }
 
 /** @param {string} cluster @param {number} machines */
 async function shutDown(cluster, machines) {
   const yes = await ask({
-    title: 'Shut down all machines?', yes: 'Shut them down', isDangerous: true,
-    field: { label: `Write "${cluster}" to confirm.`, mustBe: cluster },
-    text: `${counted(machines, 'machine')} of ${cluster}, so that the hosts can be switched off. Those that still run after four minutes are `
-      + 'turned off. They start again when their nodes are back, or are resumed.',
+    title: 'Shut down all VMs?', yes: 'Shut down all', isDangerous: true,
+    field: { label: `Type "${cluster}" to confirm.`, mustBe: cluster },
+    text: `This shuts down ${counted(machines, 'VM')} in ${cluster} so that you can power off the hosts. VMs that are still running after `
+      + 'four minutes are powered off. The VMs start again when their nodes restart or are resumed.',
   })
-  if (yes !== undefined) order(`Shutting down all machines of ${cluster}`, 'POST', route('cluster', 'shutdown'))
+  if (yes !== undefined) order(`Shutting down all VMs of ${cluster}`, 'POST', route('cluster', 'shutdown'))
 }
 
 const today = () => new Date().toISOString().slice(0, 10)
 
 /** @param {string} cluster */
-const saveConfiguration = cluster => order('Saving the configuration', async () =>
+const saveConfiguration = cluster => order('Downloading the configuration', async () =>
   saveFile(`apus-${cluster}-${today()}.json`, await textOf(route('cluster', 'backup')), 'application/json'))
 
 /** What the cluster says of itself; the rest are logs of the hosts. */
 const told = { nodes: ['nodes'], disks: ['disks'], events: ['cluster', 'events', '0'], migrations: ['migrations'], cluster: ['cluster'], tasks: ['tasks'] }
 
 /** @param {string} cluster */
-const saveBundle = cluster => order('Packing a bundle for support', async () => {
+const saveBundle = cluster => order('Creating the support bundle', async () => {
   const name = `apus-support-${cluster}-${today()}`
   /** @type {Record<string, string>} */
   const files = {}

@@ -21,48 +21,48 @@ export function nodeActions({ name, state: lastState }, cluster, session) {
   const isHere = member?.isPresent ?? false
   const takesNone = state === 'paused' || state === 'draining' || state === 'quarantined'
   const mayNot = refusal(session, 'administrator')
-  const silence = mayNot ?? (isHere ? undefined : 'It does not answer.')
+  const silence = mayNot ?? (isHere ? undefined : 'The node is not responding.')
   /** @param {string} title @param {string} what @param {unknown} [body] */
   const change = (title, what, body) => () => order(`${title} ${name}`, 'POST', route('nodes', name, what), body)
   return [
     [
       {
         label: 'Drain…', key: 'd', to: pageOf('nodes', name, 'drain'),
-        reason: silence ?? (state === 'draining' ? 'It is being drained.' : undefined),
+        reason: silence ?? (state === 'draining' ? 'The node is already draining.' : undefined),
       },
       {
         label: 'Pause', key: 'p', run: change('Pausing', 'pause', { drain: false }),
-        reason: silence ?? (takesNone ? 'It takes no machines already.' : undefined),
+        reason: silence ?? (takesNone ? 'The node already accepts no VMs.' : undefined),
       },
       {
-        label: state === 'draining' ? 'Stop draining' : 'Resume', key: 'r', run: change('Resuming', 'resume', { failback: false }),
-        reason: mayNot ?? (takesNone ? undefined : 'It is not paused.'),
+        label: state === 'draining' ? 'Cancel drain' : 'Resume', key: 'r', run: change('Resuming', 'resume', { failback: false }),
+        reason: mayNot ?? (takesNone ? undefined : 'The node is not paused.'),
       },
       {
-        label: 'Resume, and bring its machines back', run: change('Resuming', 'resume', { failback: true }),
-        reason: mayNot ?? (state === 'paused' ? undefined : 'It is not paused.'),
+        label: 'Resume and fail back VMs', run: change('Resuming', 'resume', { failback: true }),
+        reason: mayNot ?? (state === 'paused' ? undefined : 'The node is not paused.'),
       },
     ],
     [
-      { label: 'Start', run: change('Starting', 'start'), reason: mayNot ?? (isHere ? 'It is up.' : undefined) },
+      { label: 'Start', run: change('Starting', 'start'), reason: mayNot ?? (isHere ? 'The node is up.' : undefined) },
       {
         label: 'Stop…', run: () => stop(name),
-        reason: silence ?? (running ? `Drain it first: it runs ${counted(running, 'machine')}.` : undefined),
+        reason: silence ?? (running ? `Drain the node first. It is running ${counted(running, 'VM')}.` : undefined),
       },
-      { label: 'What switches it off…', to: pageOf('nodes', name, 'fencing'), reason: mayNot },
+      { label: 'Fencing…', to: pageOf('nodes', name, 'fencing'), reason: mayNot },
     ],
     [
       {
         label: 'Fence…', run: () => fence(name), isDangerous: true,
-        reason: mayNot ?? (state !== 'isolated' ? 'It is not isolated.' : isHere ? 'Use a node that has quorum.' : undefined),
+        reason: mayNot ?? (state !== 'isolated' ? 'The node is not isolated.' : isHere ? 'Use a node that has quorum.' : undefined),
       },
       {
-        label: 'Confirm that it is off…', run: () => confirmOff(name), isDangerous: true,
-        reason: mayNot ?? (isHere ? 'It is up.' : undefined),
+        label: 'Confirm node is off…', run: () => confirmOff(name), isDangerous: true,
+        reason: mayNot ?? (isHere ? 'The node is up.' : undefined),
       },
       {
         label: 'Evict…', run: () => evict(name, !isHere), isDangerous: true,
-        reason: mayNot ?? (machines.length ? `It owns ${counted(machines.length, 'machine')}.` : undefined),
+        reason: mayNot ?? (machines.length ? `The node still owns ${counted(machines.length, 'VM')}.` : undefined),
       },
     ],
   ]
@@ -72,7 +72,7 @@ export function nodeActions({ name, state: lastState }, cluster, session) {
 async function stop(name) {
   const yes = await ask({
     title: `Stop ${name}?`, yes: `Stop ${name}`,
-    text: 'It takes no part in the cluster until it is started again, and stays a member. The host goes on running.',
+    text: 'The node remains a member, but does not participate in the cluster until you start it again. The host keeps running.',
   })
   if (yes !== undefined) order(`Stopping ${name}`, 'POST', route('nodes', name, 'stop'), { force: false })
 }
@@ -81,7 +81,7 @@ async function stop(name) {
 async function fence(name) {
   const yes = await ask({
     title: `Fence ${name}?`, yes: `Fence ${name}`, isDangerous: true,
-    text: 'Its VMs are still running. Fencing stops them like a power cut, and restarts them on other nodes.',
+    text: 'The VMs on this node are still running. Fencing stops them like a power failure and restarts them on other nodes.',
   })
   if (yes !== undefined) order(`Fencing ${name}`, 'POST', route('nodes', name, 'fence'))
 }
@@ -89,9 +89,9 @@ async function fence(name) {
 /** @param {string} name */
 async function confirmOff(name) {
   const yes = await ask({
-    title: `Is ${name} off?`, yes: `${name} is off`, isDangerous: true, field: { label: `Write "${name}" to vouch for it.`, mustBe: name },
-    text: 'Its machines start on other nodes at once. If it still runs, both would write to the same disks and destroy the data there. '
-      + 'Go and look, or switch it off at its power supply.',
+    title: `Confirm that ${name} is powered off?`, yes: `Confirm ${name} is off`, isDangerous: true, field: { label: `Type "${name}" to confirm.`, mustBe: name },
+    text: 'The VMs of this node restart on other nodes immediately. If the node is still running, two nodes write to the same disks '
+      + 'and corrupt the data. Check the host yourself, or disconnect its power.',
   })
   if (yes !== undefined) order(`Confirming that ${name} is off`, 'POST', route('nodes', name, 'confirm-off'))
 }
@@ -99,8 +99,8 @@ async function confirmOff(name) {
 /** @param {string} name @param {boolean} isAway */
 async function evict(name, isAway) {
   const yes = await ask({
-    title: `Evict ${name}?`, yes: 'Evict', isDangerous: true, field: { label: `Write "${name}" to confirm.`, mustBe: name },
-    text: `Its vote and its certificate go, and it belongs to no cluster any more.${isAway ? ' Keep it off until it is erased.' : ''}`,
+    title: `Evict ${name}?`, yes: 'Evict', isDangerous: true, field: { label: `Type "${name}" to confirm.`, mustBe: name },
+    text: `The node is removed from the cluster and loses its vote and certificate.${isAway ? ' Keep it powered off until you have erased it.' : ''}`,
   })
   if (yes !== undefined) order(`Evicting ${name}`, 'POST', route('nodes', name, 'evict'), { force: isAway })
 }

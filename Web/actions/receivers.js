@@ -12,8 +12,8 @@ import { order } from '../state/orders.js'
  */
 export const receiverActions = (name, reload, hear) => [
   [
-    { label: 'Send a test', key: 't', run: () => test(name, hear) },
-    { label: 'Change…', key: 'e', to: pageOf('receivers', name) },
+    { label: 'Send test', key: 't', run: () => test(name, hear) },
+    { label: 'Edit…', key: 'e', to: pageOf('receivers', name) },
   ],
   [{ label: 'Remove…', isDangerous: true, run: () => remove(name).then(reload) }],
 ]
@@ -27,7 +27,7 @@ async function test(name, hear) {
 /** @param {string} name */
 async function remove(name) {
   const yes = await ask({
-    title: `Remove ${name}?`, yes: 'Remove', isDangerous: true, text: 'It is told of nothing any more.',
+    title: `Remove ${name}?`, yes: 'Remove', isDangerous: true, text: 'This receiver no longer gets notifications.',
   })
   if (yes !== undefined) await order(`Removing ${name}`, 'DELETE', route('cluster', 'receivers', name))
 }

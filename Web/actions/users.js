@@ -12,38 +12,39 @@ import { order } from '../state/orders.js'
  */
 export const userActions = ({ name, signsInWithHost, hasSecondFactor, needsSecondFactor }, session, reload) => [
   [
-    { label: 'Change role or password…', key: 'e', to: pageOf('users', name, 'change') },
-    { label: 'Make a token…', key: 't', to: pageOf('users', name, 'token'), reason: session?.cluster ? undefined : 'Only in a cluster.' },
+    { label: 'Edit role or password…', key: 'e', to: pageOf('users', name, 'change') },
+    { label: 'Create API token…', key: 't', to: pageOf('users', name, 'token'), reason: session?.cluster ? undefined : 'Not available on a standalone node.' },
   ],
   [
     {
-      label: needsSecondFactor ? 'Demand no second factor' : 'Demand a second factor', reason: signsInWithHost ? 'The host decides about it.' : undefined,
+      label: needsSecondFactor ? 'Make two-factor authentication optional' : 'Require two-factor authentication', reason: signsInWithHost ? 'The host (PAM) authenticates this user.' : undefined,
       run: () => order(`Changing ${name}`, 'POST', route('users', name), { needsSecondFactor: !needsSecondFactor }).then(reload),
     },
     {
-      label: 'Take the second factor away…', run: () => removeFactor(name).then(reload), reason: hasSecondFactor ? undefined : 'There is none.',
+      label: 'Reset two-factor authentication…', run: () => removeFactor(name).then(reload), reason: hasSecondFactor ? undefined : 'The user has not set it up.',
     },
   ],
   [{
     label: 'Remove…', isDangerous: true, run: () => remove(name).then(reload),
-    reason: name === session?.user ? 'You are signed in with it.' : undefined,
+    reason: name === session?.user ? 'You cannot remove your own account.' : undefined,
   }],
 ]
 
 /** @param {string} name */
 async function removeFactor(name) {
   const yes = await ask({
-    title: `Take the second factor of ${name} away?`, yes: 'Take it away', isDangerous: true,
-    text: 'For a phone that is lost, and the recovery words with it. The password alone is enough then: make sure who asks you for this.',
+    title: `Reset two-factor authentication for ${name}?`, yes: 'Reset', isDangerous: true,
+    text: 'Use this if the user has lost both the device and the recovery codes. The password alone is then enough to sign in, ' +
+      'so verify the user\'s identity first.',
   })
-  if (yes !== undefined) await order(`Taking the second factor of ${name} away`, 'DELETE', route('users', name, 'second-factor'))
+  if (yes !== undefined) await order(`Resetting two-factor authentication for ${name}`, 'DELETE', route('users', name, 'second-factor'))
 }
 
 /** @param {string} name */
 async function remove(name) {
   const yes = await ask({
     title: `Remove ${name}?`, yes: 'Remove', isDangerous: true,
-    text: `Whoever is signed in as ${name} is signed out, and the tokens of ${name} are good for nothing any more.`,
+    text: `All sessions of ${name} are signed out, and the user's API tokens are revoked.`,
   })
   if (yes !== undefined) await order(`Removing ${name}`, 'DELETE', route('users', name))
 }
@@ -51,8 +52,8 @@ async function remove(name) {
 /** @param {string} user @param {string} label */
 export async function removeToken(user, label) {
   const yes = await ask({
-    title: `Remove the token ${label} of ${user}?`, yes: 'Remove', isDangerous: true,
-    text: 'Programs that use it are refused from then on.',
+    title: `Remove the API token ${label} of ${user}?`, yes: 'Remove', isDangerous: true,
+    text: 'Requests that use this token are rejected from now on.',
   })
-  if (yes !== undefined) await order(`Removing the token ${label} of ${user}`, 'DELETE', route('users', user, 'tokens', label))
+  if (yes !== undefined) await order(`Removing the API token ${label} of ${user}`, 'DELETE', route('users', user, 'tokens', label))
 }

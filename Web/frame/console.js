@@ -40,7 +40,7 @@ function Frame() {
     onClick: event => { if (event.target.closest('.page')) setDrawer('') },
     onKeyDown: event => { if (event.key === 'Escape') setDrawer('') },
   },
-    h('a.skip', { href: '#page', onClick: event => { event.preventDefault(); document.getElementById('page')?.focus() } }, 'To the page'),
+    h('a.skip', { href: '#page', onClick: event => { event.preventDefault(); document.getElementById('page')?.focus() } }, 'Skip to content'),
     h(Top, { openPalette, toggleTasks: () => setTasks(!hasTasks), toggleDrawer: name => setDrawer(drawer === name ? '' : name) }),
     h(Tree),
     pageAt(parts, query),

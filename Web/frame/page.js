@@ -18,7 +18,7 @@ export function Page({ title, subject = title, note, actions, shell, isFull, chi
   const isLive = useStore(state => state.connection.isLive)
   useTitle(title)
   useEffect(() => offer(isLive ? actions.flat() : []))
-  const reason = isLive ? commonReason(actions.flat()) : 'Actions wait until a node answers.'
+  const reason = isLive ? commonReason(actions.flat()) : 'Actions are unavailable until the node responds.'
   return together(
     h('main.page', { id: 'page', tabIndex: -1, className: isFull && 'is-full' },
       !isLive && h(Disconnected),
@@ -29,7 +29,7 @@ export function Page({ title, subject = title, note, actions, shell, isFull, chi
       reason && h('p', reason),
       actions.filter(group => group.length).map((group, index) => h('ul', { key: index }, group.map(action =>
         h('li', { key: action.label }, reason ? h('div.off', action.label) : h(ActionButton, { action }))))),
-      shell && h('p.shell', 'The same in a shell', h('code', shell))))
+      shell && h('p.shell', 'CLI equivalent', h('code', shell))))
 }
 
 /**
@@ -62,10 +62,10 @@ export function Disconnected() {
   return h('div.banner',
     h(Sign, { name: 'warning', tone: 'warning' }),
     h('p',
-      h('b', { role: 'alert' }, `This node has not answered since ${clock(heardAt)}.`),
-      h('small', `What you see is ${duration(Math.max(1000, now - heardAt))} old. Another node tells how the machines are now. `,
-        retryAt && retryAt > now ? `Trying again in ${Math.ceil((retryAt - now) / 1000)} s.` : 'Trying again.')),
+      h('b', { role: 'alert' }, `This node has not responded since ${clock(heardAt)}.`),
+      h('small', `The data on this page is ${duration(Math.max(1000, now - heardAt))} old. Connect to another node for the current status. `,
+        retryAt && retryAt > now ? `Retrying in ${Math.ceil((retryAt - now) / 1000)} s.` : 'Retrying.')),
     (open.length ? open : others).map(door =>
-      h('a.button', { key: door.node, href: hereAt(door), className: open.length > 0 && 'is-primary' }, `Go on at ${door.node}`)),
-    h('button.button', { onClick: retryNow }, 'Try now'))
+      h('a.button', { key: door.node, href: hereAt(door), className: open.length > 0 && 'is-primary' }, `Connect to ${door.node}`)),
+    h('button.button', { onClick: retryNow }, 'Retry now'))
 }

@@ -44,12 +44,12 @@ export function Palette({ close }) {
       event.preventDefault()
     } },
     h('input.input', {
-      type: 'search', role: 'combobox', value: text, autoComplete: 'off', placeholder: 'A machine, node, page or action',
-      'aria-label': 'Search or do something', 'aria-expanded': true, 'aria-controls': list,
+      type: 'search', role: 'combobox', value: text, autoComplete: 'off', placeholder: 'VM, node, page or action',
+      'aria-label': 'Search or run a command', 'aria-expanded': true, 'aria-controls': list,
       'aria-activedescendant': hits[chosen] && `${list}-${chosen}`,
       onChange: event => { setText(event.target.value); setAt(0) },
     }),
-    h('ul', { role: 'listbox', id: list, 'aria-label': 'What was found' },
+    h('ul', { role: 'listbox', id: list, 'aria-label': 'Search results' },
       hits.flatMap((hit, index) => [
         hit.group !== hits[index - 1]?.group && h('li.group', { key: hit.group, role: 'presentation' }, hit.group),
         h('li', {
@@ -58,15 +58,15 @@ export function Palette({ close }) {
         },
           hit.mark, h('span', hit.label), hit.note && h('small', hit.note)),
       ])),
-    !hits.length && h('p', 'Nothing has this name.'),
-    h('p', h('kbd', '↑'), h('kbd', '↓'), 'choose', h('kbd', 'Enter'), 'open', h('kbd', 'Esc'), 'close'))
+    !hits.length && h('p', 'No results.'),
+    h('p', h('kbd', '↑'), h('kbd', '↓'), 'select', h('kbd', 'Enter'), 'open', h('kbd', 'Esc'), 'close'))
 }
 
 /** @type {{ label: string, icon: string, to: string, role?: Role, isForSome?: boolean }[]} role: who alone may enter; isForSome: also who sees some machines */
 const pages = [
   { label: 'Overview', icon: 'cluster', to: pageOf() },
-  { label: 'Machines', icon: 'machine', to: pageOf('machines'), isForSome: true },
-  { label: 'Deleted machines', icon: 'machine', to: pageOf('deleted-machines') },
+  { label: 'VMs', icon: 'machine', to: pageOf('machines'), isForSome: true },
+  { label: 'Deleted VMs', icon: 'machine', to: pageOf('deleted-machines') },
   { label: 'Nodes', icon: 'node', to: pageOf('nodes') },
   { label: 'Storage', icon: 'storage', to: pageOf('storage') },
   { label: 'Networks', icon: 'network', to: pageOf('networks') },
@@ -91,7 +91,7 @@ function find(text, cluster, session) {
   const nodes = session?.seesSomeMachines ? [] : [...cluster.nodes.values()].filter(node => fits(node.name)).slice(0, shownOfEach)
   return [
     ...machines.map(machine =>
-      place('Machines', nameOf(machine), machineCondition(machine), pageOf('machines', nameOf(machine)), machine.owner)),
+      place('VMs', nameOf(machine), machineCondition(machine), pageOf('machines', nameOf(machine)), machine.owner)),
     ...nodes.map(node => place('Nodes', node.name, nodeCondition(node, cluster), pageOf('nodes', node.name))),
     ...meant.flatMap(machine => actionsOf(machine, session)).filter(({ label }) => hasAll(label)).slice(0, shownOfEach + 2).map(asAction),
     ...offered().filter(action => !action.reason && fits(action.label)).slice(0, shownOfEach).map(asAction),

@@ -19,11 +19,11 @@ export function Top({ openPalette, toggleTasks, toggleDrawer }) {
     sentence && h('a.outlook', { href: pageOf(), title: sentence, className: tone !== 'good' && `is-${tone}` },
       h(Sign, { name: tone, tone }), h('span', { role: 'status' }, sentence)),
     h('div.tools',
-      h('button.find', { onClick: openPalette, 'aria-label': 'Search or do something' },
-        h(Icon, { name: 'find' }), h('span', 'Search or do something'), h('kbd', 'Ctrl K')),
+      h('button.find', { onClick: openPalette, 'aria-label': 'Search or run a command' },
+        h(Icon, { name: 'find' }), h('span', 'Search or run a command'), h('kbd', 'Ctrl K')),
       running > 0 && h('button.tool.running', { onClick: toggleTasks },
         h(Sign, { name: 'moving', tone: 'moving' }), counted(running, 'task')),
-      h('button.tool.theme', { onClick: toggleTheme, 'aria-label': 'Light or dark' }, h(Icon, { name: 'theme' })),
+      h('button.tool.theme', { onClick: toggleTheme, 'aria-label': 'Toggle dark mode' }, h(Icon, { name: 'theme' })),
       h(UserMenu),
       h('button.tool.drawer.for-actions', { onClick: () => toggleDrawer('actions'), 'aria-label': 'Actions' }, h(Icon, { name: 'more' }))))
 }
@@ -49,15 +49,15 @@ function UserMenu() {
     h('button.tool', { onClick: () => setOpen(!isOpen), 'aria-expanded': isOpen, 'aria-label': `User ${session?.user ?? ''}` },
       h(Icon, { name: 'user' }), h('span.name', session?.user)),
     isOpen && h('div.menu',
-      h('p', h('b', session?.user), h('br'), h('small.quiet', `${session?.role}, at ${session?.node}`)),
+      h('p', h('b', session?.user), h('br'), h('small.quiet', `${session?.role} on ${session?.node}`)),
       h('label',
         h('input', {
           type: 'checkbox', defaultChecked: setting('letters') !== 'off',
           onChange: event => setting('letters', event.target.checked ? 'on' : 'off'),
         }),
-        'Letters do what stands beside them'),
-      h('button', { onClick: toggleTheme }, h(Icon, { name: 'theme' }), 'Light or dark'),
-      h('a', { href: pageOf('password'), onClick: () => setOpen(false) }, h(Icon, { name: 'user' }), 'Change your password…'),
-      h('a', { href: pageOf('second-factor'), onClick: () => setOpen(false) }, h(Icon, { name: 'lock' }), 'Second factor…'),
+        'Enable single-key shortcuts'),
+      h('button', { onClick: toggleTheme }, h(Icon, { name: 'theme' }), 'Toggle dark mode'),
+      h('a', { href: pageOf('password'), onClick: () => setOpen(false) }, h(Icon, { name: 'user' }), 'Change password…'),
+      h('a', { href: pageOf('second-factor'), onClick: () => setOpen(false) }, h(Icon, { name: 'lock' }), 'Two-factor authentication…'),
       h('button', { onClick: signOut }, h(Icon, { name: 'lock' }), 'Sign out')))
 }

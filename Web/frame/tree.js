@@ -28,16 +28,16 @@ export function Tree() {
     leaf(pageOf('reports'), 'report', 'Validation reports'),
     !mayNot && leaf(pageOf('users'), 'user', 'Users')))
   const ofMachines = [
-    item(pageOf('machines'), 'All machines', count(machines.length)),
-    item(`${pageOf('machines')}?state=attention`, 'Need attention', count(machines.filter(needsAttention).length)),
-    item(`${pageOf('machines')}?state=moving`, 'Moving', count(machines.filter(isMoving).length)),
+    item(pageOf('machines'), 'All VMs', count(machines.length)),
+    item(`${pageOf('machines')}?state=attention`, 'Needs attention', count(machines.filter(needsAttention).length)),
+    item(`${pageOf('machines')}?state=moving`, 'Migrating', count(machines.filter(isMoving).length)),
   ]
   if (session.seesSomeMachines) return h('nav.tree', { 'aria-label': 'Cluster' }, h('ul',
-    h(Branch, { icon: 'machine', label: 'Your machines' }, ofMachines),
+    h(Branch, { icon: 'machine', label: 'Your VMs' }, ofMachines),
     leaf(pageOf('events'), 'events', 'Events')))
   return h('nav.tree', { 'aria-label': 'Cluster' }, h('ul',
     leaf(pageOf(), 'cluster', `Cluster ${session.cluster}`),
-    h(Branch, { icon: 'machine', label: 'Machines' },
+    h(Branch, { icon: 'machine', label: 'VMs' },
       ofMachines,
       item(pageOf('deleted-machines'), 'Deleted')),
     h(Branch, { icon: 'node', label: 'Nodes' },

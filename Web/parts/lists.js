@@ -4,7 +4,7 @@ import { h } from './element.js'
 import { ConditionSign, Sign } from './sign.js'
 
 /** @param {{ events: ClusterEvent[] }} props */
-export const EventList = ({ events }) => events.length === 0 ? h('p.quiet', 'Nothing yet.')
+export const EventList = ({ events }) => events.length === 0 ? h('p.quiet', 'No events.')
   : h('ul.events', events.map(({ id, time, severity, sentence }) => h('li', { key: id },
     h('time', moment(time)), h('span', h(ConditionSign, { is: severities[severity] })), h('bdi', sentence))))
 

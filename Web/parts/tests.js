@@ -18,7 +18,7 @@ export const TestBoard = ({ tests }) => h('div.tests', categories.flatMap(catego
   return [
     h('span', { key: category.id }, category.title),
     h('ul', { key: `${category.id}/tests`, 'aria-label': category.title }, own.map(test => {
-      const word = test.verdict ? verdicts[test.verdict].word.toLowerCase() : test.state === 'running' ? 'runs' : 'waits'
+      const word = test.verdict ? verdicts[test.verdict].word.toLowerCase() : test.state === 'running' ? 'running' : 'waiting'
       return h('li', { key: test.id, className: test.verdict ?? test.state, title: `${test.title}: ${word}` },
         test.verdict ? h(Sign, { name: marks[test.verdict] }) : test.state === 'running' && h(Sign, { name: 'waiting' }),
         h('span.spoken', `${test.title}: ${word}`))

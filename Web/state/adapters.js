@@ -14,8 +14,14 @@ export const newAdapter = (name, bridge) => ({ name, bridge, isFiltered: true, a
  */
 export const linkOf = ({ bridge, network }) => network ? `network:${network}` : bridge
 
+/**
+ * The display name of a link: `office` for a cluster network, `br0 (bridge)` for a host bridge.
+ * @param {string} link a result of `linkOf`
+ */
+export const linkLabel = link => link.startsWith('network:') ? link.slice('network:'.length) : `${link} (bridge)`
+
 /** @param {VMInterface} adapter */
-export const placeOf = adapter => linkOf(adapter) + (adapter.vlans ? ` with VLANs ${adapter.vlans.join()}` : '')
+export const placeOf = adapter => linkLabel(linkOf(adapter)) + (adapter.vlans ? ` with VLANs ${adapter.vlans.join()}` : '')
 
 /** @param {VMInterface} adapter @returns {AdapterForm} */
 export const adapterForm = ({ name, bridge, network, hasMACFilter = false, addresses = [] }) =>

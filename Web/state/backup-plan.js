@@ -56,7 +56,7 @@ function minuteOf(time) {
 /** @param {PlanForm} form */
 const machinesOf = ({ machines }) => [...new Set(machines.split(/[\s,]+/).filter(Boolean))]
 
-const nameRule = 'Use lower-case letters, digits and hyphens.'
+const nameRule = 'Use lowercase letters, digits and hyphens.'
 
 /**
  * Validates the form. An empty name or repository has no message; `canSave` covers those.

@@ -35,7 +35,7 @@ async function send(method, path, body, signal, isLeft) {
   if (method !== 'GET') headers['Apus-Session'] = current().session?.token ?? ''
   const answer = await fetch(path, { method, headers, body: JSON.stringify(body), signal: whileShown(signal) }).catch(async () => {
     await unlessLeft()
-    throw new Silence('The node does not answer.')
+    throw new Silence('The node is not responding.')
   })
   if (answer.status === 401) {
     await admittedAgain()
@@ -47,7 +47,7 @@ async function send(method, path, body, signal, isLeft) {
 
 /** @param {Response} answer */
 const reason = async answer =>
-  errorIn(await answer.json().catch(() => undefined)) ?? `The node answered ${answer.status} and did not say why.`
+  errorIn(await answer.json().catch(() => undefined)) ?? `The request failed with HTTP status ${answer.status}. The node gave no reason.`
 
 /**
  * What went wrong, in words.

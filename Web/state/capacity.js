@@ -20,7 +20,7 @@ export function useCapacity() {
 
 /** @param {CapacityWarning[]} warnings @returns {import('./complaints.js').Complaint[]} */
 export const aboutCapacity = (warnings, now = Date.now()) => warnings.filter(({ fullAt }) => Date.parse(fullAt) - now < soon).map(({ volume, fullAt }) => ({
-  tone: 'warning', what: `${volume ?? 'The memory of the hosts'} is full ${ahead(fullAt, now)} at this pace.`,
-  why: volume ? 'Move disks to another volume, delete what is not needed, or add a volume.' : 'Add memory or a node, or stop what is not needed.',
+  tone: 'warning', what: `${volume ?? 'Host memory'} will be full ${ahead(fullAt, now)} at the current growth rate.`,
+  why: volume ? 'Move disks to another volume, delete unused VMs or images, or add a volume.' : 'Add memory or a node, or stop VMs that you do not need.',
   ...volume ? { to: pageOf('storage', volume), open: volume } : {},
 }))

@@ -15,11 +15,12 @@ export function complaints(cluster) {
   const { status } = cluster
   /** @type {Complaint[]} */
   const said = (status?.warnings ?? []).map(what => ({ tone: 'warning', what }))
-  if (status?.witness?.condition === 'lost') said.unshift({ tone: 'warning', what: 'The witness is lost.', why: status.witness.problem })
+  if (status?.witness?.condition === 'lost') said.unshift({ tone: 'warning', what: 'The witness is unreachable.', why: status.witness.problem })
   /** @type {Complaint[]} */
   const room = (status?.shortages ?? []).map(({ node, machines, count, reason }) => ({
     tone: 'warning',
-    what: reason ? `No other node can run ${some(machines, count)} if ${node} fails.` : `No node has room for ${some(machines, count)} if ${node} is lost.`,
+    what: reason ? `No other node can run ${some(machines, count)} if ${node} fails.`
+      : `No other node has enough free memory for ${some(machines, count)} if ${node} fails.`,
     why: reason ?? roomCure(status?.nodes ?? []),
   }))
   return [...aboutMachines(cluster), ...[...cluster.nodes.values()].flatMap(node => aboutNode(node, cluster)), ...said, ...room, ...aboutKeys(cluster)]
@@ -35,11 +36,11 @@ const mostSingly = 3
 function aboutMachines(cluster) {
   const machines = sortedMachines(cluster).filter(needsAttention)
   if (machines.length > mostSingly) return [{
-    tone: 'bad', what: `${machines.length} machines need attention.`, why: `${some(machines.map(nameOf))}.`,
-    to: `${pageOf('machines')}?state=attention`, open: 'them',
+    tone: 'bad', what: `${machines.length} VMs need attention.`, why: `${some(machines.map(nameOf))}.`,
+    to: `${pageOf('machines')}?state=attention`, open: 'VM list',
   }]
   return machines.map(machine => ({
-    tone: 'bad', what: `${nameOf(machine)}: ${machineCondition(machine).word.toLowerCase()}.`, why: machine.note,
+    tone: 'bad', what: `${nameOf(machine)}: ${machineCondition(machine).word}.`, why: machine.note,
     to: pageOf('machines', nameOf(machine)), open: nameOf(machine),
   }))
 }
@@ -48,8 +49,8 @@ function aboutMachines(cluster) {
 function aboutKeys(cluster) {
   const names = sortedMachines(cluster).filter(hasOldKeys).map(nameOf)
   return names.length === 0 ? [] : [{
-    tone: 'warning', what: `${some(names, names.length)} ${names.length === 1 ? 'refuses' : 'refuse'} systems that Microsoft has signed since 2026.`,
-    why: 'Let it trust newer keys, from its next start. BitLocker may ask for its recovery key then.',
+    tone: 'warning', what: `${some(names, names.length)} cannot boot operating systems that Microsoft has signed since 2026.`,
+    why: 'Enable the newer Secure Boot keys in the VM settings. They apply at the next start, when BitLocker may ask for its recovery key.',
     to: pageOf('machines', names[0], 'change'), open: names[0],
   }]
 }
@@ -62,11 +63,11 @@ function aboutNode(node, { status, events }) {
   // The cluster's own warning explains it.
   if (member?.state === 'isolated') return []
   if (member && !member.isPresent) {
-    return wasStopped(member, events) ? [] : [complaint(`${node.name} is lost.`, 'Look whether it has power and its network.', 'bad')]
+    return wasStopped(member, events) ? [] : [complaint(`${node.name} has failed.`, 'Check its power and network connection.', 'bad')]
   }
-  if (node.problem) return [complaint(`${node.name} does not answer.`, node.problem)]
+  if (node.problem) return [complaint(`${node.name} is not responding.`, node.problem)]
   if (member?.state === 'quarantined') {
-    return [complaint(`${node.name} was lost three times within an hour.`, 'It gets no machines until you let it take them again.')]
+    return [complaint(`${node.name} is quarantined because it failed three times within an hour.`, 'The node accepts no VMs until you resume it.')]
   }
-  return troubles(node).map(trouble => complaint(`At ${node.name}, ${trouble}.`, 'Check its cable and its port of the switch.'))
+  return troubles(node).map(trouble => complaint(`On ${node.name}, ${trouble}.`, 'Check the cable and the switch port.'))
 }

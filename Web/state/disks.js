@@ -44,11 +44,11 @@ export const imageOf = name => name.startsWith('.image/') ? name.slice('.image/'
 
 /** @param {SharedDiskStatus} disk */
 export function carries({ content }) {
-  if ('empty' in content) return 'Nothing'
+  if ('empty' in content) return 'Empty'
   if ('clusterSharedVolume' in content) return `Volume ${content.clusterSharedVolume.label}`
   if ('damaged' in content) return `Damaged: ${content.damaged.description}`
   const { description } = content.foreign
-  return isWitness({ content }) ? description[0].toUpperCase() + description.slice(1) : `Something of others: ${description}`
+  return isWitness({ content }) ? description[0].toUpperCase() + description.slice(1) : `Foreign data: ${description}`
 }
 
 /** @param {Pick<SharedDiskStatus, 'content'>} disk */

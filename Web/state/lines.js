@@ -29,7 +29,7 @@ export async function* lines(response, heard = () => {}) {
 /** @template T @param {Promise<T>} answer @returns {Promise<T>} */
 function withinSilence(answer) {
   return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => reject(new Error('The node is silent.')), longestSilence)
+    const timer = setTimeout(() => reject(new Error('The node is not responding.')), longestSilence)
     answer.then(resolve, reject).finally(() => clearTimeout(timer))
   })
 }

@@ -59,10 +59,10 @@ export function putBack(disk, disks, known) {
  */
 export function diskProblem({ name, size, isKept }, disks, known) {
   const before = known.find(disk => disk.name === name)
-  if (!name) return 'It needs a name.'
-  if (!isKept && (before || disks.filter(disk => disk.name === name).length > 1)) return 'This name is taken.'
-  if (before && size < before.size) return `It has ${before.size} GiB, and can only grow.`
-  return size > 0 ? undefined : 'It needs a size.'
+  if (!name) return 'Enter a name.'
+  if (!isKept && (before || disks.filter(disk => disk.name === name).length > 1)) return 'This name is already in use.'
+  if (before && size < before.size) return `The disk has ${before.size} GiB and cannot shrink.`
+  return size > 0 ? undefined : 'Enter a size.'
 }
 
 /** @param {MachineForm} form @param {DiskForm[]} known */
@@ -126,8 +126,8 @@ export function settingsOf(form, basis) {
 /** @param {number} mebibytes */
 const size = mebibytes => mebibytes % 1024 ? `${mebibytes}MiB` : `${mebibytes / 1024}GiB`
 
-const atOnce = 'At once.'
-const atNextStart = 'At its next start.'
+const atOnce = 'Applies immediately.'
+const atNextStart = 'Applies at the next start.'
 
 /**
  * When each part of a change takes hold. There is nothing to say of a machine that does not run.
@@ -140,7 +140,7 @@ export function timesOf(machine, { drives }) {
   const { machineType, cdroms = [] } = machine.machine.definition
   // A machine of this type is built with so many places that can be used while it runs.
   const places = (/** @type {number} */ count) =>
-    machineType.startsWith('pc-q35') ? `At once, up to ${count} of them. Others at its next start.` : atOnce
+    machineType.startsWith('pc-q35') ? `Applies immediately for up to ${count} devices, otherwise at the next start.` : atOnce
   return {
     hardware: atNextStart, disks: places(8), interfaces: places(4), restarts: atOnce,
     // QEMU changes what is in a drive, but not how many there are.

@@ -37,7 +37,7 @@ const longestExtentName = 36
  */
 export function diskNameProblem(machine, disks) {
   const disk = disks.find(disk => machine.length + 1 + disk.name.length > longestExtentName)
-  return disk && `The names of the machine and of its disk ${disk.name} are too long together: ${longestExtentName - 1} characters at most.`
+  return disk && `The VM name and the disk name ${disk.name} are too long. Together they can have at most ${longestExtentName - 1} characters.`
 }
 
 /**
@@ -49,7 +49,7 @@ export function roomProblem({ volume, disks }, volumes) {
   const [place] = volumes.filter(({ label }) => !volume || label === volume).sort((a, b) => roomOn(b) - roomOn(a))
   const needed = disks.reduce((sum, disk) => sum + (disk.isThin ? 0 : disk.size), 0) * 2 ** 30
   if (!place || needed <= roomOn(place)) return undefined
-  return `The disks need ${bytes(needed)}, and ${place.label} has ${bytes(roomOn(place))} left.`
+  return `The disks need ${bytes(needed)}, but ${place.label} has only ${bytes(roomOn(place))} free.`
 }
 
 /**

@@ -75,7 +75,11 @@ export const machineLoads = remembered(cluster => cluster.load, load =>
 export const movesUnderWay = remembered(cluster => cluster.tasks, tasks =>
   new Map([...tasks.values()].filter(task => task.kind === 'migration' && !task.outcome).map(task => [task.subject, task])))
 
-const orders = ['Starting', 'Shutting down', 'Turning off', 'Deleting']
+/**
+ * The API has no field for the operation of a task, so it is read from the title. "Turning off" comes from older nodes. With any other
+ * title, the console shows the run state of the VM instead.
+ */
+const orders = ['Starting', 'Shutting down', 'Powering off', 'Turning off', 'Deleting']
 
 /**
  * What machines were told to do and do just now, by their names: "Shutting down".

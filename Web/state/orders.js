@@ -36,12 +36,16 @@ export async function order(title, method, path = '', body, hearing = {}) {
   const id = ++lastID
   change({ orders: [...current().orders.filter(order => order.title !== title || !order.problem), { id, title }] })
   let isAccepted = false
+  /** @type {string | undefined} */
+  let taskID
   const accept = () => {
     if (!isAccepted) accepted?.()
     isAccepted = true
   }
   try {
     const { task, answer } = typeof method === 'string' ? await begin(method, path, body) : { task: undefined, answer: await method(part => tell(id, part)) }
+    taskID = task?.id
+    if (taskID) tell(id, { taskID })
     accept()
     const result = task ? await endOf(task) : answer
     dismiss(id)
@@ -52,7 +56,7 @@ export async function order(title, method, path = '', body, hearing = {}) {
       dismiss(id)
       return refused(reason)
     }
-    const kept = { id, title, problem: reason, again }
+    const kept = { id, title, taskID, problem: reason, again }
     change({ orders: current().orders.map(order => order.id === id ? kept : order) })
   } finally {
     setTimeout(() => asked.delete(wish), doubleClick)
@@ -72,8 +76,8 @@ async function endOf({ id }) {
   })
   await Promise.race([ended, pause(longestUntilSeen).then(() => wasSeen ? ended : undefined)])
   const task = current().cluster.tasks.get(id)
-  if (!task) throw new Error('The node was started anew, and does not know what became of it.')
-  if (task.outcome === 'failed') throw new Error(task.problem ?? 'It failed.')
+  if (!task) throw new Error('The result of the task is unknown because the node restarted.')
+  if (task.outcome === 'failed') throw new Error(task.problem ?? 'The task failed.')
   return task
 }
 

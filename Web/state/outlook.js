@@ -14,19 +14,33 @@ export function outlook({ status, events }) {
   /** @param {ClusterMemberLine[]} nodes @param {string} word */
   const sentenceAbout = (nodes, word) =>
     nodes.length ? `${listed(nodes.map(node => node.name))} ${nodes.length === 1 ? 'is' : 'are'} ${word}. ` : ''
-  const lost = sentenceAbout(away.filter(node => node.state !== 'isolated'), 'lost')
+  const lost = sentenceAbout(away.filter(node => node.state !== 'isolated'), 'unreachable')
     + sentenceAbout(away.filter(node => node.state === 'isolated'), 'isolated')
-  const [votes] = status.tolerance.split(/(?<=\.) /)
   const shortage = shortageOf(status.shortages ?? [])
   const isTight = fatalVoters(status).length > 0
-  return { tone: lost || shortage || isTight ? 'warning' : 'good', sentence: lost + (shortage && !isTight ? shortage : votes) }
+  const tolerance = shortage && !isTight ? shortage : toleranceOf(status)
+  return { tone: lost || shortage || isTight ? 'warning' : 'good', sentence: `Quorum: OK. ${lost}${tolerance}` }
+}
+
+/**
+ * How many simultaneous failures the quorum survives, from the vote counts.
+ * @param {ClusterStatusReport} status
+ */
+function toleranceOf(status) {
+  const critical = fatalVoters(status).map(voter => 'name' in voter ? voter.name : 'the witness')
+  if (critical.length) return `The cluster loses quorum if ${listed(critical, 'or')} fails.`
+  let spare = status.votesPresent - status.votesNeeded
+  // In the worst case, the voters with the most votes fail first.
+  const votes = presentVoters(status).map(voter => voter.votes).sort((a, b) => b - a)
+  const count = votes.filter(vote => vote > 0 && (spare -= vote) >= 0).length
+  return `Can tolerate ${count === 1 ? 'one failure' : `${count} failures`}.`
 }
 
 /** @param {NodeShortage[]} shortages */
 function shortageOf(shortages) {
   const worst = [...shortages].sort((a, b) => b.count - a.count)[0]
   if (worst?.reason) return `If ${worst.node} fails, no other node can run ${some(worst.machines, worst.count)}.`
-  return worst && `If ${worst.node} is lost, no other node has room for ${some(worst.machines, worst.count)}.`
+  return worst && `If ${worst.node} fails, no other node has enough free memory for ${some(worst.machines, worst.count)}.`
 }
 
 /**
@@ -34,10 +48,14 @@ function shortageOf(shortages) {
  * @param {ClusterStatusReport} status
  * @returns {(ClusterMemberLine | ClusterWitnessLine)[]}
  */
-function fatalVoters({ votesPresent, votesNeeded, nodes, witness }) {
-  const present = [...nodes.filter(node => node.isPresent), ...witness?.condition === 'present' ? [witness] : []]
-  return present.filter(voter => voter.votes > votesPresent - votesNeeded)
-}
+const fatalVoters = status => presentVoters(status).filter(voter => voter.votes > status.votesPresent - status.votesNeeded)
+
+/**
+ * The nodes and the witness that are reachable.
+ * @param {ClusterStatusReport} status
+ * @returns {(ClusterMemberLine | ClusterWitnessLine)[]}
+ */
+const presentVoters = ({ nodes, witness }) => [...nodes.filter(node => node.isPresent), ...witness?.condition === 'present' ? [witness] : []]
 
 /**
  * What the loss of a node, or of the witness, would do.
@@ -47,15 +65,20 @@ function fatalVoters({ votesPresent, votesNeeded, nodes, witness }) {
  */
 export function lossOf(cluster, voter) {
   const { status } = cluster
-  if (!status?.isOpen) return { may: false, tone: 'unknown', word: 'No quorum', then: status?.isIsolated ? 'VMs keep running' : 'Nothing runs without it' }
-  if (fatalVoters(status).includes(voter)) {
-    return { may: false, tone: 'bad', word: 'Must not fail', then: 'The cluster would stop' }
+  if (!status?.isOpen) {
+    return { may: false, tone: 'unknown', word: 'No quorum', then: status?.isIsolated ? 'VMs keep running' : 'VMs cannot run without quorum' }
   }
-  if (!('name' in voter)) return { may: true, tone: 'good', word: 'May fail', then: 'No machine notices' }
+  if (fatalVoters(status).includes(voter)) {
+    return { may: false, tone: 'bad', word: 'Failure not tolerated', then: 'The cluster would lose quorum' }
+  }
+  if (!('name' in voter)) return { may: true, tone: 'good', word: 'Failure tolerated', then: 'No VMs would be affected' }
   const short = status.shortages?.find(shortage => shortage.node === voter.name)
-  if (short) return { may: false, tone: 'warning', word: 'Should not fail', then: short.reason ? `No other node can run ${counted(short.count, 'VM')}` : `No room for ${counted(short.count, 'machine')}` }
+  if (short) {
+    const then = `${short.reason ? 'No other node can run' : 'Not enough free memory for'} ${counted(short.count, 'VM')}`
+    return { may: false, tone: 'warning', word: 'Failover at risk', then }
+  }
   const machines = (machinesByOwner(cluster).get(voter.name) ?? []).filter(isOn).length
-  return { may: true, tone: 'good', word: 'May fail', then: machines ? `${machines} restart elsewhere` : 'No machine runs there' }
+  return { may: true, tone: 'good', word: 'Failure tolerated', then: machines ? `${counted(machines, 'VM')} would fail over` : 'No running VMs' }
 }
 
 /**
@@ -65,8 +88,8 @@ export function lossOf(cluster, voter) {
 export function roomCure(nodes) {
   const resting = nodes.filter(node => node.isPresent && ['paused', 'draining', 'quarantined'].includes(node.state)).map(node => node.name)
   const away = nodes.filter(node => !node.isPresent).map(node => node.name)
-  if (resting.length) return `Resume ${listed(resting)}, which ${resting.length === 1 ? 'takes' : 'take'} no machines now.`
-  return away.length ? `Bring ${listed(away)} back.` : 'Add memory or a node, or stop what is not needed.'
+  if (resting.length) return `Resume ${listed(resting)}, which currently ${resting.length === 1 ? 'accepts' : 'accept'} no VMs.`
+  return away.length ? `Bring ${listed(away)} back online.` : 'Add memory or a node, or stop VMs that you do not need.'
 }
 
 /**
@@ -87,7 +110,7 @@ export function roomForMachines(cluster) {
  * @param {ClusterStatusReport | undefined} status
  */
 export function failoverOf(machine, status) {
-  if (!isOn(machine)) return 'Stays off while it is stopped'
+  if (!isOn(machine)) return 'Stays off (the VM is stopped)'
   if (!status?.failoverObstacles) return 'Not known yet'
   const obstacle = status.failoverObstacles.find(one => one.machine === machine.machine.definition.name)
   return obstacle ? `Stays off. ${obstacle.reason}` : 'Restarts on another node'

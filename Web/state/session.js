@@ -53,7 +53,7 @@ async function begin(path, body) {
     if (!answer.ok) return { text: errorIn(reply) ?? '', needsCode: reply.code === 'code-needed' }
     change({ session: reply, hasSessionEnded: false, whySessionEnded: undefined })
   } catch {
-    return { text: 'The node does not answer. Try again, or open the console of another node.' }
+    return { text: 'The node is not responding. Try again, or open the web console of another node.' }
   }
 }
 
@@ -89,7 +89,7 @@ const ranks = { reader: 0, operator: 1, administrator: 2 }
  * @param {Role} role
  */
 export const refusal = (session, role) =>
-  machineRefusal(session, role) ?? (session?.seesSomeMachines ? 'Only those who look after all machines.' : undefined)
+  machineRefusal(session, role) ?? (session?.seesSomeMachines ? 'Requires access to all VMs.' : undefined)
 
 /**
  * The same for what is about one machine that he sees, and nothing else.
@@ -98,4 +98,4 @@ export const refusal = (session, role) =>
  */
 export const machineRefusal = (session, role) =>
   session && ranks[session.role] >= ranks[role] ? undefined
-    : role === 'administrator' ? 'Only administrators.' : 'Only operators and administrators.'
+    : role === 'administrator' ? 'Requires the administrator role.' : 'Requires the operator or administrator role.'

@@ -23,8 +23,8 @@ export const typedTags = text => [...new Set(text.toLowerCase().split(/[\s,]+/).
 export function tagProblem(text) {
   const tags = typedTags(text)
   const strange = tags.find(tag => !isOperatorName(tag))
-  if (strange) return `"${strange}" is no tag: letters, digits and hyphens only.`
-  return tags.length > 16 ? 'A machine has at most 16 tags.' : undefined
+  if (strange) return `"${strange}" is not a valid tag. Use letters, digits and hyphens.`
+  return tags.length > 16 ? 'A VM can have at most 16 tags.' : undefined
 }
 
 /**

@@ -11,5 +11,12 @@ export function tasksOf({ tasks }) {
     && Math.abs(Date.parse(other.startedAt) - Date.parse(task.startedAt)) < sameMoment))
 }
 
+/**
+ * Whether a task was created for a request of this browser tab. The title only covers the time until the node returns the task ID.
+ * @param {Order} order
+ * @param {ClusterTask} task
+ */
+export const isTaskOf = (order, task) => order.taskID === task.id || order.title === task.title
+
 /** @param {ClusterTask} task */
 const tells = ({ fraction, step, canCancel }) => Number(fraction !== undefined) + Number(Boolean(step)) + Number(Boolean(canCancel))

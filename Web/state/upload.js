@@ -35,7 +35,7 @@ export async function upload(file, report, signal) {
       }
       failures = receivedByteCount > last ? 0 : failures + 1
       last = receivedByteCount
-      if (failures === mostFailures) throw new Error('The node takes nothing of the file. The journal of its service says why.')
+      if (failures === mostFailures) throw new Error('The upload failed because the node accepts no data. See the journal of the Apus service on the node.')
       if (failures) await pause(pauseBeforeRetry)
       await send(file, receivedByteCount, route('uploads', id, String(receivedByteCount)), report, signal)
     }
@@ -58,7 +58,7 @@ async function begin(file, report, signal) {
       return await call('POST', route('uploads'), wish)
     } catch (problem) {
       if (!(problem instanceof Silence) || signal.aborted) throw problem
-      report({ step: 'It goes on when the node answers.' })
+      report({ step: 'The upload resumes when the node responds.' })
       await pause(pauseBeforeRetry)
     }
   }

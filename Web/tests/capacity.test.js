@@ -13,7 +13,7 @@ test('What is full soon is complained about, and no more is said than is known',
   assert.deepEqual([.2, 1, 12, 20, 59, 90].map(days => ahead(after(days), now)),
     ['today', 'in 1 day', 'in 12 days', 'in 3 weeks', 'in 8 weeks', 'in 3 months'])
   const said = aboutCapacity([{ volume: 'csv1', fullAt: after(20) }, { fullAt: after(40) }, { volume: 'csv2', fullAt: after(300) }], now)
-  assert.deepEqual(said.map(({ what }) => what), ['csv1 is full in 3 weeks at this pace.', 'The memory of the hosts is full in 6 weeks at this pace.'])
+  assert.deepEqual(said.map(({ what }) => what), ['csv1 will be full in 3 weeks at the current growth rate.', 'Host memory will be full in 6 weeks at the current growth rate.'])
   assert.equal(said[0].to, '#/storage/csv1')
 })
 

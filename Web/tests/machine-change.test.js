@@ -62,9 +62,9 @@ test('Without drives there is nothing to boot from in them', () => {
 test('A disk only grows, and a name is taken as long as something is on its disk', () => {
   const known = knownDisks(machine())
   const problem = disk => diskProblem(disk, [disk], known)
-  assert.equal(problem({ name: 'system', size: 10, isKept: true }), 'It has 20 GiB, and can only grow.')
+  assert.equal(problem({ name: 'system', size: 10, isKept: true }), 'The disk has 20 GiB and cannot shrink.')
   assert.equal(problem({ name: 'system', size: 20, isKept: true }), undefined)
-  assert.equal(problem({ name: 'old', size: 20 }), 'This name is taken.')
+  assert.equal(problem({ name: 'old', size: 20 }), 'This name is already in use.')
   assert.equal(problem({ name: 'new', size: 20 }), undefined)
   assert.equal(isComplete({ ...formOf(machine()), disks: [{ name: 'new', size: 0 }] }, known), false)
 })
@@ -79,8 +79,8 @@ test('A disk comes back to its place', () => {
 test('Only a machine that runs has something to wait for', () => {
   const form = formOf(machine())
   assert.deepEqual(timesOf(machine({}, 'stopped'), form), {})
-  assert.equal(timesOf(machine(), form).drives, 'At once.')
-  assert.equal(timesOf(machine(), { ...form, drives: [] }).drives, 'At its next start.')
+  assert.equal(timesOf(machine(), form).drives, 'Applies immediately.')
+  assert.equal(timesOf(machine(), { ...form, drives: [] }).drives, 'Applies at the next start.')
 })
 
 test('A copy is another machine to its guest, with a name that is free', () => {

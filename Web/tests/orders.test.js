@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { diskNameProblem, roomProblem } from '../state/machine-wish.js'
-import { tasksOf } from '../state/tasks.js'
+import { isTaskOf, tasksOf } from '../state/tasks.js'
 import { inConsole } from '../words/commands.js'
 
 const GiB = 2 ** 30
@@ -9,7 +9,7 @@ const volume = (label, free, deleted = 0) => ({ label, disk: { freeByteCount: fr
 const disks = (...sizes) => sizes.map((size, index) => ({ name: `data${index}`, size, isThin: false }))
 
 test('Disks that are larger than their volume are told before anything is asked for', () => {
-  assert.match(roomProblem({ volume: 'csv1', disks: disks(20) }, [volume('csv1', 8), volume('csv2', 30)]), /need 20 GiB, and csv1 has 8 GiB/)
+  assert.match(roomProblem({ volume: 'csv1', disks: disks(20) }, [volume('csv1', 8), volume('csv2', 30)]), /need 20 GiB, but csv1 has only 8 GiB free/)
   assert.equal(roomProblem({ volume: '', disks: disks(20) }, [volume('csv1', 8), volume('csv2', 30)]), undefined)
   assert.equal(roomProblem({ volume: '', disks: [{ ...disks(20)[0], isThin: true }] }, [volume('csv1', 8)]), undefined)
   assert.equal(roomProblem({ volume: '', disks: disks(9) }, [volume('csv1', 8, 2)]), undefined)
@@ -21,10 +21,21 @@ test('A machine and its disk have 35 characters together', () => {
 })
 
 test('A refusal names what the page has, and not a command', () => {
-  assert.equal(
-    inConsole('web1 did not shut down within 60 s; its guest may ignore the power button. End it with: apus vm stop web1 --force'),
-    'web1 did not shut down within 60 s; its guest may ignore the power button. End it with "Turn off…".')
-  assert.equal(inConsole('web1 does not run. Start it with: apus vm start web1'), 'web1 does not run. Start it with "Start".')
+  const cases = [
+    ['Power it off with: apus vm stop web1 --force', 'Power it off with the "Power off" action.'],
+    ['Stop it first with `apus vm stop web1`. Then retry.', 'Stop it first with the "Shut down" action. Then retry.'],
+    ['Start it with: apus vm start web1', 'Start it with the "Start" action.'],
+    ['Cancel it with: apus vm migrate web1 --cancel', 'Cancel it with the "Cancel" button in the task list.'],
+    ['See: apus vm snapshot list web-1', 'See the page of web-1.'],
+    ['Delete it with: apus vm delete web1', 'Delete it with: apus vm delete web1'],
+  ]
+  for (const [message, expected] of cases) assert.equal(inConsole(message), expected)
+})
+
+test('A request matches its task by ID, even if the node uses a different title', () => {
+  const task = { id: 'A', title: 'Starting VM web1' }
+  assert.equal(isTaskOf({ title: 'Starting web1', taskID: 'A' }, task), true)
+  assert.equal(isTaskOf({ title: 'Starting web2', taskID: 'B' }, task), false)
 })
 
 test('An order and the work that comes of it are one task', () => {

@@ -10,7 +10,7 @@ import { channelOf, firstReceiver, isComplete, keepsSecret, wishOf } from '../st
 const machine = (name, more = {}) => ({ owner: 'n1', state: 'running', machine: { definition: { name, memoryMiB: 1024 } }, ...more })
 const event = (id, kind, node) => ({ id, kind, node, time: id, severity: 'information', sentence: kind })
 const status = more => ({
-  isOpen: true, tolerance: 'One more node may fail. More may follow.', votesPresent: 3, votesNeeded: 2, votesTotal: 3,
+  isOpen: true, tolerance: 'Text that the console does not parse.', votesPresent: 3, votesNeeded: 2, votesTotal: 3,
   nodes: [1, 2, 3].map(id => ({ id, name: `n${id}`, votes: 1, isPresent: true, state: 'up' })), ...more,
 })
 
@@ -33,21 +33,23 @@ test('A node that is no member any more is gone', () => {
 
 test('The outlook is the smaller of votes and room', () => {
   const sentence = (more, events = []) => outlook({ ...emptyCluster, status: status(more), events }).sentence
-  assert.equal(sentence(), 'One more node may fail.')
-  assert.equal(sentence({ shortages: [{ node: 'n2', count: 1, machines: ['db1'] }] }), 'If n2 is lost, no other node has room for db1.')
+  assert.equal(sentence(), 'Quorum: OK. Can tolerate one failure.')
+  assert.equal(sentence({ shortages: [{ node: 'n2', count: 1, machines: ['db1'] }] }), 'Quorum: OK. If n2 fails, no other node has enough free memory for db1.')
+  assert.equal(sentence({ votesNeeded: 1 }), 'Quorum: OK. Can tolerate 2 failures.')
+  assert.equal(sentence({ votesNeeded: 3 }), 'Quorum: OK. The cluster loses quorum if n1, n2 or n3 fails.')
   const incompatible = { node: 'n2', count: 1, machines: ['db1'], reason: 'n1 lacks the CPU feature avx2.' }
-  assert.equal(sentence({ shortages: [incompatible] }), 'If n2 fails, no other node can run db1.')
+  assert.equal(sentence({ shortages: [incompatible] }), 'Quorum: OK. If n2 fails, no other node can run db1.')
   const away = status().nodes.map(node => ({ ...node, isPresent: node.name !== 'n3' }))
-  assert.match(sentence({ nodes: away }, [event(5, 'node-lost', 3)]), /^n3 is lost\. /)
+  assert.match(sentence({ nodes: away }, [event(5, 'node-lost', 3)]), /^Quorum: OK\. n3 is unreachable\. /)
   const isolated = away.map(node => node.isPresent ? node : { ...node, state: 'isolated' })
-  assert.match(sentence({ nodes: isolated }, [event(5, 'node-lost', 3)]), /^n3 is isolated\. /)
-  assert.equal(sentence({ nodes: away }, [event(5, 'node-stopped', 3)]), 'One more node may fail.')
+  assert.match(sentence({ nodes: isolated }, [event(5, 'node-lost', 3)]), /^Quorum: OK\. n3 is isolated\. /)
+  assert.equal(sentence({ nodes: away }, [event(5, 'node-stopped', 3)]), 'Quorum: OK. Can tolerate one failure.')
 })
 
 test('Where machines have no room, nobody is told to buy memory while a node only has to be let take them', () => {
   const cure = change => roomCure(status().nodes.map(node => node.name === 'n3' ? { ...node, ...change } : node))
-  assert.equal(cure({ state: 'paused' }), 'Resume n3, which takes no machines now.')
-  assert.equal(cure({ isPresent: false, state: 'down' }), 'Bring n3 back.')
+  assert.equal(cure({ state: 'paused' }), 'Resume n3, which currently accepts no VMs.')
+  assert.equal(cure({ isPresent: false, state: 'down' }), 'Bring n3 back online.')
   assert.match(cure({}), /^Add memory or a node/)
 })
 

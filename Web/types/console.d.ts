@@ -23,6 +23,7 @@ interface Connection {
 interface Order {
   id: number
   title: string
+  taskID?: string  // the task that the node created for this request
   problem?: string
   again?: string  // the page where it can be corrected
   fraction?: number  // how far it is, where the page itself does it

@@ -27,19 +27,19 @@ export function Backups() {
   const chosen = plans?.find(({ plan }) => plan.name === name) ?? (plans?.length === 1 ? plans[0] : undefined)
   return h(Page, {
     title: 'Backups', subject: chosen?.plan.name ?? 'Backups', shell: chosen ? `apus backup show ${chosen.plan.name}` : 'apus backup list',
-    note: chosen || !plans?.length ? undefined : 'Select a plan to see its machines.',
+    note: chosen || !plans?.length ? undefined : 'Select a plan to see its VMs.',
     actions: [...chosen ? backupActions(chosen, session, orders, () => setChanges(changes => changes + 1)) : [], generalBackupActions(session)],
   },
     h(Heading, { title: 'Backups', note: 'Backup plans back up VMs on a schedule.' }),
-    !plans && h('p.quiet', problem ?? 'The plans are being read.'),
+    !plans && h('p.quiet', problem ?? 'Loading…'),
     plans?.length === 0 && h('p', 'The cluster has no backup plan.'),
     Boolean(plans?.length) && h('table.choose',
-      heads({ '': '', Plan: '', To: 'less', Schedule: '', 'Last run': '', State: '' }),
+      heads({ '': '', Plan: '', Repository: 'less', Schedule: '', 'Last run': '', State: '' }),
       h('tbody', plans?.map(status => h('tr', { key: status.plan.name },
         h('td', h('input', {
           type: 'radio', name: 'plan', 'aria-label': status.plan.name, checked: status === chosen, onChange: () => setName(status.plan.name),
         })),
-        h('th', { scope: 'row' }, h('b', status.plan.name), h('br'), h('small.quiet', counted(status.machines.length, 'machine'))),
+        h('th', { scope: 'row' }, h('b', status.plan.name), h('br'), h('small.quiet', counted(status.machines.length, 'VM'))),
         h('td.less', status.plan.repository),
         h('td', scheduleOf(status.plan), h('br'), h('small.quiet', status.plan.timeZone)),
         h('td', status.run ? moment(status.run.beganAt) : 'Never'),
@@ -48,20 +48,20 @@ export function Backups() {
           Boolean(status.repository?.warnings.length) && h('p', h(ConditionText, { is: warning('Repository warning') }))))))),
     chosen && h(Repository, { status: chosen }),
     chosen && h('section',
-      h('h2.subhead', `Machines of ${chosen.plan.name}`),
+      h('h2.subhead', `VMs in ${chosen.plan.name}`),
       h('table',
-        heads({ Machine: '', 'Last backup': '', State: '', Verified: '' }),
+        heads({ VM: '', 'Last backup': '', State: '', Verified: '' }),
         h('tbody', chosen.machines.map(machine => h('tr', { key: machine.name },
           h('th', { scope: 'row' }, h('a', { href: pageOf('machines', machine.name) }, machine.name)),
           h('td', machine.backedUpAt ? moment(machine.backedUpAt) : '-'),
-          h('td', h(ConditionText, { is: machine.isLate ? bad('No new backup') : machine.backedUpAt ? good('Backed up') : waiting('Waits for its turn') }),
-            (machine.problem || machine.unfrozen) && h('p.small.quiet', machine.problem ?? `Not frozen. ${machine.unfrozen}`)),
+          h('td', h(ConditionText, { is: machine.isLate ? bad('Overdue') : machine.backedUpAt ? good('Backed up') : waiting('Pending') }),
+            (machine.problem || machine.unfrozen) && h('p.small.quiet', machine.problem ?? `File systems not frozen. ${machine.unfrozen}`)),
           h('td', !machine.verifiedAt ? '-' : h('div',
-            h(ConditionText, { is: machine.verificationProblem ? bad('Not verified') : good(moment(machine.verifiedAt)) }),
+            h(ConditionText, { is: machine.verificationProblem ? bad('Verification failed') : good(moment(machine.verifiedAt)) }),
             machine.verificationProblem && h('p.small.quiet', machine.verificationProblem),
-            !refusal(session, 'operator') && h('p', h('button.button', { onClick: () => setPictured(machine.name) }, `Screen of ${machine.name}`)))))))),
-      h('p.small.quiet', chosen.configurationProblem ? `The configuration of the cluster has no new backup: ${chosen.configurationProblem}`
-        : chosen.configurationBackedUpAt && `The configuration of the cluster was backed up with them: ${moment(chosen.configurationBackedUpAt)}.`),
+            !refusal(session, 'operator') && h('p', h('button.button', { onClick: () => setPictured(machine.name) }, `Show screenshot of ${machine.name}`)))))))),
+      h('p.small.quiet', chosen.configurationProblem ? `The backup of the cluster configuration failed: ${chosen.configurationProblem}`
+        : chosen.configurationBackedUpAt && `Last backup of the cluster configuration: ${moment(chosen.configurationBackedUpAt)}.`),
       chosen.machines.some(machine => machine.name === pictured) && h(VerifiedScreen, { key: pictured, machine: pictured })))
 }
 
@@ -87,16 +87,16 @@ const Repository = ({ status: { plan, repository } }) => h('section',
  */
 function VerifiedScreen({ machine }) {
   const { answer: report, problem } = /** @type {Answer<BackupVerification>} */ (useAnswer(route('machines', machine, 'verification')))
-  if (!report) return h('p.quiet', problem ?? 'The picture is being read.')
+  if (!report) return h('p.quiet', problem ?? 'Loading…')
   return h('figure',
-    h('figcaption', `The screen of the backup of ${machine}, ${grouped(Math.round(report.seconds))} s after its start on ${report.node}`),
-    report.screen && h('img', { src: `data:image/png;base64,${report.screen}`, alt: `What ${machine} showed`, style: { maxWidth: '100%' } }))
+    h('figcaption', `Screenshot of the backup of ${machine}, ${grouped(Math.round(report.seconds))} s after it started on ${report.node}`),
+    report.screen && h('img', { src: `data:image/png;base64,${report.screen}`, alt: `Screenshot of ${machine}`, style: { maxWidth: '100%' } }))
 }
 
 /** @param {BackupPlanStatus} status @returns {Condition} */
 function conditionOf({ run, machines }) {
-  if (run && !run.endedAt) return moving(`${grouped(run.doneCount)} done, ${grouped(run.leftCount)} to come`)
+  if (run && !run.endedAt) return moving(`${grouped(run.doneCount)} done, ${grouped(run.leftCount)} remaining`)
   const late = machines.filter(machine => machine.isLate).length
-  if (late) return bad(`${counted(late, 'machine')} without a new backup`)
+  if (late) return bad(`${counted(late, 'VM')} overdue`)
   return run ? good('Backed up') : waiting('Not due yet')
 }

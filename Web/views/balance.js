@@ -8,7 +8,7 @@ import { refusal } from '../state/session.js'
 import { useStore } from '../state/store.js'
 import { counted } from '../words/numbers.js'
 
-const title = 'Use the nodes more evenly'
+const title = 'Balance VMs'
 
 /** Moves that would use the nodes more evenly. */
 export function Balance() {
@@ -19,14 +19,14 @@ export function Balance() {
     setOrdered(true)
     moveAll(moves ?? [])
   }
-  return h(Page, { title, subject: 'Balance', shell: 'apus cluster balance', actions: [[{ label: 'Back to the overview', to: pageOf() }]] },
-    h(Heading, { title, note: 'Moves that would help, each with its reason. Nothing is moved before you say so.' },
+  return h(Page, { title, subject: 'Balance', shell: 'apus cluster balance', actions: [[{ label: 'Back to overview', to: pageOf() }]] },
+    h(Heading, { title, note: 'Recommended migrations to even out the load. No VM is migrated until you confirm.' },
       Boolean(moves?.length) && h('button.button.is-primary', { onClick: apply, disabled: isOrdered || Boolean(mayNot), title: mayNot },
-        isOrdered ? 'Ordered' : `Make ${counted(moves?.length ?? 0, 'move')}`)),
-    !moves && h('p.quiet', problem ?? 'The nodes are being compared.'),
-    moves?.length === 0 && h('p', 'They are used evenly enough.'),
+        isOrdered ? 'Started' : `Start ${counted(moves?.length ?? 0, 'migration')}`)),
+    !moves && h('p.quiet', problem ?? 'Comparing the nodes…'),
+    moves?.length === 0 && h('p', 'The nodes are balanced.'),
     Boolean(moves?.length) && h('table',
-      heads({ Machine: '', From: '', To: '', Why: '' }),
+      heads({ VM: '', From: '', To: '', Reason: '' }),
       h('tbody', moves?.map(move => h('tr', { key: move.machine },
         h('th', { scope: 'row' }, h('a', { href: pageOf('machines', move.machine) }, move.machine)),
         h('td', move.from),
@@ -43,6 +43,6 @@ async function moveAll(moves) {
     /** @type {DestinationPlan[]} */
     const plans = await call('POST', route('machines', machine, 'migration-plans'), { kind: 'live' }).catch(() => [])
     const plan = plans.find(option => option.node === to)?.plan
-    if (plan) await order(`Moving ${machine} to ${to}`, 'POST', route('machines', machine, 'migration'), plan.order)
+    if (plan) await order(`Migrating ${machine} to ${to}`, 'POST', route('machines', machine, 'migration'), plan.order)
   }
 }

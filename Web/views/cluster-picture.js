@@ -29,19 +29,19 @@ function NodeColumn({ member, cluster }) {
   const used = mebibytes(memoryOf(machines))
   const details = [is.word, isCoordinator && 'coordinator', ...troubles(node)].filter(Boolean).join(', ')
   return h('li.voter', { className: !isPresent && 'is-away' },
-    h('div.seat', h(Sign, { name: is.sign, tone: is.tone, word: member.votes ? 'Has its vote' : 'Has no vote' })),
+    h('div.seat', h(Sign, { name: is.sign, tone: is.tone, word: member.votes ? 'Has a vote' : 'Has no vote' })),
     h('div',
       h('h2', h('a', { href: pageOf('nodes', name) }, name)),
       h('p.small', { className: is.tone === 'good' ? 'quiet' : is.tone }, details)),
     h(Rack, { node: name, machines, arriving, total: total ?? 0, isAbsent: !isPresent }),
     h('div.load',
-      h('p', h('b', total ? outOf(used, mebibytes(total)) : used), `${machines.length} ${isPresent ? 'run' : 'were there'}`),
-      load && h(Spark, { values: load.history, top: 1, label: `Processor load of ${name} in the last hour` }),
+      h('p', h('b', total ? outOf(used, mebibytes(total)) : used), `${machines.length} ${isPresent ? 'running' : 'assigned'}`),
+      load && h(Spark, { values: load.history, top: 1, label: `CPU usage of ${name} in the last hour` }),
       load && h('p', h('b', `CPU ${percent(load.cpu)}`), 'last hour')),
     h('div.then', isPresent ? h(Loss, { loss: lossOf(cluster, member) }) : member.state === 'isolated' ? together(
-      h('b', h(ConditionSign, { is }), 'Is isolated'), h('small', 'Its VMs keep running')) : together(
-      h('b', h(ConditionSign, { is }), is.word === 'Lost' ? 'Has failed' : 'Is stopped'),
-      h('small', machines.length ? `${counted(machines.length, 'machine')} to start elsewhere` : 'Its machines run elsewhere'))))
+      h('b', h(ConditionSign, { is }), 'Isolated'), h('small', 'Its VMs keep running')) : together(
+      h('b', h(ConditionSign, { is }), is.word),
+      h('small', machines.length ? `${counted(machines.length, 'VM')} waiting for failover` : 'No VMs remain on this node'))))
 }
 
 /** @param {{ loss: ReturnType<typeof lossOf> }} props */
@@ -70,19 +70,19 @@ function Rack({ node, machines, arriving, total, isAbsent }) {
 /** @param {{ node: string, machines: VMStatus[], isAbsent: boolean }} props */
 function SmallOnes({ node, machines, isAbsent }) {
   const memory = memoryOf(machines)
-  const title = `${counted(machines.length, 'small machine')}, ${mebibytes(memory)}`
+  const title = `${counted(machines.length, 'small VM')}, ${mebibytes(memory)}`
   return h('a', {
     href: `${pageOf('machines')}?node=${encodeURIComponent(node)}`, className: isAbsent && 'is-absent', title, 'aria-label': title,
     style: { '--part': memory },
-  }, h('span', h('b', `${machines.length} small ones`), h('small', mebibytes(memory).replace(' GiB', ''))))
+  }, h('span', h('b', `${machines.length} small VMs`), h('small', mebibytes(memory).replace(' GiB', ''))))
 }
 
 /** @param {{ machine: VMStatus, className: string }} props */
 function Block({ machine, className }) {
   const { name, memoryMiB } = machine.machine.definition
-  const title = `${name}, ${mebibytes(memoryMiB)}${{ 'is-leaving': ', moving away', 'is-arriving': ', arriving' }[className] ?? ''}`
+  const title = `${name}, ${mebibytes(memoryMiB)}${{ 'is-leaving': ', outgoing migration', 'is-arriving': ', incoming migration' }[className] ?? ''}`
   return h('a', { href: pageOf('machines', name), className, title, 'aria-label': title, style: { '--part': memoryMiB } },
-    h('span', h('b', name), h('small', className === 'is-arriving' ? 'arriving' : mebibytes(memoryMiB).replace(' GiB', ''))))
+    h('span', h('b', name), h('small', className === 'is-arriving' ? 'incoming' : mebibytes(memoryMiB).replace(' GiB', ''))))
 }
 
 /** @param {{ cluster: Cluster, status: ClusterStatusReport }} props */
@@ -92,13 +92,13 @@ function WitnessColumn({ cluster, status }) {
   const hasVote = isHere && witness.votes > 0
   const tone = isHere ? hasVote ? 'good' : 'quiet' : witness?.condition === 'lost' ? 'bad' : 'warning'
   return h('li.voter', { className: !witness ? 'is-none' : !isHere && 'is-away' },
-    h('div.seat', witness && h(Sign, { name: 'witness', tone, word: hasVote ? 'Has its vote' : 'Has no vote' })),
+    h('div.seat', witness && h(Sign, { name: 'witness', tone, word: hasVote ? 'Has a vote' : 'Has no vote' })),
     h('div', h('h2', 'Witness'), h('p.small.quiet', { title: witness?.description }, witnessState(witness))),
     h('div.margins',
       h('div',
         h('h3', 'Votes'),
         h(Dots, { here: votesPresent, all: votesTotal, needed: votesNeeded, hasWitness: hasVote }),
-        h('p', `${votesPresent} of ${votesTotal} are here, ${votesNeeded} are needed.`)),
+        h('p', `${votesPresent} of ${votesTotal} present, ${votesNeeded} required.`)),
       h(Room, { room: roomForMachines(cluster) })),
     h('div.load'),
     h('div.then', isHere && h(Loss, { loss: lossOf(cluster, witness) })))
@@ -108,17 +108,17 @@ function WitnessColumn({ cluster, status }) {
 function witnessState(witness) {
   if (!witness) return 'None'
   if (witness.condition === 'present') {
-    return [witness.holder ? `Held by ${witness.holder}` : 'Present', !witness.votes && 'has no vote now'].filter(Boolean).join(', ')
+    return [witness.holder ? `Held by ${witness.holder}` : 'Present', !witness.votes && 'currently no vote'].filter(Boolean).join(', ')
   }
-  return witness.condition === 'lost' ? 'Lost' : 'In maintenance'
+  return witness.condition === 'lost' ? 'Unreachable' : 'In maintenance'
 }
 
 /** @param {{ room: { taking: number, needed: number } }} props */
 const Room = ({ room: { taking, needed } }) => taking === 0 ? null : h('div',
-  h('h3', 'Room'),
+  h('h3', 'Capacity'),
   h(Dots, { here: taking, all: taking, needed: Math.min(needed, taking), isRoom: true }),
-  h('p', needed > taking ? 'The nodes have too little memory for all machines.'
-    : `${counted(taking, 'node')} to place machines on; ${needed} would hold them all.`))
+  h('p', needed > taking ? 'The nodes do not have enough memory for all running VMs.'
+    : `${counted(taking, 'node')} available for VMs, ${needed} required.`))
 
 /**
  * Those that are needed, a line, those to spare. The sentence below says the same.

@@ -16,7 +16,7 @@ export function ConsolePage({ name, note, tools, children }) {
   const cluster = useCluster()
   const session = useStore(state => state.session)
   const machine = cluster.machines.get(name)
-  if (!machine) return h(Missing, { what: 'machine', name, isLoading: !cluster.status })
+  if (!machine) return h(Missing, { what: 'VM', name, isLoading: !cluster.status })
   const is = machineCondition(machine, ordersUnderWay(cluster).get(name))
   const [, ...actions] = machineActions([machine], session)
   return h(Page, {

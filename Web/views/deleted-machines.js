@@ -17,15 +17,15 @@ export function DeletedMachines() {
   const chosen = machines?.find(machine => machine.definition.id === id)
   const reload = () => setChanges(changes => changes + 1)
   return h(Page, {
-    title: 'Deleted machines', subject: chosen?.definition.name ?? 'Deleted machines', shell: 'apus vm list --deleted',
-    note: chosen || !machines?.length ? undefined : 'Select one to restore it.',
+    title: 'Deleted VMs', subject: chosen?.definition.name ?? 'Deleted VMs', shell: 'apus vm list --deleted',
+    note: chosen || !machines?.length ? undefined : 'Select a VM to undelete it.',
     actions: chosen ? deletedMachineActions(chosen, cluster, session, reload) : [],
   },
-    h(Heading, { title: 'Deleted machines', note: 'Their disks are kept until somebody needs the room.' }),
-    !machines && h('p.quiet', problem ?? 'The machines are being read.'),
-    machines?.length === 0 && h('p', 'There is none that can be restored.'),
+    h(Heading, { title: 'Deleted VMs', note: 'The disks of deleted VMs are kept until their space is needed.' }),
+    !machines && h('p.quiet', problem ?? 'Loading…'),
+    machines?.length === 0 && h('p', 'There are no deleted VMs.'),
     Boolean(machines?.length) && h('table.choose',
-      heads({ '': '', Machine: '', Deleted: '', By: 'less', Disks: 'number' }),
+      heads({ '': '', VM: '', Deleted: '', 'Deleted by': 'less', Disks: 'number' }),
       h('tbody', machines?.map(({ definition: { id, name }, deletedAt, deletedBy, byteCount }) => h('tr', { key: id },
         h('td', h('input', {
           type: 'radio', name: 'machine', 'aria-label': name, checked: id === chosen?.definition.id, onChange: () => setID(id),

@@ -29,12 +29,12 @@ export function Events() {
   const end = useSight(more, shown.length)
   return h(Page, {
     title: 'Events', isFull: true, shell: 'apus events --follow',
-    actions: [[writeNote(session), { label: 'Save as a file', run: () => saveJSON('events.json', shown) }]],
+    actions: [[writeNote(session), { label: 'Save as JSON', run: () => saveJSON('events.json', shown) }]],
   },
     h(Heading, { title: 'Events' }),
     h('div.toolbar',
       h('input.input', {
-        type: 'search', placeholder: 'Text, machine, node or user', 'aria-label': 'Filter', value: about,
+        type: 'search', placeholder: 'Text, VM, node or user', 'aria-label': 'Filter', value: about,
         onChange: event => setAbout(event.target.value),
       }),
       h('span.choice', { role: 'group', 'aria-label': 'Severity' }, choices.map(({ severity: choice, label }) =>
@@ -43,13 +43,13 @@ export function Events() {
     h(EventTimes, { events: shown }),
     h('div.scroll', { tabIndex: 0, role: 'region', 'aria-label': 'Events' },
       h('table.log',
-        heads({ Time: '', 'What happened': '', Node: 'less', Why: 'less' }),
+        heads({ Time: '', Event: '', Node: 'less', Cause: 'less' }),
         h('tbody', shown.flatMap((event, index) => [
           isNewDay(event, shown[index - 1]) && h('tr.day', { key: `day-${event.id}` },
             h('th', { colSpan: 4, scope: 'rowgroup' }, day(event.time))),
           h(EventRow, { key: event.id, event, node: nodes.get(event.node ?? -1) }),
         ]))),
-      h('p.end', { ref: end }, isAll ? 'This is where the history begins.' : 'Older events are being read.')),
+      h('p.end', { ref: end }, isAll ? 'No older events.' : 'Loading older events…')),
     h('p.foot', h('span', { role: 'status' }, counted(shown.length, 'event'))))
 }
 

@@ -9,9 +9,9 @@ import { useStore } from '../state/store.js'
 
 /** @type {Record<string, string>} */
 const levels = {
-  reservations: 'Its right to write is taken away on every volume',
-  agent: 'Its fence device switches it off',
-  watchdog: 'Its watchdog must have reset it by now',
+  reservations: 'Persistent reservations: revoke the node\'s write access on every volume',
+  agent: 'Fence device: power off the node',
+  watchdog: 'Watchdog: wait until the watchdog has reset the node',
 }
 
 /** How lost nodes are fenced, and in which order the ways are tried. */
@@ -21,24 +21,24 @@ export function FencingOrder() {
   const { answer: report, problem } = /** @type {Answer<FencingReport>} */ (useAnswer(route('cluster', 'fencing'), changes))
   const prefer = async (/** @type {FencingLevel} */ level) => {
     const next = [level, ...report?.order.filter(other => other !== level) ?? []]
-    if (await order('Changing how lost nodes are fenced', 'POST', route('cluster', 'fencing'), { order: next })) setChanges(changes + 1)
+    if (await order('Changing the fencing order', 'POST', route('cluster', 'fencing'), { order: next })) setChanges(changes + 1)
   }
   return h(Page, { title: 'Fencing', actions: [[{ label: 'All nodes', to: pageOf('nodes') }]], shell: 'apus cluster fencing' },
     h(Heading, {
-      title: 'How lost nodes are fenced',
-      note: 'A lost node must be proven unable to write before its machines start elsewhere. The ways are tried one after the other.',
+      title: 'Fencing order',
+      note: 'A failed node must be fenced, so that it cannot write to disks, before its VMs restart elsewhere. Apus tries the methods in this order.',
     }),
-    !report ? h('p.quiet', problem ?? 'The nodes are being asked.') : h('table.is-small',
-      heads({ Order: 'number', Way: '', '': '' }),
+    !report ? h('p.quiet', problem ?? 'Loading…') : h('table.is-small',
+      heads({ Order: 'number', Method: '', '': '' }),
       h('tbody', report.order.map((level, index) => h('tr', { key: level },
         h('td.number', index + 1),
         h('th', { scope: 'row' }, levels[level] ?? level),
-        h('td.number', index > 0 && !mayNot && h('button.button.is-slim', { onClick: () => prefer(level) }, 'Try it first')))))),
+        h('td.number', index > 0 && !mayNot && h('button.button.is-slim', { onClick: () => prefer(level) }, 'Move to top')))))),
     report && h('section',
-      h('h2.subhead', 'What switches each node off'),
+      h('h2.subhead', 'Fence devices'),
       h('table.is-small',
         heads({ Node: '', 'Fence agent': '' }),
         h('tbody', report.nodes.map(({ name, agent }) => h('tr', { key: name },
           h('th', { scope: 'row' }, h('a', { href: pageOf('nodes', name, 'fencing') }, name)),
-          h('td', agent ?? 'Nothing')))))))
+          h('td', agent ?? 'None')))))))
 }

@@ -13,7 +13,7 @@ export function FirstSteps({ cluster: { status, nodes }, cluster }) {
   const volumes = volumesOf(cluster).map(volume => volume.label)
   return h('section',
     h(Heading, {
-      title: `${status?.cluster} is formed`, note: `${volumes.length ? 'One step is' : 'Two steps are'} left until the first machine runs.`,
+      title: `Cluster ${status?.cluster} was created`, note: `${volumes.length ? 'One step remains' : 'Two steps remain'} before you can run a VM.`,
     }),
     h(Steps, { done: volumes.length ? 2 : 1, steps: [
       { ...form, note: `${listed([...nodes.keys()])}${status?.witness ? ', with a witness' : ''}` },
@@ -24,15 +24,15 @@ export function FirstSteps({ cluster: { status, nodes }, cluster }) {
 
 /** @typedef {{ title: string, note: string, word: string, to: string }} Step */
 export const form = {
-  title: 'Form the cluster', note: 'Of this node and others. They are tested first.',
-  word: 'Create a cluster…', to: pageOf('create-cluster'),
+  title: 'Create the cluster', note: 'Combine this node with other nodes. The nodes are validated first.',
+  word: 'Create cluster…', to: pageOf('create-cluster'),
 }
 export const makeVolume = {
-  title: 'Make a disk a volume', note: 'The disks of machines lie there, and every node reaches them.',
-  word: 'Make a volume…', to: pageOf('add-volume'),
+  title: 'Create a volume', note: 'A volume stores VM disks on a shared disk that all nodes can access.',
+  word: 'Create volume…', to: pageOf('add-volume'),
 }
 export const createMachine = {
-  title: 'Create the first machine', note: 'From an image, or with empty disks.', word: 'Create a machine…', to: pageOf('create-machine'),
+  title: 'Create the first VM', note: 'Start from an image or with empty disks.', word: 'Create VM…', to: pageOf('create-machine'),
 }
 
 /** @param {{ done: number, steps: Step[] }} props done: how many */

@@ -12,9 +12,9 @@ import { bytes } from '../words/numbers.js'
 export function Images({ mayRemove }) {
   const { answer: images, problem } = useImages()
   return h('section',
-    h('h2.subhead', 'Images', h('span.quiet', 'For CD-ROM drives, and for disks to begin with.')),
-    !images ? h('p.quiet', problem ?? 'The images are being read.') : images.length === 0 ? h('p.quiet', 'There is none yet.') : h('table',
-      heads({ Name: '', Size: 'number', Volume: '', 'In drives of': '', 'SHA-256': 'less', '': '' }),
+    h('h2.subhead', 'Images', h('span.quiet', 'Used as CD-ROM media or as the source of new disks.')),
+    !images ? h('p.quiet', problem ?? 'Loading…') : images.length === 0 ? h('p.quiet', 'No images.') : h('table',
+      heads({ Name: '', Size: 'number', Volume: '', 'Attached to': '', 'SHA-256': 'less', '': '' }),
       h('tbody', images.map(image => h(ImageRow, { key: image.name, image, mayRemove })))))
 }
 

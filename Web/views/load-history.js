@@ -31,10 +31,10 @@ export function History({ subject, tops }) {
   const { answer, problem } = /** @type {Answer<LoadHistory>} */ (useAnswer(route('load', subject, String(spans[span])), beat))
   const isEmpty = answer?.curves.every(({ values }) => values.every(value => value < 0))
   return together(
-    h('h2.subhead', 'Over time', h('span.choice.is-slim', { role: 'group', 'aria-label': 'Time' },
+    h('h2.subhead', 'Usage history', h('span.choice.is-slim', { role: 'group', 'aria-label': 'Time range' },
       /** @type {(keyof typeof spans)[]} */ (Object.keys(spans)).map(name =>
         h('button', { key: name, 'aria-pressed': name === span, onClick: () => setSpan(name) }, name)))),
-    !answer ? h('p.quiet', problem ?? 'The nodes are being asked.') : isEmpty ? h('p.quiet', 'Nothing was measured yet. The first value comes after five minutes.')
+    !answer ? h('p.quiet', problem ?? 'Loading…') : isEmpty ? h('p.quiet', 'No data yet. The first measurement appears after five minutes.')
       : together(
         h('div.loads', answer.curves.map(({ figure, values }) => h(Line, { key: figure, figure, values, top: tops?.[figure] }))),
         h('p.span', h('span', moment(answer.beginsAt)), h('span', 'now'))))
@@ -46,7 +46,7 @@ function Line({ figure, values, top }) {
   const known = values.filter(value => value >= 0)
   const highest = Math.max(0, ...known)
   const mean = known.length ? known.reduce((sum, value) => sum + value, 0) / known.length : 0
-  const summary = `${text(mean)} in the mean, ${text(highest)} at most`
+  const summary = `average ${text(mean)}, maximum ${text(highest)}`
   return together(
     h('span', title),
     h(Curve, {

@@ -50,7 +50,7 @@ function BackupList({ name, limit = Infinity }) {
     useSlowAnswer(repositories.answer?.length ? route('machines', name, 'backups') : undefined, version)
   if (problem) return h('p', h('bdi', problem), ' ', h('button.button.is-slim', { onClick: () => setRetries(retries + 1) }, 'Retry'))
   if (repositories.answer?.length === 0) return h('p.quiet', 'The cluster has no backup repository.')
-  if (!backups) return h('p.quiet', 'The backups are being read.')
+  if (!backups) return h('p.quiet', 'Loading…')
   if (backups.length === 0) return h('p.quiet', `There are no backups of ${name}.`)
   return together(
     h('table', heads({ Created: '', Plan: 'less', ID: 'less', Notes: '', '': '' }),

@@ -9,7 +9,7 @@ export function Disks({ machine: { definition: { disks }, detached = [], extents
   const row = (/** @type {boolean} */ isOut) => (/** @type {VMDisk} */ { name, byteCount, isThin }) => {
     const label = volumes.find(volume => volume.id === extents[name]?.disk)?.label
     return h('tr', { key: name },
-      h('th', { scope: 'row' }, name, isOut && h('span.quiet', ', taken out')),
+      h('th', { scope: 'row' }, name, isOut && h('span.quiet', ', detached')),
       h('td', label ? h('a', { href: pageOf('storage', label) }, label) : '-'),
       h('td.number', bytes(byteCount), isThin && h('span.quiet', ', thin')))
   }
@@ -19,17 +19,17 @@ export function Disks({ machine: { definition: { disks }, detached = [], extents
 
 /** @param {{ drives: CDROMDrive[] }} props */
 export const Drives = ({ drives }) => h('table.after',
-  heads({ Drive: '', 'What is in it': '' }),
+  heads({ Drive: '', 'Image': '' }),
   h('tbody', drives.map(({ image }, index) => h('tr', { key: index },
     h('th', { scope: 'row' }, driveName(index)),
-    h('td', image ? h('a', { href: pageOf('storage') }, image) : h('span.quiet', 'Nothing'))))))
+    h('td', image ? h('a', { href: pageOf('storage') }, image) : h('span.quiet', 'Empty'))))))
 
 /**
  * What waits until a machine is started the next time.
  * @param {{ now: VMDefinition, later: VMDefinition }} props
  */
 export const NextStart = ({ now, later }) => h('section',
-  h('h2.subhead', 'What changes at its next start'),
+  h('h2.subhead', 'Pending changes (applied at the next start)'),
   h('dl.facts', differences(now, later).flatMap(({ what, is, becomes }) => [
-    h('dt', { key: what }, what), h('dd', { key: `${what}, then` }, becomes, h('span.quiet', `, now ${is}`)),
+    h('dt', { key: what }, what), h('dd', { key: `${what}, then` }, becomes, h('span.quiet', `, currently ${is}`)),
   ])))

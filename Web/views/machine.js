@@ -30,7 +30,7 @@ export function Machine({ name }) {
   const session = useStore(state => state.session)
   const machine = cluster.machines.get(name)
   const { answer: migrations = [] } = useMigrations(machine?.epoch)
-  if (!machine) return h(Missing, { what: 'machine', name, isLoading: !cluster.status })
+  if (!machine) return h(Missing, { what: 'VM', name, isLoading: !cluster.status })
   const { definition } = machine.machine
   const is = machineCondition(machine, ordersUnderWay(cluster).get(name))
   const where = machine.owner ? `${is.word} on ${machine.owner}` : is.word
@@ -45,31 +45,35 @@ export function Machine({ name }) {
     h('div.machine-top',
       h(Thumbnail, { machine }),
       h('section',
-        h('h2.subhead', 'Load'),
-        load ? h(Loads, { load }) : h('p.quiet', isOn(machine) ? 'Nothing is known yet.' : 'It does not run.'),
+        h('h2.subhead', 'Usage'),
+        load ? h(Loads, { load }) : h('p.quiet', isOn(machine) ? 'No data yet.' : 'The VM is not running.'),
         h(History, { subject: definition.id }))),
     machine.planned && h(NextStart, { now: definition, later: machine.planned }),
     h('div.columns',
       h('section',
-        h('h2.subhead', 'Disks', h('a', { href: pageOf('machines', name, 'change') }, 'Change')),
+        h('h2.subhead', 'Disks', h('a', { href: pageOf('machines', name, 'change') }, 'Edit')),
         h(Disks, { machine: machine.machine, volumes: volumesOf(cluster) }),
         definition.cdroms && h(Drives, { drives: definition.cdroms })),
       h('section', h('h2.subhead', 'Snapshots'), h(Snapshots, { machine })),
       h('section', h('h2.subhead', 'Network'), h('table',
-        heads({ Name: '', 'Plugged into': '', 'MAC address': '', 'Sends from': '' }),
+        heads({ Name: '', Network: '', 'MAC address': '', 'Allowed sources': '' }),
         h('tbody', definition.interfaces.map(adapter =>
           h('tr', { key: adapter.name },
             h('th', { scope: 'row' }, adapter.name), h('td', placeOf(adapter)), h('td', adapter.mac), h('td', sendersOf(adapter))))))),
       h('section',
-        h('h2.subhead', 'Settings', h('a', { href: pageOf('machines', name, 'policy') }, 'Where and when it runs')),
+        h('h2.subhead', 'Settings', h('a', { href: pageOf('machines', name, 'policy') }, 'High availability')),
         h(Settings, { machine, failover: failoverOf(machine, cluster.status) })),
-      h('section', h('h2.subhead', 'Events', h('a', { href: eventsAbout(name) }, `All about ${name}`)), h(EventList, { events }))),
+      h('section', h('h2.subhead', 'Events', h('a', { href: eventsAbout(name) }, `All events for ${name}`)), h(EventList, { events }))),
     !session?.seesSomeMachines && h(RecentBackups, { name }),
     h(MoveHistory, { migrations: migrations.filter(migration => migration.order.vm === name && hadName(machine, migration.record?.startedAt)) }))
 }
 
-/** @param {ClusterEvent} event @param {string} name */
-const isAbout = (event, name) => event.machine === name || event.sentence.split(/[\s.,:]+/).includes(name)
+/**
+ * Whether an event is about a VM. Notes and events of older versions have no `machine` field, so they count if they contain the name.
+ * @param {ClusterEvent} event
+ * @param {string} name
+ */
+const isAbout = (event, name) => event.machine ? event.machine === name : event.sentence.split(/[^\w-]+/).includes(name)
 
 /**
  * The screen as it is now, to look at.
@@ -82,7 +86,7 @@ function Thumbnail({ machine }) {
   return h('div.thumbnail',
     reason ? h('p.small', reason) : h(Screen, { name, isViewOnly: true }),
     isOn(machine) && !mayNot && h('a.button.is-slim', { href: pageOf('machines', name, reason ? 'serial' : 'screen') },
-      `Open the ${reason ? 'serial console' : 'screen'}`))
+      `Open ${reason ? 'serial console' : 'console'}`))
 }
 
 const samplesKept = 300
@@ -100,7 +104,7 @@ function Loads({ load }) {
   const disks = (/** @type {MachineLoad} */ load) => load.readBytesPerSecond + load.writeBytesPerSecond
   const network = (/** @type {MachineLoad} */ load) => load.receivedBytesPerSecond + load.sentBytesPerSecond
   return h('div.loads',
-    h('span', 'CPU'), h(Spark, { values: samples.map(load => load.cpu), top: 1, label: 'Processor load' }), h('b', percent(load.cpu)),
+    h('span', 'CPU'), h(Spark, { values: samples.map(load => load.cpu), top: 1, label: 'CPU usage' }), h('b', percent(load.cpu)),
     h('span', 'Disks'),
     h(Spark, { values: samples.map(disks), top: littleTraffic, label: 'Disk traffic' }),
     h('b', `${bytes(disks(load))}/s`),
@@ -113,10 +117,10 @@ const priorities = { high: 'High', normal: 'Normal', low: 'Low' }
 
 /** @param {{ machine: VMStatus, failover: string }} props */
 const Settings = ({ machine: { machine: { definition }, policy }, failover }) => h('dl.facts',
-  h('dt', 'Processor'), h('dd', definition.cpuModel),
+  h('dt', 'CPU model'), h('dd', definition.cpuModel),
   h('dt', 'Machine type'), h('dd', `${definition.machineType}, ${firmwareOf(definition)}`),
-  h('dt', 'After a crash'), h('dd', afterCrash(definition)),
-  h('dt', 'When its node is lost'), h('dd', failover),
+  h('dt', 'On crash'), h('dd', afterCrash(definition)),
+  h('dt', 'On node failure'), h('dd', failover),
   h('dt', 'Priority'), h('dd', priorities[policy?.priority ?? 'normal']),
-  h('dt', 'Preferred nodes'), h('dd', listed(policy?.preferredOwners ?? [], 'then') || 'Any'),
-  h('dt', 'Identifier'), h('dd', h('small', definition.id)))
+  h('dt', 'Preferred owners'), h('dd', listed(policy?.preferredOwners ?? [], 'then') || 'Any'),
+  h('dt', 'UUID'), h('dd', h('small', definition.id)))

@@ -19,9 +19,9 @@ import { machineColumns } from './machine-columns.js'
 const filters = [
   { state: '', label: 'All', fits: () => true },
   { state: 'running', label: 'Running', fits: machine => machine.state === 'running' },
-  { state: 'moving', label: 'Moving', fits: isMoving },
+  { state: 'moving', label: 'Migrating', fits: isMoving },
   { state: 'stopped', label: 'Stopped', fits: machine => machine.state === 'stopped' },
-  { state: 'attention', label: 'Need attention', fits: needsAttention },
+  { state: 'attention', label: 'Needs attention', fits: needsAttention },
 ]
 
 /** Not drawn anew for a letter in the field above it. */
@@ -56,12 +56,12 @@ export function Machines() {
   const chosen = all.filter(machine => selected.has(nameOf(machine)))
 
   return h(Page, {
-    title: 'Machines', isFull: true, shell: tag ? `apus vm list --tag ${tag}` : 'apus vm list',
-    subject: chosen.length === 0 ? 'Machines' : chosen.length === 1 ? nameOf(chosen[0]) : counted(chosen.length, 'machine'),
-    note: chosen.length === 0 ? 'Select some to do something with them.' : chosen.length > 1 ? some(chosen.map(nameOf)) : undefined,
+    title: 'VMs', isFull: true, shell: tag ? `apus vm list --tag ${tag}` : 'apus vm list',
+    subject: chosen.length === 0 ? 'VMs' : chosen.length === 1 ? nameOf(chosen[0]) : counted(chosen.length, 'VM'),
+    note: chosen.length === 0 ? 'Select VMs to see their actions.' : chosen.length > 1 ? some(chosen.map(nameOf)) : undefined,
     actions: [...chosen.length ? machineActions(chosen, session) : [], [createMachine(cluster, session)]],
   },
-    h(Heading, { title: 'Machines' }),
+    h(Heading, { title: 'VMs' }),
     h('div.toolbar',
       h('input.input', {
         type: 'search', placeholder: 'Name, node, state, tag or note', 'aria-label': 'Filter', value: text,
@@ -72,15 +72,15 @@ export function Machines() {
           choice === 'attention' && all.some(fits) && h(Sign, { name: 'bad', tone: 'bad' }), label,
           h('span.count', grouped(all.filter(fits).length))))),
       (tags.length > 0 || tag) && h('select.input', { 'aria-label': 'Tag', value: tag, onChange: event => setTag(event.target.value) },
-        h('option', { value: '' }, 'Every tag'), [...new Set([...tags, tag])].filter(Boolean).map(tag => h('option', { key: tag }, tag))),
+        h('option', { value: '' }, 'All tags'), [...new Set([...tags, tag])].filter(Boolean).map(tag => h('option', { key: tag }, tag))),
       h('select.input', { 'aria-label': 'Node', value: node, onChange: event => setNode(event.target.value) },
-        h('option', { value: '' }, 'Every node'), [...cluster.nodes.keys()].map(name => h('option', { key: name }, name)))),
-    h(MachineGrid, { label: 'Machines', columns, rows, nameOf, selected, select, sorting, sort, hold, open }),
+        h('option', { value: '' }, 'All nodes'), [...cluster.nodes.keys()].map(name => h('option', { key: name }, name)))),
+    h(MachineGrid, { label: 'VMs', columns, rows, nameOf, selected, select, sorting, sort, hold, open }),
     h('p.foot',
       chosen.length > 0 && h('span', `${grouped(chosen.length)} selected, ${mebibytes(memoryOf(chosen))}`),
       deleted.length > 0 && h('a', { href: pageOf('deleted-machines') }, `${grouped(deleted.length)} deleted`),
       h('span', { role: 'status' },
-        rows.length < all.length && `${grouped(rows.length)} of `, counted(all.length, 'machine'))))
+        rows.length < all.length && `${grouped(rows.length)} of `, counted(all.length, 'VM'))))
 }
 
 /** @param {VMStatus} machine */

@@ -12,23 +12,23 @@ export function Maintenance() {
   const session = useStore(state => state.session)
   const { answer: update, problem } = /** @type {Answer<ClusterUpdateStatus>} */ (useAnswer(route('cluster', 'update'), cluster.events[0]?.id))
   return h(Page, { title: 'Maintenance', actions: maintenanceActions(cluster, session, update), shell: 'apus cluster --help' },
-    h(Heading, { title: 'Maintenance', note: 'Work on all hosts, and what you keep for a bad day.' }),
+    h(Heading, { title: 'Maintenance', note: 'Update hosts, shut down the cluster and prepare for disaster recovery.' }),
     h('div.columns',
-      h('section', h('h2.subhead', 'New packages for all hosts'),
-        h('p', 'One host after the other is left by its machines, gets its packages, and restarts if they ask for it.'),
-        h('p.after', { role: 'status' }, update ? standingOf(update) : problem ?? 'The nodes are being asked.')),
-      h('section', h('h2.subhead', 'When all hosts go off'),
-        h('p', 'Shut down all machines first. They start again when the hosts are back.')),
-      h('section', h('h2.subhead', 'The configuration'),
-        h('p', 'From the file a new cluster has its machines again on their volumes, when all nodes are lost. '
-          + 'It has hashes of passwords and other secrets: keep it away from the nodes, and from others.')),
-      h('section', h('h2.subhead', 'Help from others'),
-        h('p', 'The bundle has logs and the state of all nodes, without passwords and keys. Names and addresses are in it.'))))
+      h('section', h('h2.subhead', 'Rolling update'),
+        h('p', 'Apus drains one host at a time, updates its packages and reboots it if required.'),
+        h('p.after', { role: 'status' }, update ? standingOf(update) : problem ?? 'Loading…')),
+      h('section', h('h2.subhead', 'Cluster shutdown'),
+        h('p', 'Shut down all VMs before you power off the hosts. The VMs start again when the hosts are back online.')),
+      h('section', h('h2.subhead', 'Configuration backup'),
+        h('p', 'If you lose all nodes, use this file to restore the VMs on their volumes into a new cluster. '
+          + 'The file contains password hashes and other secrets. Store it securely, outside the cluster.')),
+      h('section', h('h2.subhead', 'Support bundle'),
+        h('p', 'The bundle contains the logs and status of all nodes. It includes names and addresses, but no passwords or keys.'))))
 }
 
 /** @param {ClusterUpdateStatus} update */
 function standingOf({ nodes: [first, ...others], isUnderWay, problem }) {
-  if (isUnderWay) return `${first ?? 'The last host'} is in hand. ${others.length ? `${listed(others)} still to come.` : 'It is the last one.'}`
-  if (problem) return `${problem} ${first ? `Still to be done: ${listed([first, ...others])}.` : ''}`
-  return 'No update is under way.'
+  if (isUnderWay) return `Updating ${first ?? 'the last host'}. ${others.length ? `Remaining: ${listed(others)}.` : 'No other hosts remain.'}`
+  if (problem) return `${problem} ${first ? `Not updated: ${listed([first, ...others])}.` : ''}`
+  return 'No update is in progress.'
 }

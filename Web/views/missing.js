@@ -8,36 +8,36 @@ import { eventsAbout, pageOf } from '../state/address.js'
  * @param {{ what: string, name: string, isLoading?: boolean }} props
  */
 export const Missing = ({ what, name, isLoading }) => h(Page, { title: name, actions: [] },
-  isLoading ? h('p.quiet', 'The cluster is being read.') : h('div.message',
+  isLoading ? h('p.quiet', 'Loading…') : h('div.message',
     h(Icon, { name: 'find' }),
-    h('h1', `There is no ${what} "${name}"`),
-    h('p', 'It was deleted or has another name now, or the address is wrong.'),
-    h('p.row.after', h('a.button', { href: pageOf() }, 'Overview'), h('a.button', { href: eventsAbout(name) }, 'Events about it'),
-      what === 'machine' && h('a.button', { href: pageOf('deleted-machines') }, 'Deleted machines'))))
+    h('h1', `The ${what} "${name}" was not found`),
+    h('p', 'It may have been deleted or renamed, or the URL is incorrect.'),
+    h('p.row.after', h('a.button', { href: pageOf() }, 'Overview'), h('a.button', { href: eventsAbout(name) }, 'Related events'),
+      what === 'VM' && h('a.button', { href: pageOf('deleted-machines') }, 'Deleted VMs'))))
 
 /** @type {Record<Role, string>} */
 const rights = {
-  reader: 'You may look at everything.',
-  operator: 'You may look at everything, and create, change, run and move machines.',
-  administrator: 'You may do everything.',
+  reader: 'You can view everything.',
+  operator: 'You can view everything, and create, edit, start, stop and migrate VMs.',
+  administrator: 'You have full access.',
 }
 
 /**
  * In the place of what only others may do.
- * @param {{ reason: string, what: string, role: Role }} props reason: "Only administrators."
+ * @param {{ reason: string, what: string, role: Role }} props reason: "Requires the administrator role."
  */
-export const Forbidden = ({ reason, what, role }) => h(Page, { title: reason.slice(0, -1), actions: [] },
+export const Forbidden = ({ reason, what, role }) => h(Page, { title: 'Permission denied', actions: [] },
   h('div.message',
     h(Icon, { name: 'lock' }),
-    h('h1', `${reason.slice(0, -1)} ${what}`),
-    h('p', `You are signed in as ${role}. ${rights[role]}`),
-    h('p', 'Ask an administrator to do it, or sign in as one.'),
+    h('h1', `You do not have permission to ${what}`),
+    h('p', `${reason} Your role is ${role}. ${rights[role]}`),
+    h('p', 'Contact an administrator, or sign in as a different user.'),
     h('p.row.after', h('a.button', { href: pageOf() }, 'Overview'))))
 
 /** In the place of what is about the cluster, for users who see some machines only. */
-export const OfAll = () => h(Page, { title: 'The whole cluster', actions: [] },
+export const OfAll = () => h(Page, { title: 'Permission denied', actions: [] },
   h('div.message',
     h(Icon, { name: 'lock' }),
-    h('h1', 'Only those who look after all machines come here'),
-    h('p', 'Your role holds for some machines. An administrator can change that.'),
-    h('p.row.after', h('a.button', { href: pageOf() }, 'Your machines'))))
+    h('h1', 'This page requires access to all VMs'),
+    h('p', 'Your role is limited to specific VMs. An administrator can change this.'),
+    h('p.row.after', h('a.button', { href: pageOf() }, 'Your VMs'))))

@@ -15,7 +15,7 @@ export function Networks() {
   const nodes = [...cluster.nodes.values()]
   const bridges = [...new Set(nodes.flatMap(node => node.facts?.bridges ?? []))].sort(byName)
   const note = 'The cluster network, the VM networks and the bridges of each node.'
-  const actions = [[{ ...validate(session), label: 'Test the networks…' }]]
+  const actions = [[{ ...validate(session), label: 'Validate networks…' }]]
   return h(Page, { title: 'Networks', shell: 'apus validate --tests network', actions },
     h(Heading, { title: 'Networks', note }),
     h('table.by-node',
@@ -24,7 +24,7 @@ export function Networks() {
         h('td', { key: node.name }, h(ConditionText, { is: node.facts ? good(node.address) : bad(node.address) })))))),
     h(MachineNetworks, { nodes: nodes.map(node => node.name) }),
     h('section',
-      h('h2.subhead', 'Bridges of the machines', h('span.quiet', 'A machine can move only where its bridges are.')),
+      h('h2.subhead', 'Host bridges', h('span.quiet', 'A VM can migrate only to nodes that have its bridges.')),
       bridges.length === 0 ? h('p.quiet', 'No node has a bridge.') : h('table.by-node',
         h('thead', h('tr', h('th', 'Bridge'), h('th', 'Used by'), nodes.map(node => h('th', { key: node.name }, node.name)))),
         h('tbody', bridges.map(bridge => h('tr', { key: bridge },
@@ -42,11 +42,12 @@ const pauseBetweenLooks = 5000
 function MachineNetworks({ nodes }) {
   const { answer: networks, problem } = /** @type {Answer<NetworkStatus[]>} */ (useAnswer(route('cluster', 'networks'), useNow(pauseBetweenLooks)))
   return h('section',
-    h('h2.subhead', 'Networks of the machines', h('span.quiet', 'A machine can move only where its networks are.')),
-    !networks && h('p.quiet', problem ?? 'They are being read.'),
-    networks?.length === 0 && h('p', 'There is none yet. One is made for all nodes at once: ', h('code', 'apus network add office --uplink bond0 --vlan 20')),
+    h('h2.subhead', 'VM networks', h('span.quiet', 'A VM can migrate only to nodes that have its networks.')),
+    !networks && h('p.quiet', problem ?? 'Loading…'),
+    networks?.length === 0 && h('p', 'No VM networks are defined. To create one on all nodes, run: ',
+      h('code', 'apus network add office --uplink bond0 --vlan 20')),
     Boolean(networks?.length) && h('table.by-node',
-      h('thead', h('tr', h('th', 'Network'), h('th', 'Machines'), h('th', 'Carries'), nodes.map(node => h('th', { key: node }, node)))),
+      h('thead', h('tr', h('th', 'Network'), h('th', 'VMs'), h('th', 'Traffic'), nodes.map(node => h('th', { key: node }, node)))),
       h('tbody', networks?.map(({ network, machines, nodes: reach }) => h('tr', { key: network.name },
         h('th', { scope: 'row' }, h('b', network.name), h('br'), h('small.quiet', aboutNetwork(network))),
         h('td', machines.length ? some(machines) : '-'),
@@ -57,24 +58,24 @@ function MachineNetworks({ nodes }) {
 
 /** @param {ClusterNetwork} network */
 function aboutNetwork({ uplink, vlan, isIsolated, note }) {
-  const place = uplink ? `${vlan ? `VLAN ${vlan}` : 'untagged'} on ${uplink}` : 'within each node'
+  const place = uplink ? `${vlan ? `VLAN ${vlan}` : 'untagged'} on ${uplink}` : 'local to each node'
   return [place, isIsolated && 'isolated', note].filter(Boolean).join(', ')
 }
 
 /** @param {NetworkReach | undefined} reach */
-const networkAt = reach => !reach?.bridge ? bad('Missing') : reach.isUnlinked ? warning('No link') : good('There')
+const networkAt = reach => !reach?.bridge ? bad('Missing') : reach.isUnlinked ? warning('No link') : good('Up')
 
 /** @param {string} bridge @param {Cluster} cluster */
 function usersOf(bridge, cluster) {
   const adapters = [...cluster.machines.values()].flatMap(machine => machine.machine.definition.interfaces)
     .filter(adapter => adapter.bridge === bridge)
   const names = [...new Set(adapters.map(adapter => adapter.name))].slice(0, 3)
-  return adapters.length ? `${counted(adapters.length, 'adapter')}, as ${listed(names, 'or')}` : '-'
+  return adapters.length ? `${counted(adapters.length, 'adapter')} (${names.join(', ')})` : '-'
 }
 
 /** @param {NodeStatus} node @param {string} bridge */
 function bridgeAt({ facts }, bridge) {
   if (!facts) return unknown('Unknown')
   if (!facts.bridges.includes(bridge)) return bad('Missing')
-  return facts.unlinkedBridges?.includes(bridge) ? warning('No link') : good('There')
+  return facts.unlinkedBridges?.includes(bridge) ? warning('No link') : good('Up')
 }

@@ -18,21 +18,21 @@ export function NoCluster() {
   const isFree = !membership || membership.state === 'free'
   const mayNot = refusal(session, 'administrator')
   return h(Page, {
-    title: session?.node ?? 'This node', note: 'Belongs to no cluster', shell: 'apus cluster create NAME',
+    title: session?.node ?? 'This node', note: 'Standalone node', shell: 'apus cluster create NAME',
     actions: [[{ label: form.word, key: 'c', to: form.to, reason: mayNot }, validate(session)]],
   },
-    h(Heading, { title: `${session?.node} belongs to no cluster`, note: isFree ? 'It can form one, or be taken into one.' : membership?.note }),
+    h(Heading, { title: `${session?.node} is a standalone node`, note: isFree ? 'Create a cluster, or add this node to an existing cluster.' : membership?.note }),
     h(Steps, { done: 0, steps: [form, makeVolume, createMachine] }),
     h('section',
-      h('h2.subhead', 'Or let another cluster take it in'),
-      h('p', 'Make a word here, and enter it there under ', h('b', 'Add a node'), '. It can be used once.'),
+      h('h2.subhead', 'Join an existing cluster'),
+      h('p', 'Create a join token here. Then enter it in the web console of the cluster under ', h('b', 'Add node'), '. You can use the token only once.'),
       h(NodeWord, { mayNot })))
 }
 
 /** @param {{ mayNot?: string }} props */
 function NodeWord({ mayNot }) {
   const [word, setWord] = useState(/** @type {TokenReply | undefined} */ (undefined))
-  const make = async () => setWord(await order('Making a word', 'POST', route('membership', 'token'), { lifetimeSeconds: secondsOfWord }))
-  return h('p.row.after', word ? together(h('code', word.token), h('span.quiet', `until ${moment(word.expires)}`))
-    : h('button.button', { onClick: make, disabled: Boolean(mayNot), title: mayNot }, 'Make a word'))
+  const make = async () => setWord(await order('Creating a join token', 'POST', route('membership', 'token'), { lifetimeSeconds: secondsOfWord }))
+  return h('p.row.after', word ? together(h('code', word.token), h('span.quiet', `valid until ${moment(word.expires)}`))
+    : h('button.button', { onClick: make, disabled: Boolean(mayNot), title: mayNot }, 'Create join token'))
 }

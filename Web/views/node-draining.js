@@ -19,26 +19,25 @@ export function Draining({ name, drain, machines }) {
   const moved = migrations.filter(({ source, record }) =>
     source === name && record?.outcome === 'completed' && record.startedAt >= drain.startedAt).reverse()
   const left = machines.filter(isOn)
-  const verb = moved.length === 1 || moved.length + left.length === 1 ? 'has' : 'have'
   const resting = machines.length - left.length
   const memory = (/** @type {string} */ machine) => cluster.machines.get(machine)?.machine.definition.memoryMiB ?? 0
   return together(
-    h('h2.subhead', `${moved.length} of ${counted(moved.length + left.length, 'machine')} ${verb} moved`),
+    h('h2.subhead', `${moved.length} of ${counted(moved.length + left.length, 'VM')} migrated`),
     h('div.queue', { 'aria-hidden': true },
       moved.map(({ id, order }) => h(Piece, { key: id, name: order.vm, memory: memory(order.vm), part: 1 })),
       left.map(nameOf).map(name => h(Piece, { key: name, name, memory: memory(name), part: moves.get(name)?.fraction ?? 0 }))),
     h('table',
-      heads({ Machine: '', Memory: 'number', To: '', State: '', Time: 'number', Blackout: 'number' }),
+      heads({ VM: '', Memory: 'number', To: '', State: '', Duration: 'number', Downtime: 'number' }),
       h('tbody',
         moved.map(({ id, order, record }) => h('tr', { key: id },
           h('th', { scope: 'row' }, order.vm),
           h('td.number', mebibytes(memory(order.vm))),
           h('td', order.destination),
-          h('td', h(ConditionText, { is: good('Moved') })),
+          h('td', h(ConditionText, { is: good('Migrated') })),
           h('td.number', durationOrNone(record?.totalMilliseconds)),
           h('td.number', durationOrNone(record?.blackoutMilliseconds)))),
         left.map(machine => h(Waiting, { key: nameOf(machine), machine, move: moves.get(nameOf(machine)) })))),
-    resting > 0 && h('p.small.quiet', `${counted(resting, 'machine')} ${resting === 1 ? 'is' : 'are'} stopped, and not moved.`))
+    resting > 0 && h('p.small.quiet', `${counted(resting, 'VM')} ${resting === 1 ? 'is' : 'are'} stopped and will not be migrated.`))
 }
 
 /**
@@ -52,5 +51,5 @@ const Waiting = ({ machine, move }) => h('tr',
   h('th', { scope: 'row' }, nameOf(machine)),
   h('td.number', mebibytes(machine.machine.definition.memoryMiB)),
   h('td', move?.node),
-  h('td', h(ConditionText, { is: move ? moving('Moving') : waiting('Waits') })),
+  h('td', h(ConditionText, { is: move ? moving('Migrating') : waiting('Waiting') })),
   h('td.number.quiet', { colSpan: 2 }, move?.step ?? machine.note))

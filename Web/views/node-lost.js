@@ -17,35 +17,35 @@ export function Loss({ events, cluster }) {
   const name = cluster.status?.nodes.find(node => node.id === lost.node)?.name ?? ''
   const left = machinesByOwner(cluster).get(name)?.length ?? 0
   const steps = [
-    { title: 'It stopped answering', isDone: true, note: clock(lost.time) },
+    { title: 'Node stopped responding', isDone: true, note: clock(lost.time) },
     // With two nodes and a witness they stay as they are.
-    ...votes || !fenced ? [{ title: 'Votes counted anew', isDone: Boolean(votes), note: votes && clock(votes.time) }] : [],
-    { title: 'Fenced: it cannot write any more', isDone: Boolean(fenced), note: fenced && clock(fenced.time) },
-    { title: 'Its machines start elsewhere', isDone: Boolean(fenced) && left === 0, note: left > 0 && `${counted(left, 'machine')} left` },
+    ...votes || !fenced ? [{ title: 'Votes recalculated', isDone: Boolean(votes), note: votes && clock(votes.time) }] : [],
+    { title: 'Node fenced', isDone: Boolean(fenced), note: fenced && clock(fenced.time) },
+    { title: 'VMs failed over', isDone: Boolean(fenced) && left === 0, note: left > 0 && `${counted(left, 'VM')} remaining` },
   ]
   const now = steps.findIndex(step => !step.isDone)
   return together(
     h('ol.phases', steps.map(({ title, isDone, note }, index) =>
       h('li', { key: title, className: isDone ? 'is-done' : index === now && 'is-now' }, title, h('br'), h('span.quiet', note)))),
-    h('h2.subhead', 'What became of its machines'),
+    h('h2.subhead', 'Failover events'),
     h(EventList, { events: since.filter(event => event.kind.startsWith('machine-')).slice(0, 20) }))
 }
 
 /** @param {{ name: string }} props */
 export const WhatToDo = ({ name }) => together(
-  h('h2.subhead', 'What to do'),
+  h('h2.subhead', 'Recommended actions'),
   h('ol.steps-to-do',
-    h('li', `Look whether ${name} has power and its network.`),
-    h('li', 'When it is back it joins by itself, and takes machines again.'),
-    h('li', 'If it will not come back, evict it: its vote and its certificate go.')))
+    h('li', `Check the power and network connection of ${name}.`),
+    h('li', 'When the node is back online, it rejoins automatically and accepts VMs again.'),
+    h('li', 'If the node will not return, evict it. This removes its vote and its certificate.')))
 
 /**
  * What isolation means, and the two ways to end it.
  * @param {{ name: string }} props
  */
 export const Isolation = ({ name }) => together(
-  h('h2.subhead', 'What to do'),
-  h('p', `${name} reaches the volumes, but not the cluster. Its VMs keep running. They cannot be started, migrated, changed or backed up, `
+  h('h2.subhead', 'Recommended actions'),
+  h('p', `${name} can access the volumes, but cannot reach the cluster. Its VMs keep running. They cannot be started, migrated, changed or backed up, `
     + 'and their thin disks cannot grow.'),
   h('ol.steps-to-do',
     h('li', `Repair the cluster network. ${name} then rejoins automatically, and its VMs are not interrupted.`),

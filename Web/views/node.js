@@ -32,13 +32,13 @@ export function Node({ name }) {
   const drain = [...cluster.tasks.values()].find(task => task.kind === 'drain' && task.subject === name && !task.outcome)
   const events = cluster.events.filter(event => event.node === member?.id)
   return h(Page, { title: name, note: is.word, actions: nodeActions(node, cluster, session), shell: 'apus node list' },
-    h(Heading, { title: is.word === 'Lost' ? `${name} is lost` : name, is, note: node.problem ?? details(node, member, is) },
-      drain && h('button.button', { onClick: () => stopDraining(name) }, 'Stop draining')),
+    h(Heading, { title: is.word === 'Failed' ? `${name} has failed` : name, is, note: node.problem ?? details(node, member, is) },
+      drain && h('button.button', { onClick: () => stopDraining(name) }, 'Cancel drain')),
     member && !isAway && h(MayFail, { cluster, member }),
     h('div.columns.is-wide-left',
       h('section',
-        is.word === 'Lost' ? h(Loss, { events, cluster }) : drain ? h(Draining, { name, drain, machines }) : h(Machines, { machines }),
-        h('h2.subhead', 'Events', h('a', { href: eventsAbout(name) }, `All about ${name}`)),
+        is.word === 'Failed' ? h(Loss, { events, cluster }) : drain ? h(Draining, { name, drain, machines }) : h(Machines, { machines }),
+        h('h2.subhead', 'Events', h('a', { href: eventsAbout(name) }, `All events for ${name}`)),
         h(EventList, { events: events.slice(0, 8) })),
       h('section',
         member?.state === 'isolated' ? h(Isolation, { name }) : isAway ? h(WhatToDo, { name }) : h(Load, { name, load: cluster.load.get(name) }),
@@ -48,7 +48,7 @@ export function Node({ name }) {
 
 /** @param {NodeStatus} node @param {ClusterMemberLine | undefined} member @param {Condition} is */
 const details = (node, member, is) =>
-  [is.word, node.address, member?.isCoordinator && 'coordinator', member?.votes ? 'has its vote' : 'has no vote'].filter(Boolean).join(', ')
+  [is.word, node.address, member?.isCoordinator && 'coordinator', member?.votes ? 'has a vote' : 'has no vote'].filter(Boolean).join(', ')
 
 /** @param {string} name */
 const stopDraining = name => order(`Resuming ${name}`, 'POST', route('nodes', name, 'resume'), { failback: false })
@@ -61,9 +61,9 @@ function MayFail({ cluster, member }) {
 
 /** @param {{ machines: VMStatus[] }} props */
 const Machines = ({ machines }) => together(
-  h('h2.subhead', 'Machines', h('span.quiet', `${machines.filter(isOn).length} run`)),
+  h('h2.subhead', 'VMs', h('span.quiet', `${machines.filter(isOn).length} running`)),
   machines.length === 0 ? h('p.quiet', 'None.') : h('table',
-    heads({ Machine: '', State: '', Memory: 'number' }),
+    heads({ VM: '', State: '', Memory: 'number' }),
     h('tbody', machines.map(machine => h('tr', { key: nameOf(machine) },
       h('th', { scope: 'row' }, h('a', { href: pageOf('machines', nameOf(machine)) }, nameOf(machine))),
       h('td', h(ConditionText, { is: machineCondition(machine) })),
@@ -71,10 +71,10 @@ const Machines = ({ machines }) => together(
 
 /** @param {{ name: string, load?: NodeLoad }} props */
 const Load = ({ name, load }) => load && together(
-  h('h2.subhead', 'Load, last hour'),
+  h('h2.subhead', 'Usage (last hour)'),
   h('div.loads',
     h('span', 'CPU'),
-    h(Spark, { values: load.history, top: 1, label: `Processor load of ${name} in the last hour` }),
+    h(Spark, { values: load.history, top: 1, label: `CPU usage of ${name} in the last hour` }),
     h('b', percent(load.cpu))),
   h('p.quiet', `Memory in use: ${outOf(bytes(load.memoryUsedBytes), bytes(load.memoryBytes))}.`),
   h(History, { subject: name, tops: { memory: load.memoryBytes } }))
@@ -85,7 +85,7 @@ const Bridges = ({ facts: { bridges, unlinkedBridges = [], bridgeDelays = {} } }
   h('table', h('tbody', bridges.map(bridge => h('tr', { key: bridge },
     h('th', { scope: 'row' }, bridge),
     h('td', h(ConditionText, { is: unlinkedBridges.includes(bridge) ? warning('No link') : good('Up') })),
-    h('td.quiet', bridgeDelays[bridge] && `heard after ${duration(bridgeDelays[bridge] * 1000)}: spanning tree is on`))))))
+    h('td.quiet', bridgeDelays[bridge] && `${duration(bridgeDelays[bridge] * 1000)} forwarding delay (STP is enabled)`))))))
 
 /** @param {{ facts: NodeFacts }} props */
 const Versions = ({ facts }) => together(

@@ -22,16 +22,16 @@ export function Nodes() {
   const up = nodes.filter(node => node.facts)
   const taking = up.filter(node => node.state === 'up').length
   return h(Page, {
-    title: 'Nodes', subject: chosen?.name ?? 'Nodes', note: chosen ? undefined : 'Select one to do something with it.',
+    title: 'Nodes', subject: chosen?.name ?? 'Nodes', note: chosen ? undefined : 'Select a node to see its actions.',
     actions: [
       ...chosen ? nodeActions(chosen, cluster, session) : [],
-      [addNode(session), validate(session), { label: 'How lost nodes are fenced…', to: pageOf('fencing') }],
+      [addNode(session), validate(session), { label: 'Fencing order…', to: pageOf('fencing') }],
     ],
     shell: 'apus node list',
   },
-    h(Heading, { title: 'Nodes', note: `${up.length} of ${nodes.length} answer; ${taking} ${taking === 1 ? 'takes' : 'take'} machines.` }),
+    h(Heading, { title: 'Nodes', note: `${up.length} of ${nodes.length} online, ${taking} accepting VMs.` }),
     h('table.tall.choose',
-      heads({ '': '', Node: '', State: '', Machines: 'number', 'CPU, last hour': 'less', Memory: 'less', 'May it fail?': '' }),
+      heads({ '': '', Node: '', State: '', VMs: 'number', 'CPU (last hour)': 'less', Memory: 'less', 'Failure tolerance': '' }),
       h('tbody', nodes.map(node =>
         h(NodeRow, { key: node.name, node, cluster, isChosen: node === chosen, choose: () => setName(node.name) })))),
     h(Installed, { nodes: up }))
@@ -52,7 +52,7 @@ function NodeRow({ node, cluster, isChosen, choose }) {
     h('td', h(ConditionText, { is: nodeCondition(node, cluster) }), h('br'), h('small.quiet', details)),
     h('td.number', machines.length),
     h('td.less', load && h('span.row',
-      h(Spark, { values: load.history, top: 1, label: `Processor load of ${name} in the last hour` }), percent(load.cpu))),
+      h(Spark, { values: load.history, top: 1, label: `CPU usage of ${name} in the last hour` }), percent(load.cpu))),
     h('td.less', facts && together(
       h(Bar, { part: memoryOf(machines) / facts.memoryTotalMiB }), h('br'),
       h('small.quiet', outOf(mebibytes(memoryOf(machines)), mebibytes(facts.memoryTotalMiB))))),
@@ -65,14 +65,14 @@ function NodeRow({ node, cluster, isChosen, choose }) {
 const installed = {
   Apus: facts => facts.apusVersion,
   QEMU: facts => facts.qemuVersion,
-  Acceleration: facts => facts.accelerationProblem ? 'KVM failed' : facts.acceleration === 'kvm' ? 'KVM' : 'None: emulated',
+  Acceleration: facts => facts.accelerationProblem ? 'KVM failed' : facts.acceleration === 'kvm' ? 'KVM' : 'None (emulation)',
   Memory: facts => mebibytes(facts.memoryTotalMiB),
-  'Post-copy': facts => facts.acceptsPostCopy ? 'Possible' : 'Not possible',
+  'Post-copy': facts => facts.acceptsPostCopy ? 'Supported' : 'Not supported',
 }
 
 /** @param {{ nodes: NodeStatus[] }} props those that answer */
 const Installed = ({ nodes }) => nodes.length === 0 ? null : h('section',
-  h('h2.subhead', 'What the nodes have', h('span.quiet', 'Differences are marked.')),
+  h('h2.subhead', 'Versions and capabilities', h('span.quiet', 'Differences are highlighted.')),
   h('table.versions',
     h('thead', h('tr', h('td'), nodes.map(node => h('th', { key: node.name }, node.name)))),
     h('tbody', Object.entries(installed).map(([title, valueOf]) => {

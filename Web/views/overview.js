@@ -12,7 +12,7 @@ import { counted } from '../words/numbers.js'
 import { ClusterPicture } from './cluster-picture.js'
 import { FirstSteps } from './first-steps.js'
 
-const title = 'What may fail next'
+const title = 'Cluster summary'
 const eventsShown = 7
 
 export function Overview() {
@@ -20,9 +20,9 @@ export function Overview() {
   const session = useStore(state => state.session)
   const { status, nodes, machines, events } = cluster
   const capacity = useCapacity()
-  if (!status) return h(Page, { title: 'Overview', actions: [] }, h('p.quiet', 'The cluster is being read.'))
+  if (!status) return h(Page, { title: 'Overview', actions: [] }, h('p.quiet', 'Loading…'))
   const toDo = [...complaints(cluster), ...aboutCapacity(capacity)]
-  const sizes = [counted(nodes.size, 'node'), counted(machines.size, 'machine'), counted(volumesOf(cluster).length, 'volume')]
+  const sizes = [counted(nodes.size, 'node'), counted(machines.size, 'VM'), counted(volumesOf(cluster).length, 'volume')]
   return h(Page, {
     title: 'Overview', subject: `Cluster ${status.cluster}`, actions: clusterActions(cluster, session), shell: 'apus cluster status',
   },
@@ -33,8 +33,8 @@ export function Overview() {
     h('div.columns',
       h('section',
         h('h2.subhead', 'Needs attention'),
-        toDo.length ? h(ComplaintList, { items: toDo }) : h('p.quiet', 'Nothing.')),
+        toDo.length ? h(ComplaintList, { items: toDo }) : h('p.quiet', 'No problems found.')),
       h('section',
-        h('h2.subhead', 'Latest events', h('a', { href: pageOf('events') }, 'All events')),
+        h('h2.subhead', 'Recent events', h('a', { href: pageOf('events') }, 'All events')),
         h(EventList, { events: events.slice(0, eventsShown) }))))
 }

@@ -24,9 +24,9 @@ export function Report({ id }) {
     title: 'Validation report', shell: `apus report ${number}`, actions: [[
       { label: 'All reports', to: pageOf('reports') },
       { label: 'Print', run: () => print() },
-      { label: 'Save as JSON', run: () => saveJSON(`validation-${number}.json`, run), reason: run ? undefined : 'It is being read.' },
+      { label: 'Save as JSON', run: () => saveJSON(`validation-${number}.json`, run), reason: run ? undefined : 'The report is loading.' },
     ]],
-  }, !run ? h('p.quiet', problem ?? 'The report is being read.') : together(
+  }, !run ? h('p.quiet', problem ?? 'Loading…') : together(
     h(Heading, { title: kept?.sentence ?? 'Validation report', is: kept && verdicts[kept.verdict], note: about(run) }),
     h(Complaints, { results: run.results }),
     h('section', h('h2.subhead', 'All tests'), h(TestBoard, { tests: run.results })),
@@ -46,7 +46,7 @@ function Complaints({ results }) {
   const found = results.flatMap(({ title, findings }) => findings.filter(isComplaint).map(finding => ({ title, finding })))
     .sort((a, b) => Number(b.finding.verdict === 'failure') - Number(a.finding.verdict === 'failure'))
   return found.length === 0 ? null : h('section',
-    h('h2.subhead', 'What to do'),
+    h('h2.subhead', 'Recommended actions'),
     h('ul.complaints', found.map(({ title, finding: { verdict, reason, cure } }, index) =>
       h('li', { key: index, className: verdict === 'failure' && 'is-bad' },
         h('span', h(ConditionSign, { is: verdicts[verdict] })),

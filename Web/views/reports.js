@@ -24,11 +24,11 @@ export function Reports() {
     title: 'Validation reports', actions: [[validate(session)]],
     shell: chosen.length === 2 ? `apus report diff ${numbers}` : 'apus report list',
   },
-    h(Heading, { title: 'Validation reports', note: 'Every node keeps the same reports. Select two to compare them.' }),
-    !reports && h('p.quiet', problem ?? 'The reports are being read.'),
-    reports?.length === 0 && h('p.quiet', 'Nothing was validated yet.'),
+    h(Heading, { title: 'Validation reports', note: 'Reports are stored on all nodes. Select two reports to compare them.' }),
+    !reports && h('p.quiet', problem ?? 'Loading…'),
+    reports?.length === 0 && h('p.quiet', 'No validation reports.'),
     Boolean(reports?.length) && h('table.choose',
-      heads({ '': '', When: '', Verdict: '', Nodes: 'less' }),
+      heads({ '': '', Date: '', Result: '', Nodes: 'less' }),
       h('tbody', reports?.map(report => h(ReportRow, {
         key: report.id, report, isChosen: compared.has(report.id), isFull: chosen.length === 2,
         choose: () => setCompared(toggled(compared, report.id)),
@@ -54,9 +54,9 @@ function Difference({ from, to }) {
   /** @param {Verdict | undefined} verdict */
   const shown = verdict => h('td', h(ConditionText, { is: verdict ? verdicts[verdict] : stopped('Not tested') }))
   return h('section',
-    h('h2.subhead', `What changed from ${moment(from.began)} to ${moment(to.began)}`),
-    changes.length === 0 ? h('p.quiet', `Nothing, in ${counted(now.results.length, 'test')}.`) : h('table',
-      heads({ Test: '', Before: '', After: '', Why: '' }),
+    h('h2.subhead', `Changes from ${moment(from.began)} to ${moment(to.began)}`),
+    changes.length === 0 ? h('p.quiet', `No changes in ${counted(now.results.length, 'test')}.`) : h('table',
+      heads({ Test: '', Before: '', After: '', Reason: '' }),
       h('tbody', changes.map(({ title, before, after, reason }) =>
         h('tr', { key: title }, h('th', { scope: 'row' }, h('b', title)), shown(before), shown(after), h('td', reason))))))
 }

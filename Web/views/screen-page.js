@@ -20,16 +20,16 @@ export function ScreenPage({ name }) {
   /** @param {string} label @param {() => void} act @param {boolean} [isOff] */
   const button = (label, act, isOff = !screen) => h('button.button.is-slim', { onClick: act, disabled: isOff }, label)
   return h(ConsolePage, {
-    name, note: together('Keys go to the machine. ', h('kbd', 'Ctrl'), ' ', h('kbd', 'Alt'), ' together give them back.'),
+    name, note: together('Keyboard input goes to the VM. Press ', h('kbd', 'Ctrl'), ' ', h('kbd', 'Alt'), ' to release the keyboard.'),
     tools: h('div.toolbar',
       button('Ctrl-Alt-Del', () => screen?.sendCtrlAltDel(), !screen || isViewOnly),
-      button('Type the clipboard', () => screen && typeClipboard(screen), !screen || isViewOnly),
-      button(isViewOnly ? 'Take the keyboard' : 'View only', () => setViewOnly(!isViewOnly)),
+      button('Type clipboard text', () => screen && typeClipboard(screen), !screen || isViewOnly),
+      button(isViewOnly ? 'Enable input' : 'View only', () => setViewOnly(!isViewOnly)),
       button(isActualSize ? 'Fit to window' : 'Actual size', () => setActualSize(!isActualSize)),
       button('Full screen', () => box.current?.requestFullscreen())),
   },
     h('div.screen-page', { ref: box },
-      !screen && h('p', reason ?? 'The screen is being opened.'),
+      !screen && h('p', reason ?? 'Connecting…'),
       !reason && h(Screen, { name, isViewOnly, isActualSize, take: setScreen })))
 }
 

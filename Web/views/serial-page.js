@@ -8,8 +8,8 @@ import { loadTerminal } from './load-terminal.js'
 /** @param {{ name: string }} props */
 export function SerialPage({ name }) {
   const machine = useCluster().machines.get(name)
-  return h(ConsolePage, { name, note: 'The first serial port of the machine. Press Enter if nothing is shown.' },
-    h('div.screen-page', machine && isOn(machine) ? h(Serial, { name }) : h('p', 'It does not run.')))
+  return h(ConsolePage, { name, note: 'Connected to the first serial port of the VM. Press Enter if you see no output.' },
+    h('div.screen-page', machine && isOn(machine) ? h(Serial, { name }) : h('p', 'The VM is not running.')))
 }
 
 const columns = 80

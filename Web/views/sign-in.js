@@ -11,14 +11,14 @@ export function SignInPage() {
   useTitle('Sign in')
   return h('main.signin',
     h('div.sky', { 'aria-hidden': true }, birds.map(bird => h('svg', { key: bird, viewBox: '0 0 32 32' }, h('use', { href: '#apus' })))),
-    h(SignInForm, { title: 'Failover Cluster Manager', text: `${location.hostname} answers. Any node of the cluster will do.` }))
+    h(SignInForm, { title: 'Failover Cluster Manager', text: `Connected to ${location.hostname}. You can sign in on any node of the cluster.` }))
 }
 
 /** Over what the user was doing. */
 export function SignInOver() {
   const why = useStore(state => state.whySessionEnded) ?? 'Your session has ended.'
   return h('dialog.signin-over', { ref: useDialog(), onCancel: event => event.preventDefault(), 'aria-label': 'Sign in again' },
-    h(SignInForm, { title: 'Sign in again', text: `${why} You go on where you were.` }))
+    h(SignInForm, { title: 'Sign in again', text: `${why} Sign in to continue where you left off.` }))
 }
 
 /** @param {{ title: string, text: string }} props */
@@ -46,11 +46,11 @@ function SignInForm({ title, text }) {
       name: 'password', type: 'password', autoComplete: 'current-password', required: true,
       'aria-invalid': Boolean(problem), 'aria-describedby': problem ? 'problem' : undefined,
     })),
-    hasCode && h('label', 'Code of your app, or a recovery word',
+    hasCode && h('label', 'Verification code or recovery code',
       h('input.input', { name: 'code', autoComplete: 'one-time-code', required: true, autoFocus: true })),
     problem && h('p.bad', { id: 'problem', role: 'alert' }, h(Sign, { name: 'bad', tone: 'bad' }), ' ', refused.text),
     h('button.button.is-primary', { disabled: isBusy }, 'Sign in'),
-    provider && h('a.button', { href: '/v1/session/provider' }, `Sign in at ${provider}`),
-    h('p.small.quiet', 'An administrator adds users. The first one is made on a node: ',
+    provider && h('a.button', { href: '/v1/session/provider' }, `Sign in with ${provider}`),
+    h('p.small.quiet', 'Ask an administrator for an account. To create the first account, run on a node: ',
       h('code', 'apus user add NAME --role administrator')))
 }

@@ -19,9 +19,9 @@ export function Snapshots({ machine }) {
   const isThin = disks.length > 0 && disks.every(disk => disk.isThin)
   /** @type {Answer<MachineSnapshot[]>} */
   const { answer, problem } = useAnswer(isThin ? route('machines', name, 'snapshots') : undefined, orders)
-  if (!isThin) return h('p.quiet', 'Only machines whose disks are all thin have snapshots.')
-  if (!answer) return h('p.quiet', problem ?? 'They are being read.')
-  return answer.length === 0 ? h('p.quiet', 'None') : h('table', heads({ Name: '', Taken: '', '': '' }),
+  if (!isThin) return h('p.quiet', 'Snapshots require that all disks of the VM are thin-provisioned.')
+  if (!answer) return h('p.quiet', problem ?? 'Loading…')
+  return answer.length === 0 ? h('p.quiet', 'None') : h('table', heads({ Name: '', Created: '', '': '' }),
     h('tbody', [...answer].reverse().map(snapshot => h('tr', { key: snapshot.name },
       h('th', { scope: 'row' }, snapshot.name),
       h('td', moment(snapshot.takenAt)),

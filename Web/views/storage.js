@@ -30,17 +30,17 @@ export function Storage({ volume }) {
     h(Heading, {
       title: 'Storage', note: together(
         `${counted(volumes.length, 'volume')} on ${counted(disks.length, 'shared disk')}. `,
-        'A disk of a machine needs one free piece that is large enough.'),
+        'A VM disk needs enough contiguous free space.'),
     }),
     volumes.map(volume => h(VolumeSection, {
       key: volume.id, volume, nodes, fullAt: capacity.find(warning => warning.volume === volume.label)?.fullAt,
     })),
     h(Images, { mayRemove: !refusal(session, 'administrator') }),
     h('section',
-      h('h2.subhead', 'Disks'),
-      disks.length === 0 ? h('p.quiet', 'The nodes see no shared disk.') : h('table',
+      h('h2.subhead', 'Shared disks'),
+      disks.length === 0 ? h('p.quiet', 'No shared disks were found.') : h('table',
         h('thead', h('tr',
-          h('th.number', 'LUN'), h('th', 'Carries'), h('th.number', 'Size'), h('th.less', 'Identity'),
+          h('th.number', 'LUN'), h('th', 'Content'), h('th.number', 'Size'), h('th.less', 'ID'),
           nodes.map(node => h('th.who', { key: node.name }, node.name)), h('td.less'))),
         h('tbody', disks.map(disk =>
           h(DiskRow, { key: disk.id, disk, nodes, canTake: isEmpty(disk) && !refusal(session, 'administrator') }))))))
@@ -54,7 +54,7 @@ const DiskRow = ({ disk, nodes, canTake }) => h('tr',
   h('td.less.quiet', disk.id),
   nodes.map(node => h('td.who', { key: node.name }, h(Access, { node, disk }))),
   h('td.number.less', canTake &&
-    h('a.button.is-slim', { href: `${pageOf('add-volume')}?disk=${encodeURIComponent(disk.id)}` }, 'Make it a volume…')))
+    h('a.button.is-slim', { href: `${pageOf('add-volume')}?disk=${encodeURIComponent(disk.id)}` }, 'Use as volume…')))
 
 /** @param {{ node: NodeStatus, disk: SharedDiskStatus }} props */
 function Access({ node, disk }) {
@@ -72,8 +72,8 @@ const VolumeSection = ({ volume: { label, disk, usedPart, largestFree }, nodes, 
     disk.volumeState === 'draining' && h('p', 'Draining: accepts no new VMs'),
     disk.volumeState === 'unused' && h('p', 'Not used by this cluster'),
     h('p', `${outOf(bytes(disk.byteCount * usedPart), bytes(disk.byteCount))} used, ${percent(usedPart)}`,
-      fullAt && `. Full ${ahead(fullAt)} at this pace`),
-    h('p', `Largest free piece: ${bytes(largestFree)}`)),
+      fullAt && `. Full ${ahead(fullAt)} at the current growth rate`),
+    h('p', `Largest contiguous free space: ${bytes(largestFree)}`)),
   h('div.extents', gathered(pieces(disk), disk.byteCount).map(piece => h(Piece, { key: piece.byteOffset, piece }))),
   h('p.ruler', ruler.map(part => h('span', { key: part }, bytes(disk.byteCount * part)))),
   h('ul.access', nodes.map(node => h('li', { key: node.name }, h(Access, { node, disk }), ' ', node.name))),
@@ -83,7 +83,7 @@ const VolumeSection = ({ volume: { label, disk, usedPart, largestFree }, nodes, 
 function RoomOverTime({ disk }) {
   const [isOpen, setOpen] = useState(false)
   return h('details.after', { onToggle: event => setOpen(event.target.open) },
-    h('summary', 'Room over time'),
+    h('summary', 'Capacity history'),
     isOpen && 'clusterSharedVolume' in disk.content
       && h(History, { subject: disk.content.clusterSharedVolume.id, tops: { room: disk.byteCount } }))
 }

@@ -10,8 +10,8 @@ const needsShift = /[A-Z~!@#$%^&*()_+{}|:"<>?]/
  */
 export async function typeClipboard(screen) {
   const text = await navigator.clipboard?.readText().catch(() => undefined) ?? await ask({
-    title: 'Type a text', yes: 'Type it', field: { label: 'Text' },
-    text: 'The browser does not let this page read the clipboard. Paste the text here.',
+    title: 'Type text in the VM', yes: 'Send text', field: { label: 'Text' },
+    text: 'The browser denied access to the clipboard. Paste the text here.',
   })
   for (const character of text ?? '') {
     const isShifted = needsShift.test(character)

@@ -25,9 +25,9 @@ export function AddImage() {
   const [refusal, setRefusal] = useState('')
   const place = source === 'here' ? file?.name ?? '' : path
   const name = written ?? imageNameOf(place.replace(/[?#].*/, ''))
-  const problem = images.some(image => image.name === name) ? 'This name is taken.'
+  const problem = images.some(image => image.name === name) ? 'This name is already in use.'
     : name && (!isOperatorName(name) || name.length > longestImageName)
-      ? `Lower-case letters, digits and hyphens only, at most ${longestImageName}.` : undefined
+      ? `Use at most ${longestImageName} lowercase letters, digits and hyphens.` : undefined
   /** @param {string} path @param {import('../state/orders.js').Hearing} [hearing] */
   const make = (path, hearing) => order(`Adding the image ${name}`, 'POST', route('images'), { name, path, volume: volume || undefined },
     { again: pageOf('add-image'), ...hearing })
@@ -41,19 +41,19 @@ export function AddImage() {
   /** @param {Source} choice @param {string} title @param {string} note */
   const option = (choice, title, note) =>
     h(Option, { name: 'source', isChosen: source === choice, choose: () => { setSource(choice); setPath('') }, note }, title)
-  return h(Wizard, { title: 'Add an image', cancel: pageOf('storage'), steps: [{
-    title: 'File and Name', word: 'Add the image', next: add, isReady: starts[source].test(place) && Boolean(name) && !problem,
+  return h(Wizard, { title: 'Add image', cancel: pageOf('storage'), steps: [{
+    title: 'Source and name', word: 'Add image', next: add, isReady: starts[source].test(place) && Boolean(name) && !problem,
     show: () => together(
-      h('p', 'An installation medium for CD-ROM drives, or what new disks begin with: ISO, raw, qcow2, VMDK, VHD, VHDX, VDI or QED, also compressed. '
+      h('p', 'Add installation media or a source image for new disks: ISO, raw, qcow2, VMDK, VHD, VHDX, VDI or QED, optionally compressed. '
         + 'The cluster keeps a copy on a volume.'),
-      option('here', 'On this computer', 'Sent to the node. After a break, choose the same file again, and it goes on.'),
-      option('web', 'On a web server', `${node} loads it from there.`),
-      option('node', `On ${node}`, 'A file there, or on a share that is mounted there.'),
+      option('here', 'Upload from this computer', 'If the upload is interrupted, select the same file again to resume it.'),
+      option('web', 'Download from URL', `${node} downloads the file.`),
+      option('node', `File on ${node}`, 'A local file, or a file on a mounted share.'),
       h('div.fields.after',
         source === 'here' ? together(h('label', { htmlFor: 'file' }, 'File'), h('div',
           h('input', { id: 'file', type: 'file', onChange: event => setFile(event.target.files?.[0]) })))
           : h(TextField, {
-            label: source === 'web' ? 'Address' : 'File', value: path, set: setPath,
+            label: source === 'web' ? 'URL' : 'File', value: path, set: setPath,
             attributes: { placeholder: source === 'web' ? 'https://example.org/debian-12.iso' : '/srv/images/debian-12.iso' },
           }),
         h(TextField, { label: 'Name', hint: problem, value: name, set: write, attributes: { 'aria-invalid': problem !== undefined } }),
@@ -75,7 +75,7 @@ const starts = { here: /./, web: /^https?:\/\/./i, node: /^\/./ }
  */
 async function send(file, make) {
   const end = new AbortController()
-  const path = await order(`Sending ${file.name}`, report => {
+  const path = await order(`Uploading ${file.name}`, report => {
     report({ cancel: () => end.abort(), fraction: 0 })
     return upload(file, report, end.signal)
   }, undefined, undefined, { again: pageOf('add-image') })

@@ -20,20 +20,20 @@ export function AddNode() {
     if (change) goTo(4, change.id)
   }
   return h(Wizard, {
-    title: 'Add a node', note: `To ${cluster}`, cancel: pageOf('nodes'), steps: [
-      { title: 'Select Server', isReady: words.length === 1, show: () => together(
-        h('p', 'A host with Apus that belongs to no cluster yet. It needs the same networks and shared disks as the others.'),
+    title: 'Add node', note: `Cluster ${cluster}`, cancel: pageOf('nodes'), steps: [
+      { title: 'Select node', isReady: words.length === 1, show: () => together(
+        h('p', 'Add a standalone node that has Apus installed. It needs the same networks and shared disks as the other nodes.'),
         h(ServerWords, { words, setWords, most: 1 })) },
       {
         title: 'Validation', isReady: isSettled(prior, validation.value),
         show: () => h(PriorValidation, { prior, setPrior, words, validation }),
       },
-      { title: 'Confirmation', word: 'Add the node', next: add, show: () => together(
-        h('p', 'It gets a vote and a certificate, and takes machines as soon as it is up. The others go on working meanwhile.'),
-        h('dl.facts', h('dt', 'Validation'), h('dd', validation.value?.sentence ?? 'Left out')),
-        h(ShellLine, { command: 'apus node add WORD' })) },
-      { title: 'Adding', show: () => h(ChangeProgress, { change, problem }), buttons: () => h(Close, {
-        to: pageOf('nodes'), note: change?.outcome ? '' : 'You may leave this page: the node is added all the same.',
+      { title: 'Confirmation', word: 'Add node', next: add, show: () => together(
+        h('p', 'The node gets a vote and a certificate, and accepts VMs as soon as it is up. The other nodes are not interrupted.'),
+        h('dl.facts', h('dt', 'Validation'), h('dd', validation.value?.sentence ?? 'Skipped')),
+        h(ShellLine, { command: 'apus node add TOKEN' })) },
+      { title: 'Adding node', show: () => h(ChangeProgress, { change, problem }), buttons: () => h(Close, {
+        to: pageOf('nodes'), note: change?.outcome ? '' : 'You can leave this page. The task continues in the background.',
       }) },
     ],
   })

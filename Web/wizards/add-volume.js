@@ -20,32 +20,32 @@ export function AddVolume() {
   const disk = free.find(disk => disk.id === id) ?? free.find(isEmpty)
   const make = async () => {
     if (!disk || !isEmpty(disk) && !await mayDestroy(disk)) return
-    const volume = await order(`Making LUN ${disk.lun} the volume ${label}`, 'POST', route('disks', 'initialize'),
+    const volume = await order(`Creating the volume ${label} on LUN ${disk.lun}`, 'POST', route('disks', 'initialize'),
       { disk: disk.id, label, force: !isEmpty(disk) })
     if (volume) goTo(2, label)
   }
   return h(Wizard, {
-    title: 'Make a disk a volume', cancel: pageOf('storage'), steps: [
-      { title: 'Disk and Name', isReady: Boolean(disk && label.trim()), word: 'Make it a volume', next: make, show: () => together(
-        h('p', 'The disks of machines lie on volumes. Every node reaches them, so that a machine can run on any.'),
-        !free.length && h('p.quiet', 'There is no disk left. Give the nodes another one on the storage array; it shows here by itself.'),
+    title: 'Create volume', cancel: pageOf('storage'), steps: [
+      { title: 'Disk and name', isReady: Boolean(disk && label.trim()), word: 'Create volume', next: make, show: () => together(
+        h('p', 'Volumes store VM disks. All nodes can access a volume, so a VM can run on any node.'),
+        !free.length && h('p.quiet', 'No shared disk is available. Map another LUN to the nodes on the storage array. It appears here automatically.'),
         free.map(option => h(Option, {
           key: option.id, name: 'disk', isChosen: option === disk, choose: () => setID(option.id), note: `${carries(option)}. ${option.id}`,
         }, `LUN ${option.lun}, ${bytes(option.byteCount)}`)),
         disk && together(
           h('h3', 'Name'),
-          h('div.fields', h(TextField, { label: 'Volume', value: label, set: setLabel })),
+          h('div.fields', h(TextField, { label: 'Volume name', value: label, set: setLabel })),
           h(ShellLine, { command: `apus disk init ${disk.id} --label ${label}${isEmpty(disk) ? '' : ' --force'}` }))) },
       { title: 'Done', buttons: () => h(Close, { to: pageOf('storage') }), show: () => together(
-        h('p', `${work} is a volume now. Machines can have their disks there.`),
-        h('p', h('a', { href: pageOf('create-machine') }, 'Create a machine…'))) },
+        h('p', `Volume ${work} was created. You can now store VM disks on it.`),
+        h('p', h('a', { href: pageOf('create-machine') }, 'Create VM…'))) },
     ],
   })
 }
 
 /** @param {SharedDiskStatus} disk */
 const mayDestroy = async disk => await ask({
-  title: `Destroy what LUN ${disk.lun} carries?`, yes: 'Destroy it', isDangerous: true,
-  text: `${carries(disk)}. It cannot be brought back.`,
-  field: { label: `Write "LUN ${disk.lun}" to confirm.`, mustBe: `LUN ${disk.lun}` },
+  title: `Erase all data on LUN ${disk.lun}?`, yes: 'Erase', isDangerous: true,
+  text: `${carries(disk)}. You cannot undo this.`,
+  field: { label: `Type "LUN ${disk.lun}" to confirm.`, mustBe: `LUN ${disk.lun}` },
 }) !== undefined

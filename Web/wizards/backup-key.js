@@ -8,7 +8,7 @@ export function EncryptionKeys() {
   const { answer: keys, problem } = /** @type {Answer<BackupKey>} */ (useAnswer(route('cluster', 'backup-key')))
   return h(Wizard, { title: 'Backups', cancel: pageOf('backups'), steps: [{
     title: 'Encryption key', buttons: () => h(Close, { to: pageOf('backups') }),
-    show: () => !keys ? h('p.quiet', problem ?? 'The key is being read.') : together(
+    show: () => !keys ? h('p.quiet', problem ?? 'Loading…') : together(
       h('p', h('b', 'Store the key outside the cluster,'), ' for example in a password manager. ',
         'If you lose all nodes, you cannot restore any backup without it.'),
       h('p', 'Anyone who has the key and access to the repository can read the backups.'),

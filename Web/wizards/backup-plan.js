@@ -16,7 +16,7 @@ import { Problem, Wizard, useStep } from './wizard.js'
 /** @typedef {{ request: SetBackupPlanRequest, preview: BackupPlanPreview, isConfirmed: boolean }} Review a request and its effect */
 
 /** @param {string | undefined} name */
-const titleOf = name => name ? `Edit ${name}` : 'Create a backup plan'
+const titleOf = name => name ? `Edit ${name}` : 'Create backup plan'
 
 /**
  * Creates a backup plan, or edits the plan `name`.
@@ -25,7 +25,7 @@ const titleOf = name => name ? `Edit ${name}` : 'Create a backup plan'
 export function PlanEditor({ name }) {
   const { answer: statuses, problem } = /** @type {Answer<BackupPlanStatus[]>} */ (useAnswer(route('cluster', 'backups')))
   if (!statuses) {
-    const show = () => h('p.quiet', problem ?? 'The plans are being read.')
+    const show = () => h('p.quiet', problem ?? 'Loading…')
     return h(Wizard, { title: titleOf(name), cancel: pageOf('backups'), steps: [{ title: 'Plan settings', isReady: false, show }] })
   }
   const plans = statuses.map(({ plan }) => plan)

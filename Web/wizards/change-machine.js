@@ -37,7 +37,7 @@ export function ChangeMachine({ name }) {
   const cluster = useCluster()
   const machine = cluster.machines.get(name)
   const [loads, setLoads] = useState(0)
-  if (!machine) return h(Missing, { what: 'machine', name, isLoading: !cluster.status })
+  if (!machine) return h(Missing, { what: 'VM', name, isLoading: !cluster.status })
   return h(ChangeWizard, { key: loads, machine, reload: () => setLoads(loads + 1) })
 }
 
@@ -63,7 +63,7 @@ function ChangeWizard({ machine, reload }) {
     go(pageOf('machines', form.name))
   }
   return h(Wizard, { title: name, cancel: pageOf('machines', name), steps: [{
-    title: 'Hardware and devices', word: 'Change it', next: save, isReady: Boolean(command) && isFree && isComplete(form, known),
+    title: 'Hardware and devices', word: 'Save', next: save, isReady: Boolean(command) && isFree && isComplete(form, known),
     show: () => together(
       h(Fields, { machine, known, form, set: part => setForm({ ...form, ...part }) }),
       problem && h(Refused, { problem, reload }),
@@ -96,11 +96,11 @@ function Fields({ machine, known, form, set }) {
   return together(
     h('div.fields',
       h(TextField, {
-        label: 'Name', hint: isOn(machine) ? 'It keeps its name while it runs.' : problem, value: form.name, set: name => set({ name }),
+        label: 'Name', hint: isOn(machine) ? 'Shut down the VM to rename it.' : problem, value: form.name, set: name => set({ name }),
         attributes: { disabled: isOn(machine), 'aria-invalid': problem !== undefined },
       }),
       h(TextField, {
-        label: 'Memory in GiB', hint: times.hardware, value: form.memory, set: memory => set({ memory: Number(memory) }),
+        label: 'Memory (GiB)', hint: times.hardware, value: form.memory, set: memory => set({ memory: Number(memory) }),
         attributes: { type: 'number', min: .25, step: .25, autoFocus: true },
       }),
       h(TextField, {
@@ -114,16 +114,16 @@ function Fields({ machine, known, form, set }) {
     h(Part, { title: 'Network adapters', time: times.interfaces }),
     h(Rows, {
       rows: form.interfaces, set: (/** @type {Adapter[]} */ interfaces) => set({ interfaces }), cells: adapterCells(bridges),
-      most: 8, word: 'Add a network adapter', another: newAdapter(nextName('net', form.interfaces), bridges[0]),
+      most: 8, word: 'Add network adapter', another: newAdapter(nextName('net', form.interfaces), bridges[0]),
     }),
-    h(Part, { title: 'When it runs' }),
-    h(CheckField, { label: 'It has a display', hint: times.hardware, isOn: form.vnc, set: vnc => set({ vnc }) }),
-    h(CheckField, { label: 'Start it again after a crash', hint: times.restarts, isOn: form.restarts, set: restarts => set({ restarts }) }),
+    h(Part, { title: 'Options' }),
+    h(CheckField, { label: 'Enable display (VNC)', hint: times.hardware, isOn: form.vnc, set: vnc => set({ vnc }) }),
+    h(CheckField, { label: 'Restart after a crash', hint: times.restarts, isOn: form.restarts, set: restarts => set({ restarts }) }),
     form.hasNewKeys !== undefined && h(CheckField, {
-      label: 'Start what Microsoft has signed since 2026', isOn: form.hasNewKeys, set: hasNewKeys => set({ hasNewKeys }),
-      hint: `${times.hardware ?? ''} BitLocker may ask for its recovery key then, so have it at hand.`.trim(),
+      label: 'Trust the newer Secure Boot keys (for systems that Microsoft has signed since 2026)', isOn: form.hasNewKeys, set: hasNewKeys => set({ hasNewKeys }),
+      hint: `${times.hardware ?? ''} BitLocker may then ask for its recovery key, so keep the key ready.`.trim(),
     }),
-    h(Part, { title: 'What is said of it' }),
+    h(Part, { title: 'Description and tags' }),
     h(Notes, { notes: form, set }))
 }
 
@@ -138,5 +138,5 @@ function Refused({ problem, reload }) {
   const place = useRef(/** @type {HTMLElement | null} */ (null))
   useEffect(() => { place.current?.scrollIntoView({ block: 'nearest' }) }, [problem])
   return h('div.refused', { ref: place, role: 'alert' },
-    h('p', h('bdi', problem)), h('button.button.is-slim', { onClick: reload }, 'Load the form anew'))
+    h('p', h('bdi', problem)), h('button.button.is-slim', { onClick: reload }, 'Reload form'))
 }

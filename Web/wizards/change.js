@@ -16,13 +16,13 @@ export const useChange = id => useFollowed(id && `${route('cluster', 'changes', 
  * @param {{ change?: ClusterChange, problem?: string }} props
  */
 export function ChangeProgress({ change, problem }) {
-  if (!change) return h('p.quiet', problem ?? 'The order was given.')
+  if (!change) return h('p.quiet', problem ?? 'Request sent.')
   return together(
     h('ul.events', change.steps.map((step, index) => h('li', { key: index },
       h('time', clock(step.at)),
-      h('span', h(ConditionSign, { is: index === change.steps.length - 1 && !change.outcome ? moving('Under way') : good('Done') })),
+      h('span', h(ConditionSign, { is: index === change.steps.length - 1 && !change.outcome ? moving('In progress') : good('Done') })),
       h('span', step.text)))),
     change.outcome && h('p.verdict', { role: 'status' },
       h(ConditionSign, { is: change.outcome === 'done' ? good('Done') : bad('Failed') }),
-      change.message ?? (change.outcome === 'done' ? 'Done' : 'It failed')))
+      change.message ?? (change.outcome === 'done' ? 'Done' : 'Failed')))
 }

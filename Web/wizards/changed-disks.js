@@ -16,14 +16,14 @@ export function ChangedDisks({ disks, known, set, inUse }) {
   const leaving = out.map(disk => disk.name).filter(name => inUse.includes(name))
   return together(
     h(Rows, {
-      rows: disks, set, cells: diskCells(disks, known), most: 16, word: 'Add a disk',
-      away: (/** @type {Disk} */ disk) => disk.isKept ? 'Take out' : 'Remove',
+      rows: disks, set, cells: diskCells(disks, known), most: 16, word: 'Add disk',
+      away: (/** @type {Disk} */ disk) => disk.isKept ? 'Detach' : 'Remove',
       another: { name: nextName('data', [...disks, ...known]), size: 20 },
     }),
-    out.length > 0 && h('p.quiet', `What is on ${listed(out.map(disk => disk.name))} is kept with the machine.`,
+    out.length > 0 && h('p.quiet', `Detached disks keep their data and stay with the VM: ${listed(out.map(disk => disk.name))}.`,
       leaving.length > 0 && ` Unmount ${listed(leaving)} in the guest first.`),
     out.length > 0 && h('p.row', out.map(disk =>
-      h('button.button.is-slim', { key: disk.name, onClick: () => set(putBack(disk, disks, known)) }, `Put ${disk.name} back`))))
+      h('button.button.is-slim', { key: disk.name, onClick: () => set(putBack(disk, disks, known)) }, `Reattach ${disk.name}`))))
 }
 
 /** @param {Disk[]} disks @param {Disk[]} known */
@@ -31,7 +31,7 @@ const diskCells = (disks, known) => (/** @type {Disk} */ disk, /** @type {(part:
   const problem = diskProblem(disk, disks, known)
   return together(
     h('input.input', {
-      'aria-label': 'Name of the disk', value: disk.name, readOnly: disk.isKept, onChange: event => change({ name: event.target.value }),
+      'aria-label': 'Disk name', value: disk.name, readOnly: disk.isKept, onChange: event => change({ name: event.target.value }),
     }),
     h('input.input', {
       'aria-label': `Size of ${disk.name} in GiB`, type: 'number', min: known.find(({ name }) => name === disk.name)?.size ?? 1,

@@ -21,7 +21,7 @@ export function CloneMachine({ name }) {
   const [written, write] = useState(/** @type {string | undefined} */ (undefined))
   const [volume, setVolume] = useState('')
   const [refusal, setRefusal] = useState('')
-  if (!machine) return h(Missing, { what: 'machine', name, isLoading: !cluster.status })
+  if (!machine) return h(Missing, { what: 'VM', name, isLoading: !cluster.status })
   const copy = written ?? freeName(`${name}-copy`, cluster)
   const problem = nameProblem(copy, cluster) ?? diskNameProblem(copy, machine.machine.definition.disks)
   const clone = () => {
@@ -31,14 +31,14 @@ export function CloneMachine({ name }) {
       { refused: setRefusal, accepted: () => go(pageOf('machines')), again: pageOf('machines', name, 'clone') })
   }
   return h(Wizard, { title: name, cancel: pageOf('machines', name), steps: [{
-    title: 'Clone', word: 'Clone it', next: clone, isReady: Boolean(copy) && !problem,
+    title: 'Clone', word: 'Clone VM', next: clone, isReady: Boolean(copy) && !problem,
     show: () => together(
-      h('p', 'The copy has all that is on the disks, and network addresses (MAC) of its own. It is left stopped.'),
-      isOn(machine) && h('p', `${name} runs, so its copy will start as if its power had been cut now.`),
-      h('p', 'What the guest keeps by itself, such as its host name and SSH keys, is the same in both.'),
+      h('p', 'The clone gets a full copy of the disks and new MAC addresses. It is not started.'),
+      isOn(machine) && h('p', `${name} is running, so the clone is crash-consistent: it boots as if after a power failure.`),
+      h('p', 'Settings inside the guest, such as the host name and SSH keys, are the same in both VMs.'),
       h('div.fields',
         h(TextField, {
-          label: 'Name of the copy', hint: problem, value: copy, set: write,
+          label: 'Name of the clone', hint: problem, value: copy, set: write,
           attributes: { autoFocus: true, 'aria-invalid': problem !== undefined },
         }),
         h(VolumeField, { value: volume, set: setVolume })),

@@ -26,35 +26,35 @@ export function CreateCluster({ node }) {
   useEffect(() => { if (isFormed) resumeSession() }, [isFormed])
 
   const form = async () => {
-    const change = await order(`Forming the cluster ${name}`, 'POST', route('cluster'), {
+    const change = await order(`Creating cluster ${name}`, 'POST', route('cluster'), {
       name, tokens: words, nodes: [], witness, force: false, validation: { run: prior.run },
     })
     if (change) goTo(5, change.id)
   }
   return h(Wizard, {
-    title: 'Create a cluster', note: `Begins at ${node}`, cancel: pageOf(), steps: [
-      { title: 'Select Servers', show: () => together(
-        h('p', `${node} is the first node. Add the others that shall form the cluster with it; more can be added at any time.`),
+    title: 'Create cluster', note: `First node: ${node}`, cancel: pageOf(), steps: [
+      { title: 'Select nodes', show: () => together(
+        h('p', `${node} is the first node. Add the other nodes of the cluster. You can add more nodes at any time.`),
         h(ServerWords, { words, setWords })) },
       {
         title: 'Validation', isReady: isSettled(prior, validation.value),
         show: () => h(PriorValidation, { prior, setPrior, words, validation }),
       },
-      { title: 'Name and Witness', isReady: /^[a-z0-9][a-z0-9-]*$/.test(name) && isWitnessComplete(witness), show: () => together(
-        h('div.fields', h(TextField, { label: 'Name', hint: 'Lower-case letters, digits and hyphens.', value: name, set: setName })),
+      { title: 'Name and witness', isReady: /^[a-z0-9][a-z0-9-]*$/.test(name) && isWitnessComplete(witness), show: () => together(
+        h('div.fields', h(TextField, { label: 'Name', hint: 'Use lowercase letters, digits and hyphens.', value: name, set: setName })),
         h('h3', 'Witness'),
-        h('p.quiet', 'One extra vote, so that an even number of nodes cannot split into equal halves.'),
+        h('p.quiet', 'A witness adds one vote, which breaks the tie if an even number of nodes splits into equal halves.'),
         h(WitnessOptions, { witness, setWitness, disks })) },
-      { title: 'Confirmation', word: 'Form the cluster', next: form, show: () => together(
+      { title: 'Confirmation', word: 'Create cluster', next: form, show: () => together(
         h('dl.facts',
           h('dt', 'Name'), h('dd', name),
-          h('dt', 'Nodes'), h('dd', node, words.length > 0 && ` and ${counted(words.length, 'other')}`),
+          h('dt', 'Nodes'), h('dd', node, words.length > 0 && ` and ${counted(words.length, 'other node')}`),
           h('dt', 'Witness'), h('dd', witness),
-          h('dt', 'Validation'), h('dd', validation.value?.sentence ?? 'Left out')),
-        h(ShellLine, { command: `apus cluster create ${name}${words.map(() => ' --token WORD').join('')} --witness ${witness}` })) },
-      { title: 'Forming', show: () => h(ChangeProgress, { change, problem }), buttons: () => h(Close, {
-        to: pageOf(), word: isFormed ? 'Open the cluster' : 'Close',
-        note: change?.outcome ? '' : 'If anything fails, every node is as it was.',
+          h('dt', 'Validation'), h('dd', validation.value?.sentence ?? 'Skipped')),
+        h(ShellLine, { command: `apus cluster create ${name}${words.map(() => ' --token TOKEN').join('')} --witness ${witness}` })) },
+      { title: 'Creating cluster', show: () => h(ChangeProgress, { change, problem }), buttons: () => h(Close, {
+        to: pageOf(), word: isFormed ? 'Open cluster' : 'Close',
+        note: change?.outcome ? '' : 'If a step fails, all changes to the nodes are rolled back.',
       }) },
     ],
   })

@@ -1,5 +1,6 @@
 import { h, together, useState } from '../parts/element.js'
 import { CheckField } from '../parts/fields.js'
+import { placeOf } from '../state/adapters.js'
 import { go, pageOf } from '../state/address.js'
 import { route } from '../state/calls.js'
 import { volumesOf } from '../state/disks.js'
@@ -36,14 +37,14 @@ export function CreateMachine() {
     if (starts) order(`Starting ${wish.name}`, 'POST', route('machines', wish.name, 'start'))
   }
   return h(Wizard, {
-    title: 'Create a machine', note: wish.name, cancel: pageOf('machines'), steps: [
+    title: 'Create VM', note: wish.name, cancel: pageOf('machines'), steps: [
       {
-        title: 'Name and Hardware', isReady: Boolean(wish.name) && !nameProblem(wish.name, cluster) && !tagProblem(wish.tags) && wish.memory > 0 && wish.vcpus > 0,
+        title: 'Name and hardware', isReady: Boolean(wish.name) && !nameProblem(wish.name, cluster) && !tagProblem(wish.tags) && wish.memory > 0 && wish.vcpus > 0,
         show: () => together(
-          h(Hardware, { wish, set, machineTypes: hardware.machineTypes }), h('h3', 'What is said of it'), h(Notes, { notes: wish, set })),
+          h(Hardware, { wish, set, machineTypes: hardware.machineTypes }), h('h3', 'Description and tags'), h(Notes, { notes: wish, set })),
       },
       {
-        title: 'Disks and Networks',
+        title: 'Disks and networks',
         isReady: wish.image !== '/' && wish.disks.every(disk => disk.name && disk.size > 0) && wish.interfaces.every(adapter => adapter.name)
           && !roomProblem(wish, volumesOf(cluster)) && !diskNameProblem(wish.name, wish.disks),
         show: () => together(
@@ -51,9 +52,9 @@ export function CreateMachine() {
           h(Problem, { text: diskNameProblem(wish.name, wish.disks) ?? roomProblem(wish, volumesOf(cluster)) })),
       },
       {
-        title: 'Confirmation', word: 'Create the machine', next: create, show: () => together(
+        title: 'Confirmation', word: 'Create VM', next: create, show: () => together(
           h(Summary, { definition: definitionOf(wish, hardware), wish }),
-          h(CheckField, { label: 'Start it when it is made', isOn: starts, set: setStarts }),
+          h(CheckField, { label: 'Start after creation', isOn: starts, set: setStarts }),
           h(Problem, { text: problem })),
       },
     ],
@@ -63,12 +64,12 @@ export function CreateMachine() {
 /** @param {{ definition: VMDefinition, wish: MachineWish }} props */
 function Summary({ definition: { name, vcpus, memoryMiB, cpuModel, machineType, interfaces }, wish }) {
   const hardware = [counted(vcpus, 'vCPU'), mebibytes(memoryMiB), cpuModel, machineType, wish.firmware.toUpperCase()]
-  const disks = wish.disks.map(disk => `${disk.name} with ${disk.size} GiB${disk.isThin ? ', thin' : ''}`)
+  const disks = wish.disks.map(disk => `${disk.name} (${disk.size} GiB${disk.isThin ? ', thin' : ''})`)
   return h('dl.facts',
     h('dt', 'Name'), h('dd', name),
     h('dt', 'Hardware'), h('dd', hardware.join(', ')),
-    h('dt', 'Disks'), h('dd', listed(disks) || 'None', wish.image && `, the first one from ${wish.image}`),
+    h('dt', 'Disks'), h('dd', listed(disks) || 'None', wish.image && `, source image ${wish.image}`),
     wish.cdrom && together(h('dt', 'CD-ROM drive'), h('dd', wish.cdrom)),
-    h('dt', 'Volume'), h('dd', wish.volume || 'The one with the most room'),
-    h('dt', 'Networks'), h('dd', listed(interfaces.map(adapter => `${adapter.name} at ${adapter.bridge}`)) || 'None'))
+    h('dt', 'Volume'), h('dd', wish.volume || 'Automatic (most free space)'),
+    h('dt', 'Networks'), h('dd', listed(interfaces.map(adapter => `${adapter.name} on ${placeOf(adapter)}`)) || 'None'))
 }

@@ -21,7 +21,7 @@ export function Drain({ name }) {
   }
   return h(Wizard, {
     title: `Drain ${name}`, cancel: pageOf('nodes', name),
-    steps: [{ title: 'What will happen', word: `Drain ${name}`, next: drain, show: () => h(Forecast, { name, machines, others }) }],
+    steps: [{ title: 'Confirmation', word: `Drain ${name}`, next: drain, show: () => h(Forecast, { name, machines, others }) }],
   })
 }
 
@@ -31,12 +31,12 @@ function Forecast({ name, machines, others }) {
   const stuck = machines.filter(machine => reasonToStay(machine, others)).map(nameOf)
   return together(
     h('p', machines.length
-      ? `${counted(machines.length, 'machine')} with ${mebibytes(memoryOf(machines))} will leave ${name}. The other nodes have ${mebibytes(free)} free. `
-      : `No machine runs on ${name}. `,
-      'Then it is paused: it keeps its vote, and takes no machines until you resume it.'),
-    stuck.length > 0 && h('p.warning', `${listed(stuck)} ${stuck.length === 1 ? 'has' : 'have'} nowhere to go and will stay.`),
+      ? `${counted(machines.length, 'VM')} with ${mebibytes(memoryOf(machines))} will be drained from ${name}. The other nodes have ${mebibytes(free)} free. `
+      : `No VMs are running on ${name}. `,
+      'The node is then paused: it keeps its vote, but accepts no VMs until you resume it.'),
+    stuck.length > 0 && h('p.warning', `No other node can run ${listed(stuck)}, which will stay on ${name}.`),
     machines.length > 0 && h('table.is-small',
-      heads({ Machine: '', Memory: 'number', 'How it leaves': '' }),
+      heads({ VM: '', Memory: 'number', Action: '' }),
       h('tbody', machines.map(machine => h('tr', { key: nameOf(machine) },
         h('th', { scope: 'row' }, nameOf(machine)),
         h('td.number', mebibytes(memoryOf([machine]))),
@@ -45,12 +45,12 @@ function Forecast({ name, machines, others }) {
 }
 
 /** @type {Record<Departure, string>} */
-const departures = { live: 'Moves live', quick: 'Is paused, moved, and goes on', stop: 'Shuts down until the node is resumed' }
+const departures = { live: 'Live migration', quick: 'Quick migration', stop: 'Shut down until the node is resumed' }
 
 /** @param {VMStatus} machine @param {NodeStatus[]} others */
 function reasonToStay({ policy, machine: { definition } }, others) {
   if (policy?.departure === 'stop') return undefined
   const allowed = others.filter(node => !policy?.possibleOwners.length || policy.possibleOwners.includes(node.name))
-  if (!allowed.length) return 'Stays: it may run on no other node'
-  return allowed.some(node => (node.facts?.memoryAvailableMiB ?? 0) >= definition.memoryMiB) ? undefined : 'Stays: no other node has room'
+  if (!allowed.length) return 'Stays: no other possible owner is available'
+  return allowed.some(node => (node.facts?.memoryAvailableMiB ?? 0) >= definition.memoryMiB) ? undefined : 'Stays: no other node has enough free memory'
 }

@@ -7,7 +7,7 @@ import { order } from '../state/orders.js'
 import { bad, good } from '../words/conditions.js'
 import { ShellLine, Wizard } from './wizard.js'
 
-const title = 'What switches it off'
+const title = 'Fence device'
 
 /**
  * What switches a node off when it is lost.
@@ -19,7 +19,7 @@ export function Fencing({ name }) {
   const node = report?.nodes.find(node => node.name === name)
   // Anew after each change, and once more when the node has told what came of it.
   if (node) return h(DeviceWizard, { key: `${changes} ${JSON.stringify(node)}`, node, reload: () => setChanges(changes + 1) })
-  const show = () => h('p.quiet', problem ?? 'The node is being asked.')
+  const show = () => h('p.quiet', problem ?? 'Loading…')
   return h(Wizard, { title: name, cancel: pageOf('nodes', name), steps: [{ title, isReady: false, show }] })
 }
 
@@ -39,23 +39,23 @@ function DeviceWizard({ node, reload }) {
   const device = { agent, options: Object.fromEntries(pairs), password: password || undefined }
   const set = () => change('Changing the fence device of', { device })
   const show = () => together(
-    h('p', 'A lost node must be proven unable to write before its machines start elsewhere. Where the reservations of the volumes do not ',
-      `prove it, the others switch ${name} off: at its management board, a power switch or a hypervisor.`),
+    h('p', 'A failed node must be fenced before its VMs restart elsewhere. If persistent reservations on the volumes cannot fence it, ',
+      `the other nodes power off ${name} through its BMC, a power switch or a hypervisor.`),
     h('div.fields',
       h(TextField, {
-        label: 'Fence agent', hint: 'A program of Debian\'s fence-agents that all other nodes have.', value: agent, set: setAgent,
+        label: 'Fence agent', hint: 'An agent from the Debian package fence-agents. It must be installed on all other nodes.', value: agent, set: setAgent,
         attributes: { placeholder: 'fence_ipmilan' },
       }),
       h(TextField, {
-        label: 'Options', hint: 'One a line: ip=192.0.2.7', value: options, set: setOptions, tag: 'textarea', attributes: { rows: 4 },
+        label: 'Options', hint: 'One per line, for example ip=192.0.2.7', value: options, set: setOptions, tag: 'textarea', attributes: { rows: 4 },
       }),
       h(TextField, {
-        label: 'Password', hint: hasPassword ? 'There is one; it is never shown. A change of the device needs it again.' : undefined,
+        label: 'Password', hint: hasPassword ? 'A password is stored but not shown. Enter it again when you change the device.' : undefined,
         value: password, set: setPassword, attributes: { type: 'password', autoComplete: 'new-password' },
       })),
     node.agent && h(DeviceTest, { name, path, remove: () => change('Removing the fence device of', {}) }),
     h(ShellLine, { command: `apus node fencing ${name} --test` }))
-  return h(Wizard, { title: name, cancel: pageOf('nodes', name), steps: [{ title, word: 'Change it', next: set, isReady, show }] })
+  return h(Wizard, { title: name, cancel: pageOf('nodes', name), steps: [{ title, word: 'Save', next: set, isReady, show }] })
 }
 
 /** @typedef {{ node: string, isOn?: boolean, problem?: string }} DeviceAnswer what a node heard of the device */
@@ -63,14 +63,14 @@ function DeviceWizard({ node, reload }) {
 /** @param {{ name: string, path: string, remove: () => void }} props */
 function DeviceTest({ name, path, remove }) {
   const [answers, setAnswers] = useState(/** @type {DeviceAnswer[]} */ ([]))
-  const test = async () => setAnswers(await order(`Asking the fence device of ${name}`, 'POST', `${path}/test`) ?? [])
+  const test = async () => setAnswers(await order(`Testing the fence device of ${name}`, 'POST', `${path}/test`) ?? [])
   return together(
     h('p.row.after',
-      h('button.button', { onClick: test }, 'Have the other nodes ask it'),
-      h('button.button', { onClick: remove }, 'Remove it'),
-      h('span.quiet', 'Asking switches nothing.')),
+      h('button.button', { onClick: test }, 'Test from other nodes'),
+      h('button.button', { onClick: remove }, 'Remove device'),
+      h('span.quiet', 'The test only queries the power state.')),
     answers.length > 0 && h('table.is-small', { role: 'status' }, h('tbody', answers.map(({ node, isOn, problem }) => h('tr', { key: node },
       h('th', { scope: 'row' }, node),
-      h('td', h(ConditionText, { is: problem ? bad('Cannot ask it') : good(isOn ? 'Says it is on' : 'Says it is off') })),
+      h('td', h(ConditionText, { is: problem ? bad('Test failed') : good(isOn ? 'Power is on' : 'Power is off') })),
       h('td', problem))))))
 }

@@ -19,17 +19,17 @@ export function ImageFields({ wish: { image, cdrom, disks: [first] }, set }) {
   const options = images.map(({ name, byteCount }) => /** @type {[string, string]} */ ([name, `${name}, ${bytes(byteCount)}`]))
   return together(
     h(ChoiceField, {
-      label: 'First disk begins with', value: image.startsWith(root) ? root : image, set: image => set({ image }),
-      hint: isTooLarge ? `${first.name} is too small for this image.` : undefined,
-      options: [['', 'Nothing'], ...options, [root, 'A file on this node…']],
+      label: 'Source image', value: image.startsWith(root) ? root : image, set: image => set({ image }),
+      hint: isTooLarge ? `Disk ${first.name} is too small for this image.` : undefined,
+      options: [['', 'None (empty disk)'], ...options, [root, 'File on this node…']],
     }),
     image.startsWith(root) && h(TextField, {
-      label: 'Image', value: image, set: path => set({ image: root + path.replace(/^\/+/, '') }),
-      hint: 'The full path of a disk image on the node that serves this page.',
+      label: 'Image path', value: image, set: path => set({ image: root + path.replace(/^\/+/, '') }),
+      hint: 'The absolute path of a disk image on the node that serves this page.',
     }),
     h(ChoiceField, {
       label: 'CD-ROM drive', value: cdrom, set: cdrom => set({ cdrom }),
-      hint: cdrom && !image ? 'The machine starts from it until there is a system on its first disk.' : undefined,
+      hint: cdrom && !image ? 'The VM boots from the CD-ROM until an operating system is installed on its first disk.' : undefined,
       options: [['', 'None'], ...options],
     }))
 }

@@ -1,5 +1,5 @@
 import { h, together } from '../parts/element.js'
-import { newAdapter } from '../state/adapters.js'
+import { linkLabel, newAdapter } from '../state/adapters.js'
 import { nextName } from '../words/names.js'
 import { ImageFields } from './image-fields.js'
 import { Rows } from './rows.js'
@@ -14,41 +14,41 @@ export const DisksAndNetworks = ({ wish, wish: { volume, disks, interfaces }, se
   h('div.fields',
     h(VolumeField, { value: volume, set: volume => set({ volume }) }),
     h(ImageFields, { wish, set })),
-  h('h3', 'Disks, in the order of booting'),
+  h('h3', 'Disks (in boot order)'),
   h(Rows, {
     rows: disks, set: (/** @type {Disk[]} */ disks) => set({ disks }), cells: diskCells,
-    most: 16, word: 'Add a disk', another: { name: nextName('data', disks), size: 20, isThin: false },
+    most: 16, word: 'Add disk', another: { name: nextName('data', disks), size: 20, isThin: false },
   }),
   h('h3', 'Network adapters'),
   h(Rows, {
     rows: interfaces, set: (/** @type {Adapter[]} */ interfaces) => set({ interfaces }), cells: adapterCells(bridges),
-    most: 8, word: 'Add a network adapter', another: newAdapter(nextName('net', interfaces), ''),
+    most: 8, word: 'Add network adapter', another: newAdapter(nextName('net', interfaces), ''),
   }))
 
 /** @param {Disk} disk @param {(part: Partial<Disk>) => void} change */
 const diskCells = (disk, change) => together(
-  h('input.input', { 'aria-label': 'Name of the disk', value: disk.name, onChange: event => change({ name: event.target.value }) }),
+  h('input.input', { 'aria-label': 'Disk name', value: disk.name, onChange: event => change({ name: event.target.value }) }),
   h('input.input', {
-    'aria-label': 'Size in GiB', type: 'number', min: 1, value: disk.size, onChange: event => change({ size: Number(event.target.value) }),
+    'aria-label': 'Size (GiB)', type: 'number', min: 1, value: disk.size, onChange: event => change({ size: Number(event.target.value) }),
   }),
   'GiB',
-  h('label', { title: 'It takes room on its volume only as it is written, and keeps snapshots.' },
-    h('input', { type: 'checkbox', checked: disk.isThin, onChange: event => change({ isThin: event.target.checked }) }), ' thin'))
+  h('label', { title: 'A thin-provisioned disk uses space on its volume only as data is written, and supports snapshots.' },
+    h('input', { type: 'checkbox', checked: disk.isThin, onChange: event => change({ isThin: event.target.checked }) }), ' Thin'))
 
 /** @param {string[]} bridges */
 export const adapterCells = bridges => (
   /** @type {Adapter} */ adapter, /** @type {(part: Partial<Adapter>) => void} */ change
 ) => together(
   h('input.input', {
-    'aria-label': 'Name of the adapter', value: adapter.name, readOnly: adapter.isKept,
+    'aria-label': 'Adapter name', value: adapter.name, readOnly: adapter.isKept,
     onChange: event => change({ name: event.target.value }),
   }),
   h('select.input', {
-    'aria-label': 'Bridge', value: adapter.bridge || bridges[0], onChange: event => change({ bridge: event.target.value }),
-  }, bridges.map(bridge => h('option', { key: bridge }, bridge))),
-  h('label', { title: 'Its guest sends from no other MAC address. Not for one with a bridge or machines of its own in it.' },
-    h('input', { type: 'checkbox', checked: adapter.isFiltered, onChange: event => change({ isFiltered: event.target.checked }) }), ' own MAC only'),
+    'aria-label': 'Network or bridge', value: adapter.bridge || bridges[0], onChange: event => change({ bridge: event.target.value }),
+  }, bridges.map(bridge => h('option', { key: bridge, value: bridge }, linkLabel(bridge)))),
+  h('label', { title: 'Drops frames from other MAC addresses. Disable this if the guest has a bridge or runs its own VMs.' },
+    h('input', { type: 'checkbox', checked: adapter.isFiltered, onChange: event => change({ isFiltered: event.target.checked }) }), ' MAC filter'),
   h('input.input', {
-    'aria-label': 'IP addresses that its guest sends from', placeholder: 'from any IP address', value: adapter.addresses,
+    'aria-label': 'Allowed source IP addresses', placeholder: 'Any source IP address', value: adapter.addresses,
     onChange: event => change({ addresses: event.target.value }),
   }))

@@ -11,8 +11,8 @@ import { isOperatorName } from '../words/names.js'
  * @param {Cluster} cluster
  */
 export function nameProblem(name, cluster) {
-  if (cluster.machines.has(name)) return 'This name is taken.'
-  return !name || isOperatorName(name) ? undefined : 'Lower-case letters, digits and hyphens only.'
+  if (cluster.machines.has(name)) return 'This name is already in use.'
+  return !name || isOperatorName(name) ? undefined : 'Use only lowercase letters, digits and hyphens.'
 }
 
 /** @param {{ wish: MachineWish, set: (part: Partial<MachineWish>) => void, machineTypes: string[] }} props */
@@ -25,7 +25,7 @@ export function Hardware({ wish, set, machineTypes }) {
         attributes: { autoFocus: true, 'aria-invalid': problem !== undefined },
       }),
       h(TextField, {
-        label: 'Memory in GiB', value: wish.memory, set: memory => set({ memory: Number(memory) }),
+        label: 'Memory (GiB)', value: wish.memory, set: memory => set({ memory: Number(memory) }),
         attributes: { type: 'number', min: .25, step: .25 },
       }),
       h(TextField, {
@@ -35,7 +35,7 @@ export function Hardware({ wish, set, machineTypes }) {
         label: 'Firmware', value: wish.firmware, set: firmware => set({ firmware }), options: [['bios', 'BIOS'], ['uefi', 'UEFI']],
       }),
       h(TextField, {
-        label: 'Processor model', hint: 'The best that all nodes have, or a model. A node without that cannot run the machine.',
+        label: 'CPU model', hint: 'Enter a model, or "best" for the best model that all nodes support. The VM runs only on nodes that support its model.',
         value: wish.cpuModel, set: cpuModel => set({ cpuModel }),
       }),
       h(ChoiceField, {
@@ -43,10 +43,10 @@ export function Hardware({ wish, set, machineTypes }) {
         options: machineTypes.map(type => /** @type {[string, string]} */ ([type, type])),
       })),
     h(CheckField, {
-      label: 'It is for Windows: with UEFI it gets Secure Boot and a TPM', isOn: wish.isWindows,
+      label: 'Windows guest (adds Secure Boot and a TPM with UEFI)', isOn: wish.isWindows,
       set: isWindows => set({ isWindows, firmware: isWindows ? 'uefi' : wish.firmware, vnc: isWindows || wish.vnc }),
     }),
-    h('h3', 'When it runs'),
-    h(CheckField, { label: 'It has a display', isOn: wish.vnc, set: vnc => set({ vnc }) }),
-    h(CheckField, { label: 'Start it again after a crash', isOn: wish.restarts, set: restarts => set({ restarts }) }))
+    h('h3', 'Options'),
+    h(CheckField, { label: 'Enable display (VNC)', isOn: wish.vnc, set: vnc => set({ vnc }) }),
+    h(CheckField, { label: 'Restart after a crash', isOn: wish.restarts, set: restarts => set({ restarts }) }))
 }

@@ -18,11 +18,11 @@ export function MemoryChart({ samples, plan, total }) {
   if (total !== undefined) measured.push({ x: total / 1000, y: 0 })
   const expected = plan ? predictedCurve(plan).map(point => ({ x: point.seconds, y: point.bytes })) : []
   return together(
-    h('h3', 'Memory left to send ', h('span.legend',
+    h('h3', 'Remaining memory ', h('span.legend',
       samples.length > 0 && h('span', h('i'), 'measured'),
       expected.length > 0 && h('span', h('i.is-expected'), 'predicted'))),
     h(Chart, {
-      label: 'Memory left to send, over time', unit: bytes, now,
+      label: 'Remaining memory over time', unit: bytes, now,
       lines: [
         { points: expected, className: 'first is-expected' },
         { points: measured, className: 'first', isFilled: true },
@@ -35,7 +35,7 @@ export function MemoryChart({ samples, plan, total }) {
  * @param {Props & { name: string }} props
  */
 export const RateChart = ({ name, samples, plan }) => together(
-  h('h3', 'Rates ', h('span.legend', h('span', h('i'), 'sent'), h('span', h('i.second'), `changed by ${name}`))),
+  h('h3', 'Rates ', h('span.legend', h('span', h('i'), 'transfer rate'), h('span', h('i.second'), `dirty rate of ${name}`))),
   h(Chart, {
     label: 'Rates over time', unit: value => `${bytes(value)}/s`, isLow: true, end: plan && predictedCurve(plan).pop()?.seconds, lines: [
       { className: 'first', points: samples.map(sample => ({ x: seconds(sample), y: sample.bytesPerSecond })) },

@@ -32,8 +32,8 @@ export function useDestinations(name, isAsked) {
 /** @param {ReturnType<typeof useDestinations> & { name: string }} props */
 export const WhereTo = ({ name, options, problem, chosen, setWanted, kind, setKind, most, setMost }) => together(
   h(MoveKind, { kind, setKind }),
-  !options ? h('p.quiet', problem ?? 'What each way would cost is being measured.') : h('table.choose',
-    heads({ '': '', To: '', Total: 'number', Blackout: 'number', 'How it goes': '', 'Memory free now': 'number less' }),
+  !options ? h('p.quiet', problem ?? 'Estimating the migration to each node…') : h('table.choose',
+    heads({ '': '', Node: '', Duration: 'number', Downtime: 'number', Forecast: '', 'Free memory': 'number less' }),
     h('tbody', options.map(option =>
       h(Destination, { key: option.node, option, isChosen: option === chosen, choose: () => setWanted(option.node) })))),
   chosen?.plan && together(
@@ -48,16 +48,16 @@ const commandFor = (name, node, kind, most) =>
 
 /** @param {{ most: number, setMost: (most: number) => void }} props */
 const MostBlackout = ({ most, setMost }) => h('p', h('label',
-  'Pause it at most for ',
+  'Maximum downtime ',
   h('input.input', { type: 'number', min: 1, max: 60000, value: most, onChange: event => setMost(Number(event.target.value)) }),
   ' ms'))
 
 /** @param {{ kind: MigrationKind, setKind: (kind: MigrationKind) => void }} props */
 export const MoveKind = ({ kind, setKind }) => h('div.side-by-side',
-  h(Option, { name: 'kind', isChosen: kind === 'live', choose: () => setKind('live'), note: 'It goes on running; people do not notice.' },
-    h('b', 'Live')),
-  h(Option, { name: 'kind', isChosen: kind === 'quick', choose: () => setKind('quick'), note: 'It is paused, copied once, and goes on.' },
-    h('b', 'Quick')))
+  h(Option, { name: 'kind', isChosen: kind === 'live', choose: () => setKind('live'), note: 'The VM keeps running, with only a brief pause.' },
+    h('b', 'Live migration')),
+  h(Option, { name: 'kind', isChosen: kind === 'quick', choose: () => setKind('quick'), note: 'The VM is paused, copied in one pass and resumed.' },
+    h('b', 'Quick migration')))
 
 /** @param {{ option: DestinationPlan, isChosen: boolean, choose: () => void }} props */
 function Destination({ option, isChosen, choose }) {
@@ -77,8 +77,8 @@ function Destination({ option, isChosen, choose }) {
 
 /** @param {MigrationPlan} plan */
 function convergence({ order, willConverge, predictedPasses = 1 }) {
-  if (order.kind === 'quick') return good('Paused until it is there')
-  return willConverge ? good(`Converges after ${counted(predictedPasses, 'pass', 'passes')}`) : warning('Must be slowed down to converge')
+  if (order.kind === 'quick') return good('Paused during the transfer')
+  return willConverge ? good(`Converges after ${counted(predictedPasses, 'pass', 'passes')}`) : warning('Needs CPU throttling to converge')
 }
 
 /**

@@ -21,7 +21,7 @@ export function MoveDisks({ name }) {
   const [left, leave] = useState(/** @type {Set<string>} */ (new Set()))
   const [wanted, want] = useState('')
   const [problem, setProblem] = useState('')
-  if (!machine) return h(Missing, { what: 'machine', name, isLoading: !cluster.status })
+  if (!machine) return h(Missing, { what: 'VM', name, isLoading: !cluster.status })
   const { definition: { disks }, extents } = machine.machine
   const volumes = volumesOf(cluster)
   const others = volumes.filter(({ id }) => disks.some(disk => extents[disk.name]?.disk !== id))
@@ -33,12 +33,12 @@ export function MoveDisks({ name }) {
       { refused: setProblem, accepted: () => go(pageOf('machines', name)), again: pageOf('machines', name, 'move-disks') })
   }
   return h(Wizard, { title: name, cancel: pageOf('machines', name), steps: [{
-    title: 'Move its disks', word: 'Move them', next: move, isReady: Boolean(volume) && moving.length > 0,
-    show: () => others.length === 0 ? h('p', 'There is no other volume.') : together(
-      h('p', 'All that is on them goes along. The machine may run meanwhile, and notices nothing.'),
+    title: 'Move disks', word: 'Move disks', next: move, isReady: Boolean(volume) && moving.length > 0,
+    show: () => others.length === 0 ? h('p', 'No other volume is available.') : together(
+      h('p', 'The disks are moved with all their data. The VM can keep running without interruption.'),
       h('div.fields', h(ChoiceField, {
-        label: 'Volume', value: volume, set: want,
-        options: others.map(({ label, largestFree }) => /** @type {[string, string]} */ ([label, `${label}, ${bytes(largestFree)} in one piece`])),
+        label: 'Target volume', value: volume, set: want,
+        options: others.map(({ label, largestFree }) => /** @type {[string, string]} */ ([label, `${label} (${bytes(largestFree)} contiguous free space)`])),
       })),
       h('h3', 'Disks'),
       disks.map(disk => h(CheckField, {

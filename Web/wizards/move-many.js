@@ -34,26 +34,26 @@ export function MoveMany({ machines }) {
   const moves = machines.map(nameOf).flatMap(name => destinationOf(name)?.plan ?? [])
   const begin = () => {
     for (const { order: move } of moves) {
-      order(`Moving ${move.vm} to ${move.destination}`, 'POST', route('machines', move.vm, 'migration'), move)
+      order(`Migrating ${move.vm} to ${move.destination}`, 'POST', route('machines', move.vm, 'migration'), move)
     }
     goTo(2, String(Date.now()))
   }
   return h(Wizard, {
-    title: `Move ${counted(machines.length, 'machine')}`, note: mebibytes(memoryOf(machines)), cancel: pageOf('machines'), steps: [
+    title: `Migrate ${counted(machines.length, 'VM')}`, note: mebibytes(memoryOf(machines)), cancel: pageOf('machines'), steps: [
       {
-        title: 'Where to', isReady: moves.length > 0, word: `Move ${counted(moves.length, 'machine')}`, next: begin, show: () => together(
+        title: 'Destination', isReady: moves.length > 0, word: `Migrate ${counted(moves.length, 'VM')}`, next: begin, show: () => together(
           h(MoveKind, { kind, setKind }),
           h(NodeForAll, { all, setAll: node => { setAll(node); setOwn({}) } }),
           h('table',
-            heads({ Machine: '', Memory: 'number', From: '', To: '', Total: 'number', Blackout: 'number' }),
+            heads({ VM: '', Memory: 'number', From: '', To: '', Duration: 'number', Downtime: 'number' }),
             h('tbody', machines.map(machine => h(PlanRow, {
               key: nameOf(machine), machine, options: plans.get(nameOf(machine)), chosen: destinationOf(nameOf(machine)),
               choose: node => setOwn({ ...own, [nameOf(machine)]: node }),
             }))))),
       },
       {
-        title: 'Moving', show: () => h(Moves, { machines, since: Number(work) }),
-        buttons: () => h(Close, { to: pageOf('machines'), note: isMoving ? 'You may leave this page: the moves go on.' : '' }),
+        title: 'Migrating', show: () => h(Moves, { machines, since: Number(work) }),
+        buttons: () => h(Close, { to: pageOf('machines'), note: isMoving ? 'You can leave this page. The migrations continue in the background.' : '' }),
       },
     ],
   })
@@ -86,9 +86,9 @@ function usePlans(machines, kind, isAsked) {
 }
 
 /** @param {{ all: string, setAll: (node: string) => void }} props */
-const NodeForAll = ({ all, setAll }) => h('p', h('label', 'All of them to ',
+const NodeForAll = ({ all, setAll }) => h('p', h('label', 'Destination for all VMs ',
   h('select.input', { value: all, onChange: event => setAll(event.target.value) },
-    h('option', { value: '' }, 'the best node for each'),
+    h('option', { value: '' }, 'Best node for each VM'),
     [...useCluster().nodes.keys()].map(node => h('option', { key: node }, node)))))
 
 /** @param {{ machine: VMStatus, options?: DestinationPlan[], chosen?: DestinationPlan, choose: (node: string) => void }} props */
@@ -98,15 +98,15 @@ function PlanRow({ machine, options, chosen, choose }) {
     h('th', { scope: 'row' }, name),
     h('td.number', mebibytes(memoryOf([machine]))),
     h('td', machine.owner),
-    h('td', !options ? h('span.quiet', 'Is measured') : h('select.input', {
-      value: chosen?.node ?? '', 'aria-label': `Where ${name} moves to`, onChange: event => choose(event.target.value),
+    h('td', !options ? h('span.quiet', 'Estimating…') : h('select.input', {
+      value: chosen?.node ?? '', 'aria-label': `Destination of ${name}`, onChange: event => choose(event.target.value),
     },
-      !chosen && h('option', { value: '' }, 'It stays'),
+      !chosen && h('option', { value: '' }, 'Do not migrate'),
       options.map(option => h('option', { key: option.node, disabled: hindrance(option) !== undefined }, option.node)))),
     chosen ? together(
       h('td.number', durationOrNone(chosen.plan?.predictedTotalMilliseconds)),
       h('td.number', durationOrNone(chosen.plan?.predictedBlackoutMilliseconds)))
-      : h('td.quiet', { colSpan: 2 }, options && ((options[0] && hindrance(options[0])) ?? 'It cannot move there.')))
+      : h('td.quiet', { colSpan: 2 }, options && ((options[0] && hindrance(options[0])) ?? 'The VM cannot migrate to this node.')))
 }
 
 /** The clocks of browser and node may differ by this many milliseconds. */
@@ -119,7 +119,7 @@ function Moves({ machines, since }) {
   const { answer: migrations = [] } = useMigrations(tasks.filter(task => task.outcome).length)
   const records = migrations.flatMap(migration => migration.record ?? []).filter(isNew)
   return h('table',
-    heads({ Machine: '', 'Now on': '', State: '', Total: 'number', Blackout: 'number' }),
+    heads({ VM: '', 'Current node': '', State: '', Duration: 'number', Downtime: 'number' }),
     h('tbody', machines.map(machine => {
       const name = nameOf(machine)
       const record = records.find(record => record.order.vm === name)
@@ -134,8 +134,8 @@ function Moves({ machines, since }) {
 
 /** @param {{ task?: ClusterTask }} props */
 function MoveState({ task }) {
-  if (!task) return h(ConditionText, { is: waiting('Waits') })
-  if (task.outcome) return h(ConditionText, { is: task.outcome === 'done' ? good('Moved') : bad(task.problem ?? 'Stays') })
+  if (!task) return h(ConditionText, { is: waiting('Waiting') })
+  if (task.outcome) return h(ConditionText, { is: task.outcome === 'done' ? good('Migrated') : bad(task.problem ?? 'Not migrated') })
   return h('span.condition',
     h(Sign, { name: 'moving', tone: 'moving' }), h(Bar, { part: task.fraction ?? 0, label: task.title, isMoving: true }), task.step)
 }

@@ -40,32 +40,32 @@ export function MoveOne({ machine }) {
 
   const move = async () => {
     if (!chosen?.plan) return
-    const migration = await order(`Moving ${name} to ${chosen.node}`, 'POST', route('machines', name, 'migration'),
+    const migration = await order(`Migrating ${name} to ${chosen.node}`, 'POST', route('machines', name, 'migration'),
       { ...chosen.plan.order, vm: name, destination: chosen.node, kind, maxBlackoutMilliseconds: most })
     if (!migration) return
     keepPlan(migration.id, chosen.plan)
     goTo(2, migration.id)
   }
-  const cancel = () => order(`Cancelling the move of ${name}`, 'DELETE', route('machines', name, 'migration'))
+  const cancel = () => order(`Canceling the migration of ${name}`, 'DELETE', route('machines', name, 'migration'))
   return h(Wizard, {
-    title: `Move ${name}`, note: `On ${machine.owner}, ${mebibytes(memoryOf([machine]))}`, cancel: pageOf('machines', name), steps: [
+    title: `Migrate ${name}`, note: `On ${machine.owner}, ${mebibytes(memoryOf([machine]))}`, cancel: pageOf('machines', name), steps: [
       {
-        title: 'Where to', isReady: Boolean(chosen?.plan), word: chosen ? `Move to ${chosen.node}` : 'Move', next: move,
+        title: 'Destination', isReady: Boolean(chosen?.plan), word: chosen ? `Migrate to ${chosen.node}` : 'Migrate', next: move,
         show: () => h(WhereTo, { name, ...destinations }),
       },
       {
-        title: 'Moving',
-        show: () => migration ? h(MoveProgress, { migration, samples, plan }) : h('p.quiet', problem ?? 'The order was given.'),
+        title: 'Migrating',
+        show: () => migration ? h(MoveProgress, { migration, samples, plan }) : h('p.quiet', problem ?? 'Request sent.'),
         buttons: () => together(
-          h('span.quiet', 'You may leave this page: the move goes on.'),
+          h('span.quiet', 'You can leave this page. The migration continues in the background.'),
           h('button.button', { disabled: !migration || !early.includes(migration.progress.phase), onClick: cancel },
-            `Cancel, stay on ${migration?.source ?? machine.owner}`)),
+            `Cancel and stay on ${migration?.source ?? machine.owner}`)),
       },
       {
         title: 'Done', show: () => record && h(MoveResult, { name, record, samples, plan }),
         buttons: () => together(
           h('span'),
-          h('button.button', { onClick: () => goTo(1) }, 'Move it again…'),
+          h('button.button', { onClick: () => goTo(1) }, 'Migrate again…'),
           h('a.button.is-primary', { href: pageOf('machines', name) }, 'Close')),
       },
     ],

@@ -23,11 +23,11 @@ export function useSamples(migration) {
 
 /** @type {{ title: (to: string) => string, phases: MigrationPhase[] }[]} */
 const steps = [
-  { title: to => `${to} is prepared`, phases: ['queued', 'preparing'] },
-  { title: () => 'Memory is copied', phases: ['transferring'] },
-  { title: () => 'Switchover', phases: ['pre-switchover', 'device-state'] },
-  { title: to => `${to} owns it`, phases: ['committing'] },
-  { title: to => `Runs on ${to}`, phases: ['resuming', 'post-copy', 'completed'] },
+  { title: to => `Prepare ${to}`, phases: ['queued', 'preparing'] },
+  { title: () => 'Copy memory', phases: ['transferring'] },
+  { title: () => 'Switch over', phases: ['pre-switchover', 'device-state'] },
+  { title: to => `Transfer ownership to ${to}`, phases: ['committing'] },
+  { title: to => `Resume on ${to}`, phases: ['resuming', 'post-copy', 'completed'] },
 ]
 
 /** @param {{ migration: MigrationStatus, samples: MigrationProgress[], plan?: MigrationPlan }} props */
@@ -36,10 +36,10 @@ export function MoveProgress({ migration: { progress, order }, samples, plan }) 
   const left = (plan?.predictedTotalMilliseconds ?? 0) - progress.elapsedMilliseconds
   /** @type {[string, ReactNode, ReactNode?][]} */
   const figures = [
-    ['Left to send', progress.totalBytes ? bytes(progress.remainingBytes) : '-'],
+    ['Remaining', progress.totalBytes ? bytes(progress.remainingBytes) : '-'],
     ['Pass', progress.pass, plan?.predictedPasses && `of about ${plan.predictedPasses}`],
-    ['Time', duration(Math.max(1000, progress.elapsedMilliseconds)), left > 1000 && `about ${duration(left)} left`],
-    ['Blackout to expect', durationOrNone(progress.predictedBlackoutMilliseconds)],
+    ['Elapsed', duration(Math.max(1000, progress.elapsedMilliseconds)), left > 1000 && `about ${duration(left)} left`],
+    ['Expected downtime', durationOrNone(progress.predictedBlackoutMilliseconds)],
   ]
   return together(
     h('ol.phases', steps.map(({ title }, index) =>
@@ -59,17 +59,17 @@ export function MoveResult({ name, record, samples, plan }) {
   const isDone = record.outcome === 'completed'
   /** @type {[string, string, string][]} */
   const rows = [
-    ['Total', durationOrNone(plan?.predictedTotalMilliseconds), duration(record.totalMilliseconds)],
-    ['Blackout', durationOrNone(plan?.predictedBlackoutMilliseconds), durationOrNone(record.blackoutMilliseconds)],
-    ['Longest silence on the network', '-', durationOrNone(record.visibleGapMilliseconds)],
+    ['Duration', durationOrNone(plan?.predictedTotalMilliseconds), duration(record.totalMilliseconds)],
+    ['Downtime (blackout)', durationOrNone(plan?.predictedBlackoutMilliseconds), durationOrNone(record.blackoutMilliseconds)],
+    ['Longest network outage', '-', durationOrNone(record.visibleGapMilliseconds)],
     ['Passes', String(plan?.predictedPasses ?? '-'), String(record.passes)],
-    ['Sent', '-', bytes(record.transferredBytes)],
-    ['Frames handed over', '-', String(record.forwardedFrames)],
+    ['Transferred', '-', bytes(record.transferredBytes)],
+    ['Forwarded network frames', '-', String(record.forwardedFrames)],
   ]
-  const verdict = isDone ? `${name} runs on ${record.owner ?? record.order.destination}` : `${name} stays on ${record.owner ?? record.source}`
+  const verdict = isDone ? `${name} is running on ${record.owner ?? record.order.destination}` : `${name} remains on ${record.owner ?? record.source}`
   return together(
     h('p.verdict', { role: 'status' }, h(Sign, { name: isDone ? 'good' : 'bad', tone: isDone ? 'good' : 'bad' }), verdict),
-    record.message !== `${verdict}.` && h('p.quiet', record.message),
+    !isDone && h('p.quiet', record.message),
     isDone && h('table.is-small',
       heads({ '': '', Predicted: 'number', Measured: 'number' }),
       h('tbody', rows.map(([title, predicted, measured]) =>

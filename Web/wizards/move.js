@@ -13,6 +13,6 @@ export function Move({ query }) {
   const machines = query.getAll('machines').flatMap(name => cluster.machines.get(name) ?? []).filter(machine => work || isOn(machine))
   if (machines.length === 1) return h(MoveOne, { key: nameOf(machines[0]), machine: machines[0] })
   if (machines.length) return h(MoveMany, { machines })
-  const show = () => h('p', cluster.status ? 'None of these machines runs.' : 'The cluster is being read.')
-  return h(Wizard, { title: 'Move', cancel: pageOf('machines'), steps: [{ title: 'Where to', isReady: false, show }] })
+  const show = () => h('p', cluster.status ? 'None of the selected VMs is running.' : 'Loading…')
+  return h(Wizard, { title: 'Migrate', cancel: pageOf('machines'), steps: [{ title: 'Destination', isReady: false, show }] })
 }

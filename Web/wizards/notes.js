@@ -13,7 +13,7 @@ export function Notes({ notes: { description, tags }, set }) {
       label: 'Description', tag: 'textarea', value: description, set: description => set({ description }), attributes: { rows: 2, maxLength: 1000, className: 'is-prose' },
     }),
     h(TextField, {
-      label: 'Tags', hint: problem ?? 'Words by which it is found, with commas between them.', value: tags, set: tags => set({ tags }),
+      label: 'Tags', hint: problem ?? 'Separate tags with commas. Use them to filter the VM list.', value: tags, set: tags => set({ tags }),
       attributes: { 'aria-invalid': problem !== undefined },
     }))
 }

@@ -19,15 +19,15 @@ export function OwnPassword() {
     else go(pageOf())
   }
   return h(Wizard, { title: user ?? '', cancel: pageOf(), steps: [{
-    title: 'Change your password', word: 'Change it', next: save,
+    title: 'Change password', word: 'Change password', next: save,
     isReady: present !== '' && password.length >= shortestPassword && password === again,
     show: () => together(
-      h('p', 'It holds at every node at once. Wherever you are signed in besides, you sign in again.'),
+      h('p', 'The new password applies on all nodes immediately. Your other sessions are signed out.'),
       h('div.fields', h(TextField, {
-        label: 'Present password', value: present, set: setPresent,
+        label: 'Current password', value: present, set: setPresent,
         attributes: { type: 'password', autoComplete: 'current-password', autoFocus: true },
       })),
-      h('h3', 'The new one'),
+      h('h3', 'New password'),
       h(NewPassword, { password, setPassword, again, setAgain }),
       h(Problem, { text: problem })),
   }] })

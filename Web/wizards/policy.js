@@ -6,6 +6,7 @@ import { route } from '../state/calls.js'
 import { order } from '../state/orders.js'
 import { useCluster } from '../state/store.js'
 import { Missing } from '../views/missing.js'
+import { counted } from '../words/numbers.js'
 import { Wizard } from './wizard.js'
 
 /** @type {MachinePolicy} */
@@ -18,7 +19,7 @@ const usual = { startsByItself: true, priority: 'normal', possibleOwners: [], pr
 export function Policy({ name }) {
   const cluster = useCluster()
   const machine = cluster.machines.get(name)
-  if (!machine) return h(Missing, { what: 'machine', name, isLoading: !cluster.status })
+  if (!machine) return h(Missing, { what: 'VM', name, isLoading: !cluster.status })
   return h(PolicyWizard, { name, first: machine.policy ?? usual })
 }
 
@@ -27,10 +28,11 @@ function PolicyWizard({ name, first }) {
   const [policy, setPolicy] = useState(first)
   const set = (/** @type {Partial<MachinePolicy>} */ part) => setPolicy({ ...policy, ...part })
   const save = async () => {
-    if (await order(`Changing where ${name} runs`, 'POST', route('machines', name, 'policy'), policy)) go(pageOf('machines', name))
+    const title = `Changing the high availability policy of ${name}`
+    if (await order(title, 'POST', route('machines', name, 'policy'), policy)) go(pageOf('machines', name))
   }
   return h(Wizard, { title: name, cancel: pageOf('machines', name), steps: [{
-    title: 'Where and when it runs', word: 'Change it', next: save,
+    title: 'High availability', word: 'Save', next: save,
     show: () => together(h('div.fields', h(Failover, { policy, set }), h(Company, { policy, set })), h(Owners, { policy, set })),
   }] })
 }
@@ -52,35 +54,40 @@ const numbers = choice => choice.split(/[/-]/).map(Number)
 const choices = (usual, now, title) =>
   [...new Set(['', ...usual, now])].map(choice => /** @type {[string, string]} */ ([choice, title(choice)]))
 
+/** @param {string} choice a failover limit such as "3/6"; empty for none */
+function limitLabel(choice) {
+  const [count, hours] = numbers(choice)
+  return choice ? `Stay off after ${counted(count, 'failover')} in ${counted(hours, 'hour')}` : 'No limit'
+}
+
 /** @param {Props} props */
 function Failover({ policy: { startsByItself, priority, departure, failureLimit, failback }, set }) {
   const limit = failureLimit ? `${failureLimit.count}/${failureLimit.hours}` : ''
   const hours = failback ? `${failback.from}-${failback.to}` : ''
   return together(
     h(ChoiceField, {
-      label: 'When its node is lost', value: startsByItself ? 'auto' : 'manual', set: value => set({ startsByItself: value === 'auto' }),
-      options: [['auto', 'It starts on another one'], ['manual', 'It stays off']],
+      label: 'On node failure', value: startsByItself ? 'auto' : 'manual', set: value => set({ startsByItself: value === 'auto' }),
+      options: [['auto', 'Restart on another node'], ['manual', 'Stay off']],
     }),
     h(ChoiceField, {
-      label: 'Priority', hint: 'Those of high priority start first.', value: priority,
+      label: 'Priority', hint: 'VMs with a higher priority start first.', value: priority,
       set: value => set({ priority: /** @type {Priority} */ (value) }), options: [['high', 'High'], ['normal', 'Normal'], ['low', 'Low']],
     }),
     h(ChoiceField, {
-      label: 'When its node is drained', value: departure ?? 'live', set: value => set({ departure: /** @type {Departure} */ (value) }),
-      options: [['live', 'It moves live'], ['quick', 'It is paused and moved'], ['stop', 'It shuts down until the node is resumed']],
+      label: 'On node drain', value: departure ?? 'live', set: value => set({ departure: /** @type {Departure} */ (value) }),
+      options: [['live', 'Live migration'], ['quick', 'Quick migration'], ['stop', 'Shut down until the node is resumed']],
     }),
     h(ChoiceField, {
-      label: 'After failovers', value: limit,
-      options: choices(['1/6', '3/6', '3/24'], limit, choice =>
-        choice ? `It is left off after ${choice.replace('/', ' within ')} hours` : 'It always starts again'),
+      label: 'Failover limit', value: limit,
+      options: choices(['1/6', '3/6', '3/24'], limit, limitLabel),
       set: choice => {
         const [count, hours] = numbers(choice)
         set({ failureLimit: choice ? { count, hours } : undefined })
       },
     }),
     h(ChoiceField, {
-      label: 'Back to its preferred node', value: hours,
-      options: choices(['0-24', '22-6'], hours, choice => choice ? `Between ${choice.replace('-', ' and ')} o'clock` : 'Never by itself'),
+      label: 'Failback to preferred owner', value: hours,
+      options: choices(['0-24', '22-6'], hours, choice => choice ? `Between ${choice.replace('-', ':00 and ')}:00` : 'Disabled'),
       set: choice => {
         const [from, to] = numbers(choice)
         set({ failback: choice ? { from, to } : undefined })
@@ -91,11 +98,11 @@ function Failover({ policy: { startsByItself, priority, departure, failureLimit,
 /** @param {Props} props */
 const Company = ({ policy, set }) => together(
   h(TextField, {
-    label: 'Apart', hint: 'Machines with the same word run on different nodes.', value: policy.apart ?? '',
+    label: 'Anti-affinity group', hint: 'VMs in the same group run on different nodes.', value: policy.apart ?? '',
     set: word => set({ apart: word || undefined }),
   }),
   h(TextField, {
-    label: 'Together', hint: 'Machines with the same word run on one node.', value: policy.together ?? '',
+    label: 'Affinity group', hint: 'VMs in the same group run on the same node.', value: policy.together ?? '',
     set: word => set({ together: word || undefined }),
   }))
 
@@ -111,15 +118,15 @@ function Owners({ policy: { possibleOwners, preferredOwners }, set }) {
   return together(
     h('h3', 'Nodes'),
     h('table.is-small',
-      heads({ Node: '', 'It may run there': '', 'Preferred, the best first': '' }),
+      heads({ Node: '', 'Possible owner': '', 'Preferred owner (in order)': '' }),
       h('tbody', nodes.map(node => h('tr', { key: node },
         h('th', { scope: 'row' }, node),
         h('td', h('input', {
-          type: 'checkbox', 'aria-label': `May run on ${node}`, checked: allowed.includes(node), onChange: () => allow(node),
+          type: 'checkbox', 'aria-label': `Possible owner ${node}`, checked: allowed.includes(node), onChange: () => allow(node),
         })),
         h('td', h('label',
           h('input', {
-            type: 'checkbox', 'aria-label': `Prefers ${node}`, checked: preferredOwners.includes(node),
+            type: 'checkbox', 'aria-label': `Preferred owner ${node}`, checked: preferredOwners.includes(node),
             onChange: () => set({ preferredOwners: changed(preferredOwners, node) }),
           }),
           preferredOwners.includes(node) && ` ${preferredOwners.indexOf(node) + 1}.`)))))))

@@ -12,24 +12,24 @@ const secondsOfTrust = 86400
 /** @param {{ prior: Prior, setPrior: (prior: Prior) => void, words: string[], validation: ReturnType<typeof usePriorRun> }} props */
 export function PriorValidation({ prior, setPrior, words, validation: { value: run, problem } }) {
   const begin = async () => {
-    const started = await order('Beginning a validation', 'POST', route('validations'), {
+    const started = await order('Starting the validation', 'POST', route('validations'), {
       nodes: [], tokens: words, tests: [], skip: [], shares: [], disks: [], allEmptyDisks: true, unlessWithinSeconds: secondsOfTrust,
     })
     if (started) setPrior({ run: started.id })
   }
   if (prior.run) return run?.phase === 'ended' ? h(ValidationVerdict, { run }) : h(ValidationProgress, { run, problem })
   return together(
-    h('p', 'All tests show whether the nodes can carry a cluster together. ',
-      'Disks that carry nothing are written to, and put back as they were.'),
+    h('p', 'Validation checks that the nodes can run a cluster together. ',
+      'The tests write to empty disks and then restore their contents.'),
     h(Option, {
       name: 'prior', isChosen: !prior.isSkipped, choose: () => setPrior({}),
-      note: 'It takes some minutes. A report of these nodes that is younger than a day is taken instead.',
-    }, 'Validate them now (recommended)'),
+      note: 'This takes a few minutes. If these nodes were validated in the last 24 hours, that report is used instead.',
+    }, 'Validate now (recommended)'),
     h(Option, {
       name: 'prior', isChosen: Boolean(prior.isSkipped), choose: () => setPrior({ isSkipped: true }),
-      note: 'The history of the cluster will say so.',
-    }, 'Go on without'),
-    !prior.isSkipped && h('p.after', h('button.button', { onClick: begin }, 'Begin the tests')))
+      note: 'The event log records that validation was skipped.',
+    }, 'Skip validation'),
+    !prior.isSkipped && h('p.after', h('button.button', { onClick: begin }, 'Start validation')))
 }
 
 /** @param {Prior} prior */

@@ -12,14 +12,14 @@ const longestPause = 86400
 const longestIsolation = 604800
 
 /** @type {{ model: 'auto', label: string, note?: string }} */
-const automatic = { model: 'auto', label: 'As nodes and witness ask for (recommended)' }
+const automatic = { model: 'auto', label: 'Automatic (recommended)' }
 
 /** @type {{ model: QuorumModel, label: string, note: string }[]} */
 const models = [
-  { model: 'node-majority', label: 'Node majority', note: 'Only nodes have votes. For an odd number of them.' },
-  { model: 'node-and-disk-majority', label: 'Node and disk majority', note: 'A witness disk has a vote, too.' },
-  { model: 'node-and-file-share-majority', label: 'Node and file share majority', note: 'A witness file share has a vote, too.' },
-  { model: 'disk-only', label: 'Disk only', note: 'For repairs: the witness disk alone decides, and without it everything stops.' },
+  { model: 'node-majority', label: 'Node majority', note: 'Only nodes have votes. Use this for an odd number of nodes.' },
+  { model: 'node-and-disk-majority', label: 'Node and disk majority', note: 'The nodes and a witness disk have votes.' },
+  { model: 'node-and-file-share-majority', label: 'Node and file share majority', note: 'The nodes and a witness file share have votes.' },
+  { model: 'disk-only', label: 'Disk only', note: 'For repairs only. The witness disk alone decides quorum, and the cluster stops if it fails.' },
 ]
 
 /**
@@ -35,7 +35,7 @@ const models = [
 export function Quorum() {
   const { status } = useCluster()
   if (status) return h(QuorumWizard, { status })
-  const show = () => h('p.quiet', 'The cluster is being read.')
+  const show = () => h('p.quiet', 'Loading…')
   return h(Wizard, { title: 'Quorum and witness', cancel: pageOf(), steps: [{ title: 'Witness', isReady: false, show }] })
 }
 
@@ -49,34 +49,34 @@ function QuorumWizard({ status }) {
   const changes = changesTo(status, counting)
   const hasChanges = Object.keys(changes).length > 0
   const apply = async () => {
-    if (hasChanges && !await order('Changing how votes are counted', 'POST', route('cluster', 'quorum'), changes)) return
+    if (hasChanges && !await order('Changing the quorum settings', 'POST', route('cluster', 'quorum'), changes)) return
     const change = witness && await order('Changing the witness', 'POST', route('cluster', 'witness'), { witness, force: false })
     if (change || !witness) goTo(4, change?.id ?? 'counting')
   }
   return h(Wizard, {
-    title: 'Quorum and witness', note: `${status.votesPresent} of ${status.votesTotal} votes are here`, cancel: pageOf(), steps: [
+    title: 'Quorum and witness', note: `${status.votesPresent} of ${status.votesTotal} votes present`, cancel: pageOf(), steps: [
       { title: 'Witness', isReady: !witness || isWitnessComplete(witness), show: () => together(
-        h('p', 'The witness is one extra vote that is not a node. It decides when the nodes split into equal halves.'),
+        h('p', 'A witness provides one additional vote. It breaks the tie if the nodes split into equal halves.'),
         h(Option, {
-          name: 'witness', isChosen: !witness, choose: () => setWitness(undefined), note: status.witness?.description ?? 'There is none.',
-        }, 'Leave it as it is'),
+          name: 'witness', isChosen: !witness, choose: () => setWitness(undefined), note: status.witness?.description ?? 'No witness is configured.',
+        }, 'Keep the current setting'),
         h(WitnessOptions, { witness: witness ?? '', setWitness, disks: [...disks.values()] })) },
       {
-        title: 'Counting', isReady: isValid(counting),
+        title: 'Quorum settings', isReady: isValid(counting),
         show: () => h(CountingOptions, { counting, setCounting }),
       },
-      { title: 'Confirmation', word: 'Change it', next: apply, isReady: Boolean(witness) || hasChanges, show: () => together(
-        h('p', 'All of it happens while the cluster runs; no machine notices.'),
+      { title: 'Confirmation', word: 'Apply', next: apply, isReady: Boolean(witness) || hasChanges, show: () => together(
+        h('p', 'The changes are applied while the cluster runs. VMs are not affected.'),
         h('dl.facts',
-          h('dt', 'Witness'), h('dd', witness ?? 'As it is'),
-          h('dt', 'Votes'), h('dd', models.find(option => option.model === counting.model)?.label ?? 'As nodes and witness ask for'),
-          h('dt', 'After a loss'), h('dd', counting.isDynamic ? 'Counted anew' : 'Stay as they are'),
+          h('dt', 'Witness'), h('dd', witness ?? 'Unchanged'),
+          h('dt', 'Quorum model'), h('dd', models.find(option => option.model === counting.model)?.label ?? 'Automatic'),
+          h('dt', 'Dynamic quorum'), h('dd', counting.isDynamic ? 'Enabled' : 'Disabled'),
           h('dt', 'Isolated nodes'), h('dd', counting.isolationLimit ? `Fenced after ${counting.isolationLimit} s` : 'Keep their VMs running'),
           h('dt', 'Paused VMs'), h('dd', counting.pauseLimit ? `Stopped after ${counting.pauseLimit} s` : 'Never stopped'),
           h('dt', 'Token timeout'), h('dd', `${counting.token} ms`),
           h('dt', 'Fallback network'), h('dd', counting.usesMigrationNetwork ? 'Migration network' : 'None'))) },
       {
-        title: 'Changing', buttons: () => h(Close, { to: pageOf() }),
+        title: 'Applying changes', buttons: () => h(Close, { to: pageOf() }),
         show: () => work === 'counting' ? h('p', status.tolerance) : h(ChangeProgress, { change, problem }),
       },
     ],
@@ -88,9 +88,9 @@ const CountingOptions = ({ counting, setCounting }) => together(
   [automatic, ...models].map(({ model, label, note }) => h(Option, {
     key: model, name: 'model', isChosen: counting.model === model, choose: () => setCounting({ ...counting, model }), note,
   }, label)),
-  h('h3', 'When nodes are lost'),
+  h('h3', 'Failure handling'),
   h(CheckField, {
-    label: 'Count the votes anew after each loss, so that more may follow one after another',
+    label: 'Dynamic quorum: recalculate the votes after each failure to tolerate successive failures',
     isOn: counting.isDynamic, set: isDynamic => setCounting({ ...counting, isDynamic }),
   }),
   h(CheckField, {

@@ -20,8 +20,8 @@ export function ChangeReceiver({ name }) {
   const status = all?.find(({ receiver }) => receiver.name === name)
   if (status) return h(ReceiverWizard, { status })
   if (all) return h(Missing, { what: 'receiver', name })
-  const show = () => h('p.quiet', problem ?? 'The receivers are being read.')
-  return h(Wizard, { title: name, cancel: pageOf('receivers'), steps: [{ title: 'Who is told of what', isReady: false, show }] })
+  const show = () => h('p.quiet', problem ?? 'Loading…')
+  return h(Wizard, { title: name, cancel: pageOf('receivers'), steps: [{ title: 'Receiver settings', isReady: false, show }] })
 }
 
 /** @param {{ status?: ReceiverStatus }} props status: absent for a new one */
@@ -34,32 +34,32 @@ function ReceiverWizard({ status }) {
     const body = { receiver, keepsSecret: status && keepsSecret(wish, status) }
     if (await order(`${status ? 'Changing' : 'Adding'} ${wish.name}`, 'POST', route('cluster', 'receivers'), body)) go(pageOf('receivers'))
   }
-  return h(Wizard, { title: status ? wish.name : 'Add a receiver', cancel: pageOf('receivers'), steps: [{
-    title: 'Who is told of what', word: status ? 'Change it' : 'Add the receiver', next: save,
+  return h(Wizard, { title: status ? wish.name : 'Add receiver', cancel: pageOf('receivers'), steps: [{
+    title: 'Receiver settings', word: status ? 'Save' : 'Add receiver', next: save,
     isReady: isOperatorName(wish.name) && isComplete(wish),
     show: () => together(
       h('div.fields',
         !status && h(TextField, {
-          label: 'Name', hint: 'Lower-case letters, digits and hyphens.', value: wish.name, set: name => set({ name }),
+          label: 'Name', hint: 'Use lowercase letters, digits and hyphens.', value: wish.name, set: name => set({ name }),
           attributes: { autoFocus: true },
         }),
         h(ChoiceField, {
-          label: 'Is told of', value: wish.leastSeverity, options: Object.entries(toldOf),
+          label: 'Severity', value: wish.leastSeverity, options: Object.entries(toldOf),
           set: value => set({ leastSeverity: /** @type {ClusterEventSeverity} */ (value) }),
         })),
-      h('h3', 'How'),
+      h('h3', 'Type'),
       h(Option, {
         name: 'kind', isChosen: wish.kind === 'webhook', choose: () => set({ kind: 'webhook' }),
-        note: 'A server gets each event by POST, as JSON.',
+        note: 'Sends each event as JSON in an HTTP POST request.',
       }, 'Webhook'),
       h(Option, {
-        name: 'kind', isChosen: wish.kind === 'mail', choose: () => set({ kind: 'mail' }), note: 'By a mail server that every node reaches.',
-      }, 'Mail'),
+        name: 'kind', isChosen: wish.kind === 'mail', choose: () => set({ kind: 'mail' }), note: 'Sends email through an SMTP server that all nodes can reach.',
+      }, 'Email'),
       h('div.fields.after', h(wish.kind === 'webhook' ? WebhookFields : MailFields, { wish, set, hasSecret }))),
   }] })
 }
 
-const secretHint = 'There is one; it is never shown. Another place needs it again.'
+const secretHint = 'A value is stored but not shown. Enter it again if you change the destination.'
 const secretAttributes = { type: 'password', autoComplete: 'new-password' }
 
 /** @param {Props} props */
@@ -68,34 +68,34 @@ const WebhookFields = ({ wish, set, hasSecret }) => together(
     label: 'URL', value: wish.url, set: url => set({ url }), attributes: { type: 'url', placeholder: 'https://example.com/apus' },
   }),
   h(TextField, {
-    label: 'Secret', hint: hasSecret ? secretHint : 'Signs what is sent, so that the server knows whom it is from. It can be left out.',
+    label: 'Secret', hint: hasSecret ? secretHint : 'Optional. Signs each request so that the server can verify the sender.',
     value: wish.secret, set: secret => set({ secret }), attributes: secretAttributes,
   }))
 
 /** @type {[MailEncryption, string][]} */
-const encryptions = [['starttls', 'STARTTLS'], ['tls', 'TLS from the first byte'], ['none', 'None']]
+const encryptions = [['starttls', 'STARTTLS'], ['tls', 'Implicit TLS'], ['none', 'None']]
 
 /** @param {Props} props */
 const MailFields = ({ wish, set, hasSecret }) => together(
   h(TextField, {
-    label: 'To', hint: 'One address a line.', value: wish.recipients, set: recipients => set({ recipients }), tag: 'textarea',
+    label: 'To', hint: 'One address per line.', value: wish.recipients, set: recipients => set({ recipients }), tag: 'textarea',
     attributes: { rows: 2, placeholder: 'anna@example.com' },
   }),
   h(TextField, {
     label: 'From', value: wish.sender, set: sender => set({ sender }), attributes: { placeholder: 'apus@example.com' },
   }),
   h(TextField, {
-    label: 'Mail server', value: wish.server, set: server => set({ server }), attributes: { placeholder: 'mail.example.com' },
+    label: 'SMTP server', value: wish.server, set: server => set({ server }), attributes: { placeholder: 'mail.example.com' },
   }),
   h(ChoiceField, {
     label: 'Encryption', value: wish.encryption, options: encryptions,
     set: value => set({ encryption: /** @type {MailEncryption} */ (value) }),
   }),
   h(TextField, {
-    label: 'Port', hint: 'The usual one of that encryption, unless given.', value: wish.port, set: port => set({ port }),
+    label: 'Port', hint: 'Leave empty for the default port of the selected encryption.', value: wish.port, set: port => set({ port }),
     attributes: { type: 'number', min: 1, max: 65535 },
   }),
-  h(TextField, { label: 'User', hint: 'Where the server asks for one.', value: wish.user, set: user => set({ user }) }),
+  h(TextField, { label: 'User', hint: 'Only needed if the server requires authentication.', value: wish.user, set: user => set({ user }) }),
   h(TextField, {
     label: 'Password', hint: hasSecret ? secretHint : undefined, value: wish.secret, set: secret => set({ secret }),
     attributes: secretAttributes,

@@ -117,7 +117,7 @@ export function RestoreFiles({ name, id }) {
 function SelectedBackup({ name, backup, problem }) {
   const machine = useCluster().machines.get(name)
   const list = h('p', h('a', { href: pageOf('machines', name, 'backups') }, `Select from all backups of ${name}`))
-  if (!backup) return problem ? together(h(Problem, { text: problem }), list) : h('p.quiet', 'The backup is being looked up.')
+  if (!backup) return problem ? together(h(Problem, { text: problem }), list) : h('p.quiet', 'Loading…')
   return together(
     h('p', `This restore uses backup ${shortID(backup)} of ${backup.machine}, created on ${backupTime(backup)} by the plan ${backup.plan}`,
       backup.repository && together(' in ', h('bdi', backup.repository)), '.'),

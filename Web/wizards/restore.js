@@ -37,34 +37,34 @@ export function Restore() {
     try {
       setBackup(read(await file.text()))
     } catch (error) {
-      setProblem(error instanceof DOMException ? reasonOf(error) : `${file.name} is no backup of a cluster, or is cut off.`)
+      setProblem(error instanceof DOMException ? reasonOf(error) : `${file.name} is not a cluster configuration backup, or the file is incomplete.`)
     }
   }
   const restore = async () => {
     if (!backup) return
     const body = { backup: backup.text, formerNodesAreOff: isOff, start: starts || undefined }
-    const change = await order(`Restoring what the cluster ${backup.cluster} had`, 'POST', route('cluster', 'restore'), body, { refused: setProblem })
+    const change = await order(`Restoring cluster ${backup.cluster}`, 'POST', route('cluster', 'restore'), body, { refused: setProblem })
     if (change) goTo(2, change.id)
   }
-  return h(Wizard, { title: 'Restore from a backup', note: backup?.cluster, cancel: pageOf('maintenance'), steps: [
+  return h(Wizard, { title: 'Restore configuration', note: backup?.cluster, cancel: pageOf('maintenance'), steps: [
     {
       title: 'Backup', word: 'Restore', next: restore, isReady: Boolean(backup) && isOff,
       show: () => together(
-        h('p', 'What is here already stays as it is. A machine comes back where its volumes prove that its disks are its own.'),
+        h('p', 'Existing configuration is kept. A VM is restored only if its volumes confirm that the disks still belong to it.'),
         h('p', h('input', { type: 'file', accept: '.json', 'aria-label': 'File', onChange: event => open(event.target.files?.[0]) })),
         backup && together(
-          h('p', `Of the cluster ${backup.cluster}, made ${moment(backup.madeAt)}, with ${counted(backup.machines, 'machine')}.`),
+          h('p', `Backup of the cluster ${backup.cluster}, created ${moment(backup.madeAt)}, with ${counted(backup.machines, 'VM')}.`),
           h(CheckField, {
-            label: `All nodes of that cluster are off for good, or erased: ${listed(backup.nodes)}.`, isOn: isOff, set: setOff,
-            hint: 'Two clusters destroy what is on their disks.',
+            label: `All nodes of that cluster are permanently powered off or erased: ${listed(backup.nodes)}.`, isOn: isOff, set: setOff,
+            hint: 'Two clusters that use the same disks corrupt the data.',
           }),
-          h(CheckField, { label: 'Start the machines that ran then', isOn: starts, set: setStarts }),
+          h(CheckField, { label: 'Start the VMs that were running at the time of the backup', isOn: starts, set: setStarts }),
           h(ShellLine, { command: `apus cluster restore FILE${starts ? ' --start' : ''}` })),
         h(Problem, { text: problem })),
     },
     {
       title: 'Restoring', show: () => h(ChangeProgress, { change, problem: silence }),
-      buttons: () => h(Close, { to: pageOf('machines'), word: 'Machines' }),
+      buttons: () => h(Close, { to: pageOf('machines'), word: 'Show VMs' }),
     },
   ] })
 }

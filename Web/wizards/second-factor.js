@@ -32,23 +32,23 @@ export function OwnSecondFactor() {
   }
   const issuer = encodeURIComponent(`Apus ${session?.cluster ?? ''}`.trim())
   return h(Wizard, { title: session?.user ?? '', cancel: pageOf(), steps: [words.length ? {
-    title: 'For the day on which the phone is gone', show: () => h(Words, { words }),
-    buttons: () => together(h('span'), h('button.button.is-primary', { onClick: end }, 'I have kept them')),
+    title: 'Recovery codes', show: () => h(Words, { words }),
+    buttons: () => together(h('span'), h('button.button.is-primary', { onClick: end }, 'I have saved the codes')),
   } : {
-    title: session?.hasSecondFactor ? 'Another second factor' : 'Second factor', word: 'Set it up', next: save,
+    title: session?.hasSecondFactor ? 'Replace authenticator app' : 'Two-factor authentication', word: 'Enable', next: save,
     isReady: code.trim() !== '' && password !== '' && (!session?.hasSecondFactor || present !== ''),
     show: () => together(
-      session?.lacksSecondFactor && h('p', h('b', 'An administrator asks you for a second factor before you go on.')),
-      h('p', 'Give this key to an app for one-time codes on your phone. From then on you type a code of it at each sign-in, after your password.'),
+      session?.lacksSecondFactor && h('p', h('b', 'Your administrator requires two-factor authentication. Set it up to continue.')),
+      h('p', 'Add this key to an authenticator app (TOTP). You then enter a code from the app after your password at each sign-in.'),
       h(KeyPicture, { text: `otpauth://totp/${issuer}:${encodeURIComponent(session?.user ?? '')}?secret=${key}&issuer=${issuer}` }),
       h('p', h('code', key.replace(/.{4}(?=.)/g, '$& '))),
       h('div.fields',
         h(TextField, {
-          label: 'Code', hint: 'The one that the app shows now.', value: code, set: setCode,
+          label: 'Verification code', hint: 'The code that the app currently shows.', value: code, set: setCode,
           attributes: { autoComplete: 'off', inputMode: 'numeric', autoFocus: true },
         }),
         session?.hasSecondFactor && h(TextField, {
-          label: 'Code of before', hint: 'Of the app that you have used until now, or a recovery word.', value: present, set: setPresent,
+          label: 'Code from previous app', hint: 'A code from the app that you are replacing, or a recovery code.', value: present, set: setPresent,
           attributes: { autoComplete: 'off' },
         }),
         h(TextField, {
@@ -60,7 +60,7 @@ export function OwnSecondFactor() {
 
 /** @param {{ words: string[] }} props */
 const Words = ({ words }) => together(
-  h('p', 'Each of these words replaces a code, once. They are not shown again: write them down, or keep them where your passwords are.'),
+  h('p', 'You can use each recovery code once instead of a code from the app. The codes are not shown again, so store them in a safe place.'),
   h('ul.recovery', words.map(word => h('li', { key: word }, h('code', word)))))
 
 /**
@@ -80,5 +80,5 @@ function KeyPicture({ text }) {
   const size = picture.getModuleCount()
   const all = Array.from({ length: size * size }, (_, index) => [Math.floor(index / size), index % size])
   const path = all.filter(([row, column]) => picture.isDark(row, column)).map(([row, column]) => `M${column} ${row}h1v1h-1z`).join('')
-  return h('svg.key-picture', { viewBox: `-4 -4 ${size + 8} ${size + 8}`, role: 'img', 'aria-label': 'The key as a QR code' }, h('path', { d: path }))
+  return h('svg.key-picture', { viewBox: `-4 -4 ${size + 8} ${size + 8}`, role: 'img', 'aria-label': 'QR code of the key' }, h('path', { d: path }))
 }

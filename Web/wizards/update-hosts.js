@@ -4,7 +4,6 @@ import { go, pageOf } from '../state/address.js'
 import { route } from '../state/calls.js'
 import { order } from '../state/orders.js'
 import { useCluster } from '../state/store.js'
-import { listed } from '../words/numbers.js'
 import { quoted } from '../words/shell.js'
 import { Problem, ShellLine, Wizard } from './wizard.js'
 
@@ -21,23 +20,23 @@ export function UpdateHosts() {
   const update = async () => {
     setRefusal('')
     const wanted = { packages: packages || undefined, release: release || undefined, nodes: some }
-    const begun = await order('Updating all hosts', 'POST', route('cluster', 'update'), wanted, { refused: setRefusal })
+    const begun = await order('Updating hosts', 'POST', route('cluster', 'update'), wanted, { refused: setRefusal })
     if (begun) go(pageOf('maintenance'))
   }
-  return h(Wizard, { title: 'Update all hosts', cancel: pageOf('maintenance'), steps: [{
-    title: 'What will happen', word: 'Update all hosts', next: update, isReady: isPath && chosen.length > 0,
+  return h(Wizard, { title: 'Update hosts', cancel: pageOf('maintenance'), steps: [{
+    title: 'Confirmation', word: 'Start update', next: update, isReady: isPath && chosen.length > 0,
     show: () => together(
-      h('p', `${listed(chosen)} get new packages, one after the other. The machines of a host leave it first, live where that is possible, and come back.`),
-      h('p', 'It stops at the first host that does not come back well. Any node may go down meanwhile, also this one.'),
+      h('p', 'Apus updates the selected hosts one at a time. It migrates the VMs off each host, live where possible, and back afterward.'),
+      h('p', 'The update stops at the first host that does not come back healthy. Any node can restart during the update, including this one.'),
       names.map(name => h(CheckField, {
         key: name, label: name, isOn: chosen.includes(name),
         set: isOn => setLeftOut(names.filter(other => other === name ? !isOn : leftOut.includes(other))),
       })),
       h('div.fields', h(TextField, {
-        label: 'Folder with packages', hint: isPath ? 'On every host. Left empty: what the hosts\' own sources have.' : 'Its full path.',
+        label: 'Package directory', hint: isPath ? 'Must exist on every host. Leave empty to use the package sources of the hosts.' : 'Enter an absolute path.',
         value: packages, set: setPackages, attributes: { placeholder: '/srv/apus', 'aria-invalid': !isPath },
       }), h(TextField, {
-        label: 'Next release of Debian', hint: 'Its name. Left empty: the hosts keep theirs. There is no way back to the release before.',
+        label: 'Upgrade to Debian release', hint: 'Enter the code name, or leave empty to keep the current release. You cannot undo a release upgrade.',
         value: release, set: setRelease, attributes: { placeholder: 'trixie' },
       })),
       h(ShellLine, {

@@ -9,7 +9,7 @@ import { dateOf } from '../words/times.js'
 import { Close, ShellLine, Wizard, useStep } from './wizard.js'
 
 /** @type {[string, string][]} */
-const lifetimes = [['', 'Until it is removed'], ['30', '30 days'], ['90', '90 days'], ['365', 'A year']]
+const lifetimes = [['', 'No expiration'], ['30', '30 days'], ['90', '90 days'], ['365', '1 year']]
 
 /**
  * Makes a token with which a program acts for a user. It is shown once.
@@ -23,35 +23,35 @@ export function MakeToken({ name }) {
   const [reply, setReply] = useState(/** @type {AccessTokenReply | undefined} */ (undefined))
   const make = async () => {
     const wish = { label, role: role || undefined, lifetimeDays: days ? Number(days) : undefined }
-    const made = await order(`Making the token ${label} of ${name}`, 'POST', route('users', name, 'tokens'), wish)
+    const made = await order(`Creating the API token ${label} of ${name}`, 'POST', route('users', name, 'tokens'), wish)
     if (!made) return
     setReply(made)
     goTo(2)
   }
   const command = `apus user token ${name} ${label || 'TOKEN'}${role && ` --role ${role}`}${days && ` --days ${days}`}`
-  return h(Wizard, { title: 'Make a token', note: `For ${name}`, cancel: pageOf('users'), steps: [
-    { title: 'What it is for', word: 'Make the token', next: make, isReady: isOperatorName(label), show: () => together(
-      h('p', `With it a program does what ${name} may do, at the port of this console on any node.`),
+  return h(Wizard, { title: 'Create API token', note: `For ${name}`, cancel: pageOf('users'), steps: [
+    { title: 'Token settings', word: 'Create token', next: make, isReady: isOperatorName(label), show: () => together(
+      h('p', `An API token lets a program act as ${name}. It is valid on the web console port of every node.`),
       h('div.fields',
         h(TextField, {
-          label: 'Name', hint: 'What it is for. A token of the same name is replaced.', value: label, set: setLabel,
+          label: 'Name', hint: 'Describes the purpose. An existing token with the same name is replaced.', value: label, set: setLabel,
           attributes: { autoFocus: true, placeholder: 'grafana' },
         }),
         h(ChoiceField, {
-          label: 'It may do', value: role, set: setRole,
-          options: [['', `What ${name} may`], ['reader', 'Only look'], ['operator', 'At most what operators may']],
+          label: 'Role', value: role, set: setRole,
+          options: [['', `Same as ${name}`], ['reader', 'Reader (read-only)'], ['operator', 'Operator (at most)']],
         }),
-        h(ChoiceField, { label: 'It is good', value: days, set: setDays, options: lifetimes })),
+        h(ChoiceField, { label: 'Valid for', value: days, set: setDays, options: lifetimes })),
       h(ShellLine, { command })) },
-    { title: 'The token', buttons: () => h(Close, { to: pageOf('users') }), show: () => reply && h(Made, { reply }) },
+    { title: 'Token', buttons: () => h(Close, { to: pageOf('users') }), show: () => reply && h(Made, { reply }) },
   ] })
 }
 
 /** @param {{ reply: AccessTokenReply }} props */
 const Made = ({ reply: { token, authority, expires } }) => together(
-  h('p', 'Copy it now: it is not shown again. ', expires && `It is good until ${dateOf(expires)}.`),
+  h('p', 'Copy the token now. It is not shown again. ', expires && `It expires on ${dateOf(expires)}.`),
   h('p.shell-line', 'Token', h('code', token),
     navigator.clipboard && h('button.button.is-slim', { onClick: () => navigator.clipboard.writeText(token) }, 'Copy')),
-  h('p.shell-line', 'Programs send it in the header', h('code', 'Authorization: Bearer TOKEN')),
-  h('p.after', 'Nodes prove who they are with a certificate of the cluster, which the program has to know.'),
-  h('p', h('button.button', { onClick: () => saveFile('apus-authority.pem', authority) }, 'Save the certificate')))
+  h('p.shell-line', 'HTTP header', h('code', 'Authorization: Bearer TOKEN')),
+  h('p.after', 'To verify the nodes, the program needs the certificate of the cluster\'s certificate authority (CA).'),
+  h('p', h('button.button', { onClick: () => saveFile('apus-authority.pem', authority) }, 'Download CA certificate')))

@@ -21,7 +21,7 @@ export function ChangeUser({ name }) {
   const user = users?.find(user => user.name === name)
   if (user) return h(UserWizard, { user })
   if (users) return h(Missing, { what: 'user', name })
-  const show = () => h('p.quiet', problem ?? 'The users are being read.')
+  const show = () => h('p.quiet', problem ?? 'Loading…')
   return h(Wizard, { title: name, cancel: pageOf('users'), steps: [{ title: 'Role and password', isReady: false, show }] })
 }
 
@@ -44,19 +44,19 @@ function UserWizard({ user }) {
   const reach = wanted.map(tag => ` --tag ${tag}`).join('')
   const command = user ? `apus user role ${name} ${role}${reach}${way && ` && apus user set ${name} --${way === 'host' ? 'host' : 'password'}`}`
     : `apus user add ${name || 'NAME'} --role ${role}${reach}${way === 'host' ? ' --host' : ''}`
-  return h(Wizard, { title: user?.name ?? 'Add a user', cancel: pageOf('users'), steps: [{
-    title: user ? 'Role and password' : 'Name, role and password', word: user ? 'Change it' : 'Add the user', next: save,
+  return h(Wizard, { title: user?.name ?? 'Add user', cancel: pageOf('users'), steps: [{
+    title: user ? 'Role and password' : 'Name, role and password', word: user ? 'Save' : 'Add user', next: save,
     isReady: /^[a-z0-9][a-z0-9._@-]{0,63}$/.test(name) && isProven && isLimited,
     show: () => together(
       !user && h('div.fields', h(TextField, {
-        label: 'Name', hint: 'Lower-case letters, digits and . _ @ -', value: name, set: setName, attributes: { autoFocus: true },
+        label: 'Name', hint: 'Use lowercase letters, digits and . _ @ -', value: name, set: setName, attributes: { autoFocus: true },
       })),
-      h('h3', 'What the user may do'),
+      h('h3', 'Role'),
       /** @type {Role[]} */ (Object.keys(roles)).map(choice => h(Option, {
         key: choice, name: 'role', isChosen: role === choice, choose: () => setRole(choice), note: roles[choice].may,
       }, roles[choice].title)),
       role !== 'administrator' && h(Reach, { tags, setTags, isForSome, setForSome }),
-      h('h3', 'Password'),
+      h('h3', 'Authentication'),
       ways(user).map(({ choice, title, note }) =>
         h(Option, { key: choice, name: 'way', isChosen: way === choice, choose: () => setWay(choice), note }, title)),
       way === 'own' && h(NewPassword, { password, setPassword, again, setAgain }),
@@ -71,26 +71,26 @@ function UserWizard({ user }) {
 function Reach({ tags, setTags, isForSome, setForSome }) {
   const known = allTags([...useCluster().machines.values()])
   return together(
-    h('h3', 'Where'),
-    h(Option, { name: 'reach', isChosen: !isForSome, choose: () => setForSome(false) }, 'Everywhere'),
+    h('h3', 'Scope'),
+    h(Option, { name: 'reach', isChosen: !isForSome, choose: () => setForSome(false) }, 'Entire cluster'),
     h(Option, {
       name: 'reach', isChosen: isForSome, choose: () => setForSome(true),
-      note: 'The user sees and runs these, and nothing else of the cluster. Only administrators give and take such a tag.',
-    }, 'Machines with a tag'),
+      note: 'The user can see and manage only these VMs. Only administrators can add or remove these tags.',
+    }, 'VMs with specific tags'),
     isForSome && h('div.fields.after', h(TextField, {
       label: 'Tags', value: tags, set: setTags, attributes: { 'aria-invalid': Boolean(tags && tagProblem(tags)) },
-      hint: tags && tagProblem(tags) || (known.length ? `There are ${known.join(', ')}.` : 'No machine has one yet.'),
+      hint: tags && tagProblem(tags) || (known.length ? `Existing tags: ${known.join(', ')}.` : 'No VM has a tag yet.'),
     })))
 }
 
 /** @param {UserStatus | undefined} user @returns {{ choice: Way, title: string, note: string }[]} */
 const ways = user => [
-  ...user ? [{ choice: /** @type {Way} */ (''), title: 'As before', note: user.signsInWithHost ? 'The host\'s' : 'It stays as it is' }] : [],
+  ...user ? [{ choice: /** @type {Way} */ (''), title: 'Unchanged', note: user.signsInWithHost ? 'Host authentication (PAM)' : 'Keeps the current sign-in method' }] : [],
   {
-    choice: 'own', title: user ? 'A new password' : 'A password of the cluster\'s',
-    note: user ? 'Sessions that began with the old one end.' : 'It holds at every node.',
+    choice: 'own', title: user ? 'New password' : 'Cluster password',
+    note: user ? 'Sessions that used the old password are signed out.' : 'Valid on all nodes.',
   },
-  { choice: 'host', title: 'The host\'s', note: 'PAM decides on the node that is asked: its own users, LDAP or Active Directory.' },
+  { choice: 'host', title: 'Host authentication (PAM)', note: 'The node that the user signs in to checks the password: local users, LDAP or Active Directory.' },
 ]
 
 /**
@@ -105,7 +105,7 @@ export function NewPassword({ password, setPassword, again, setAgain }) {
       label: 'Password', hint: `At least ${shortestPassword} characters.`, value: password, set: setPassword, attributes,
     }),
     h(TextField, {
-      label: 'Once more', hint: isOther ? 'This is another one.' : undefined, value: again, set: setAgain,
+      label: 'Confirm password', hint: isOther ? 'The passwords do not match.' : undefined, value: again, set: setAgain,
       attributes: { ...attributes, 'aria-invalid': isOther },
     }))
 }

@@ -22,29 +22,29 @@ export function Validate() {
   const choose = (/** @type {Partial<Choice>} */ part) => setChoice({ ...choice, ...part })
   /** @param {Component<{ offer: ValidationOffer, choice: Choice, choose: typeof choose }>} page */
   const offered = page => () =>
-    offer ? h(page, { offer, choice, choose }) : h('p.quiet', problem ?? 'The node is being asked what it can test.')
+    offer ? h(page, { offer, choice, choose }) : h('p.quiet', problem ?? 'Loading the available tests…')
 
   const begin = async () => {
-    const run = await order('Beginning a validation', 'POST', route('validations'), {
+    const run = await order('Starting the validation', 'POST', route('validations'), {
       nodes: choice.left.size ? nodes : [], tokens: choice.words, tests: choice.chosen ? [...choice.chosen] : [],
       skip: [], shares: [], disks: [], allEmptyDisks: choice.writesToDisks,
     })
     if (run) goTo(5, run.id)
   }
 
-  const end = () => order('Ending the tests', 'DELETE', route('validations', work ?? ''))
+  const end = () => order('Canceling the validation', 'DELETE', route('validations', work ?? ''))
 
   return h(Wizard, {
-    title: 'Validate a Configuration', cancel: pageOf(), steps: [
-      { title: 'Before You Begin', show: BeforeYouBegin },
-      { title: 'Select Servers', isReady: nodes.length > 0, show: offered(SelectServers) },
-      { title: 'Testing Options', isReady: tests.length > 0, show: offered(TestingOptions) },
-      { title: 'Confirmation', isReady: Boolean(offer), word: 'Begin the tests', next: begin, show: offered(Confirmation) },
+    title: 'Validate configuration', cancel: pageOf(), steps: [
+      { title: 'Before you begin', show: BeforeYouBegin },
+      { title: 'Select nodes', isReady: nodes.length > 0, show: offered(SelectServers) },
+      { title: 'Testing options', isReady: tests.length > 0, show: offered(TestingOptions) },
+      { title: 'Confirmation', isReady: Boolean(offer), word: 'Start validation', next: begin, show: offered(Confirmation) },
       {
         title: 'Testing', show: () => h(ValidationProgress, { run, problem: runProblem }),
         buttons: () => together(
-          h('span.quiet', !hasEnded && 'You may leave this page: the tests go on.'),
-          h('button.button', { disabled: hasEnded, onClick: end }, 'End the tests'),
+          h('span.quiet', !hasEnded && 'You can leave this page. The validation continues in the background.'),
+          h('button.button', { disabled: hasEnded, onClick: end }, 'Cancel validation'),
           h('button.button.is-primary', { disabled: !hasEnded, onClick: () => goTo(6, work) }, 'Next')),
       },
       {
@@ -53,17 +53,17 @@ export function Validate() {
         buttons: () => together(
           h('a.button', { href: pageOf('reports') }, 'All reports'),
           h('a.button', { href: pageOf() }, 'Finish'),
-          run?.report && h('a.button.is-primary', { href: pageOf('reports', work ?? '') }, 'View Report')),
+          run?.report && h('a.button.is-primary', { href: pageOf('reports', work ?? '') }, 'View report')),
       },
     ],
   })
 }
 
 const BeforeYouBegin = () => together(
-  h('p', 'The validation tests whether these nodes can carry a cluster: what they are made of, how they reach each other, ',
-    'whether their disks obey, and how their systems are set up. It takes some minutes.'),
+  h('p', 'Validation checks that these nodes can run a cluster. It tests their hardware, network connectivity, ',
+    'shared storage and system configuration, and takes a few minutes.'),
   h('ul.plain',
-    h('li', 'Machines go on running.'),
-    h('li', 'Most tests only read. Those that do more are listed before they begin.'),
-    h('li', 'Nothing is written to a disk that you have not chosen.'),
-    h('li', 'You can end it at any time. What tests left on the nodes is taken back.')))
+    h('li', 'VMs keep running.'),
+    h('li', 'Most tests are read-only. Any side effects are listed before you start.'),
+    h('li', 'Tests write only to the disks that you select.'),
+    h('li', 'You can cancel at any time. Changes that the tests made on the nodes are cleaned up.')))

@@ -19,8 +19,8 @@ import { ShellLine } from './wizard.js'
 
 /** @param {Props} props */
 export const SelectServers = ({ offer, choice: { left, words }, choose }) => together(
-  h('p', offer.cluster ? `The nodes of ${offer.cluster}. Tests compare and connect those that you select.`
-    : `${offer.node} belongs to no cluster. Add the nodes that shall form one with it.`),
+  h('p', offer.cluster ? `Select the nodes of ${offer.cluster} to validate. The tests compare them and check the connections between them.`
+    : `${offer.node} is a standalone node. Add the other nodes of the planned cluster.`),
   h('table.choose.is-small',
     heads({ '': '', Node: '' }),
     h('tbody', offer.nodes.map(node => h('tr', { key: node },
@@ -28,7 +28,7 @@ export const SelectServers = ({ offer, choice: { left, words }, choose }) => tog
         type: 'checkbox', checked: !left.has(node), 'aria-label': node, onChange: () => choose({ left: toggled(left, node) }),
       })),
       h('th', { scope: 'row' }, node))))),
-  h('h3', 'Nodes that are to be added'),
+  h('h3', 'Nodes to add'),
   h(ServerWords, { words, setWords: words => choose({ words }) }))
 
 /** @param {Props} props */
@@ -36,23 +36,23 @@ export function TestingOptions({ offer, choice: { chosen, writesToDisks }, choos
   return together(
     h(Option, {
       name: 'tests', isChosen: !chosen, choose: () => choose({ chosen: undefined }),
-      note: `${counted(offer.tests.length, 'test')}. Only a report of all tests stands for a new cluster or node.`,
+      note: `${counted(offer.tests.length, 'test')}. Only a full report counts as validation for a new cluster or node.`,
     }, 'Run all tests (recommended)'),
     h(Option, {
       name: 'tests', isChosen: Boolean(chosen), choose: () => choose({ chosen: new Set(offer.tests.map(categoryOf)) }),
-      note: 'For instance after a repair.',
-    }, 'Run only tests that I select'),
+      note: 'For example, after a repair.',
+    }, 'Run only selected tests'),
     chosen && h('div.checks', categories.map(({ id, title, purpose }) => h('label', { key: id },
       h('input', { type: 'checkbox', checked: chosen.has(id), onChange: () => choose({ chosen: toggled(chosen, id) }) }),
       h('span', title, ' ', h('span.quiet', offer.tests.filter(test => categoryOf(test) === id).length), h('small', purpose))))),
-    h('h3', 'Disks that tests may write to'),
-    h('p.quiet', 'Some tests write to a disk, between 10 MiB and 17 MiB, and put back what was there.'),
+    h('h3', 'Disks for write tests'),
+    h('p.quiet', 'Some tests write to the area between 10 MiB and 17 MiB of a disk and then restore the original data.'),
     h(Option, {
       name: 'disks', isChosen: writesToDisks, choose: () => choose({ writesToDisks: true }),
-      note: emptyDisks(offer) || offer.diskProblem || 'There is none now.',
-    }, 'Every disk that carries nothing (recommended)'),
+      note: emptyDisks(offer) || offer.diskProblem || 'No empty disk is available.',
+    }, 'All empty disks (recommended)'),
     h(Option, {
-      name: 'disks', isChosen: !writesToDisks, choose: () => choose({ writesToDisks: false }), note: 'Tests that need a disk do not apply.',
+      name: 'disks', isChosen: !writesToDisks, choose: () => choose({ writesToDisks: false }), note: 'Tests that need a disk are skipped.',
     }, 'None'))
 }
 
@@ -67,9 +67,9 @@ export function Confirmation({ offer, choice }) {
     h('dl.facts',
       h('dt', 'Nodes'), h('dd', listed(nodes), choice.words.length > 0 && ` and ${counted(choice.words.length, 'node')} to be added`),
       h('dt', 'Tests'), h('dd', `${tests.length}: ${used.map(category => category.title).join(', ')}`),
-      h('dt', 'Disks written to'), h('dd', written || 'None')),
-    h('h3', 'What others may notice'),
-    h('ul.plain', (noticed.length ? noticed : ['Nothing: all of them only read.']).map(sentence => h('li', { key: sentence }, sentence))),
+      h('dt', 'Disks for write tests'), h('dd', written || 'None')),
+    h('h3', 'Side effects'),
+    h('ul.plain', (noticed.length ? noticed : ['None. All selected tests are read-only.']).map(sentence => h('li', { key: sentence }, sentence))),
     h(ShellLine, { command: commandFor(choice, nodes) }))
 }
 
@@ -78,6 +78,6 @@ const emptyDisks = offer => listed(offer.disks.filter(isEmpty).map(disk => `LUN 
 
 /** @param {Choice} choice @param {string[]} nodes */
 const commandFor = ({ left, words, chosen, writesToDisks }, nodes) => [
-  'apus validate', ...left.size ? nodes : [], ...words.map(() => '--token WORD'),
+  'apus validate', ...left.size ? nodes : [], ...words.map(() => '--token TOKEN'),
   chosen && `--tests ${[...chosen].join(',')}`, writesToDisks && '--all-empty-disks', '--yes',
 ].filter(Boolean).join(' ')

@@ -5,6 +5,7 @@ import { Sign } from '../parts/sign.js'
 import { TestBoard } from '../parts/tests.js'
 import { route, useFollowed } from '../state/calls.js'
 import { verdicts } from '../words/conditions.js'
+import { counted } from '../words/numbers.js'
 import { duration } from '../words/times.js'
 
 /**
@@ -16,22 +17,22 @@ export const useValidation = id => useFollowed(id && `${route('validations', id)
 
 /** @param {{ run?: ValidationStatus, problem?: string }} props */
 export function ValidationProgress({ run, problem }) {
-  if (!run) return h('p.quiet', problem ?? 'The nodes are being asked what they have.')
+  if (!run) return h('p.quiet', problem ?? 'Collecting information from the nodes…')
   const done = run.tests.filter(test => test.verdict).length
   const underWay = run.tests.filter(test => test.state === 'running')
   const found = complaintsOf(run)
   return together(
     h('p.progress',
-      h('b', run.phase === 'cleaning-up' ? 'What tests left is taken back' : `${done} of ${run.tests.length} tests`),
-      h(Bar, { part: run.tests.length ? done / run.tests.length : 0, label: 'Tests done', isMoving: true, isWide: true }),
+      h('b', run.phase === 'cleaning-up' ? 'Cleaning up' : `${done} of ${run.tests.length} tests`),
+      h(Bar, { part: run.tests.length ? done / run.tests.length : 0, label: 'Tests completed', isMoving: true, isWide: true }),
       h('span.quiet', duration(Math.max(1000, run.elapsedMilliseconds)))),
     h(TestBoard, { tests: run.tests }),
-    underWay.length > 0 && h('h3', 'Under way'),
+    underWay.length > 0 && h('h3', 'In progress'),
     h('ul.under-way', underWay.map(test => h('li', { key: test.id },
       h(Sign, { name: 'moving', tone: 'moving' }), h('span', test.title),
       h(Bar, { part: test.steps ? test.finishedSteps / test.steps : 0, label: test.title, isMoving: true }),
       h('span.quiet', test.steps > 1 && `${test.finishedSteps} of ${test.steps} steps`)))),
-    found.length > 0 && h('h3', 'Found so far'),
+    found.length > 0 && h('h3', 'Findings so far'),
     h(ComplaintList, { items: found }))
 }
 
@@ -45,9 +46,9 @@ export function ValidationVerdict({ run }) {
   const found = complaintsOf(run)
   return together(
     h('p.verdict', h(Sign, { name: is.sign, tone: is.tone }), run.sentence ?? run.problem),
-    h('p.quiet', `${applied} tests applied, ${duration(run.elapsedMilliseconds)}. ${run.reservation ?? ''}`),
+    h('p.quiet', `${counted(applied, 'test')} run in ${duration(run.elapsedMilliseconds)}. ${run.reservation ?? ''}`),
     run.cleanedUp.length > 0 && h('p.quiet', run.cleanedUp.join(' ')),
-    found.length > 0 && h('h3', 'What was found'),
+    found.length > 0 && h('h3', 'Findings'),
     h(ComplaintList, { items: found }))
 }
 

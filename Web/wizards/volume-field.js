@@ -9,7 +9,7 @@ import { bytes } from '../words/numbers.js'
  * @param {{ value: string, set: (volume: string) => void }} props
  */
 export const VolumeField = ({ value, set }) => h(ChoiceField, { label: 'Volume', value, set, options: [
-  ['', 'The one with the most room'],
+  ['', 'Automatic (most free space)'],
   ...volumesOf(useCluster()).map(({ label, largestFree }) =>
-    /** @type {[string, string]} */ ([label, `${label}, ${bytes(largestFree)} in one piece`])),
+    /** @type {[string, string]} */ ([label, `${label} (${bytes(largestFree)} contiguous free space)`])),
 ] })

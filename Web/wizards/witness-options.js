@@ -11,14 +11,14 @@ export function WitnessOptions({ witness, setWitness, disks }) {
   const [path, setPath] = useState(witness.startsWith('share:') ? witness.slice('share:'.length) : '')
   const choices = [
     {
-      choice: 'auto', title: 'As the number of nodes asks for (recommended)',
-      note: 'For an even number, the first shared disk. For an odd number, an empty disk of at most 1 GiB, if there is one.',
+      choice: 'auto', title: 'Automatic (recommended)',
+      note: 'With an even number of nodes, uses the first shared disk. With an odd number, uses an empty disk of at most 1 GiB if one exists.',
     },
     ...disks.filter(isEmpty).map(({ id, lun, byteCount }) =>
-      ({ choice: `disk:${id}`, title: `Disk LUN ${lun}`, note: `${bytes(byteCount)}, carries nothing. ${id}` })),
+      ({ choice: `disk:${id}`, title: `Disk LUN ${lun}`, note: `${bytes(byteCount)}, empty. ${id}` })),
     {
       choice: `share:${path}`, title: 'File share',
-      note: 'A folder that every node has mounted at the same place, from a server that is none of them.',
+      note: 'A directory that all nodes mount at the same path. The file server must not be a cluster node.',
     },
     { choice: 'none', title: 'None', note: 'The cluster may not survive a second failure.' },
   ]
@@ -30,7 +30,7 @@ export function WitnessOptions({ witness, setWitness, disks }) {
     choices.map(({ choice, title, note }) =>
       h(Option, { key: title, name: 'witness', isChosen: witness === choice, choose: () => setWitness(choice), note }, title)),
     witness.startsWith('share:') && h('p.after', h('label',
-      'Path of the folder ',
+      'Directory path ',
       h('input.input', { value: path, placeholder: '/mnt/witness', onChange: event => write(event.target.value) }))))
 }
 

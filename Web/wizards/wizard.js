@@ -84,5 +84,5 @@ export const Problem = ({ text }) => text ? h('p.refused', { role: 'alert' }, h(
 
 /** @param {{ command: string }} props */
 export const ShellLine = ({ command }) =>
-  h('p.shell-line', 'The same in a shell', h('code', command),
+  h('p.shell-line', 'CLI equivalent', h('code', command),
     navigator.clipboard && h('button.button.is-slim', { onClick: () => navigator.clipboard.writeText(command) }, 'Copy'))

@@ -1,15 +1,25 @@
 /**
- * What nodes say to whoever uses a shell, as it is called in the console.
+ * CLI commands that error messages suggest, each with its equivalent in the web console. Only the command is matched, so the text
+ * around it can change.
  * @type {[RegExp, string][]}
  */
-const words = [
-  [/(End it|or end it at once) with: apus vm stop \S+ --force/g, '$1 with "Turn off…".'],
-  [/(Cancel that first|cancel it) ?(with)?: apus vm migrate \S+ --cancel/g, '$1, in the list of tasks.'],
-  [/((?:Start|start) it (?:again )?)with: apus vm start [\w-]+/g, '$1with "Start".'],
-  [/Stop it first(: | with )`?apus vm stop [\w-]+`?/g, 'Shut it down first'],
-  [/ (end that|can be ended) with: apus vm backup \S+ --cancel/g, ' $1 in the list of tasks.'],
-  [/ See:? `?apus vm (show|snapshot list) [\w-]+`?\.?/g, ''],
+const equivalents = [
+  [/^stop \S+ --force$/, 'the "Power off" action'],
+  [/^stop \S+$/, 'the "Shut down" action'],
+  [/^start \S+$/, 'the "Start" action'],
+  [/^(?:migrate|backup) \S+ --cancel$/, 'the "Cancel" button in the task list'],
+  [/^(?:show|snapshot list) (\S+)$/, 'the page of $1'],
 ]
 
-/** @param {string} text */
-export const inConsole = text => words.reduce((text, [command, word]) => text.replace(command, word), text)
+/** An `apus vm` command with its VM name and options, optionally after a colon or in backticks. */
+const suggestion = /(?::? |^)`?apus vm ((?:snapshot )?[a-z-]+ [\w-]+(?: --[a-z-]+)*)`?/g
+
+/**
+ * Replaces the CLI commands in a message from a node with their web console equivalents. Other commands are kept.
+ * @param {string} text
+ */
+export const inConsole = text => text.replace(suggestion, (match, command, offset) => {
+  const found = equivalents.find(([pattern]) => pattern.test(command))
+  if (!found) return match
+  return (offset ? ' ' : '') + command.replace(found[0], found[1]) + (offset + match.length === text.length ? '.' : '')
+})

@@ -21,13 +21,13 @@ export const waiting = word => ({ sign: 'waiting', tone: 'quiet', word })
 const machineStates = {
   running: { sign: 'running', tone: 'good', word: 'Running' },
   starting: moving('Starting'),
-  migrating: moving('Moving'),
-  incoming: moving('Moving'),
+  migrating: moving('Migrating'),
+  incoming: moving('Migrating'),
   stopped: stopped('Stopped'),
   paused: paused('Paused'),
-  'io-error': bad('Waits for its disk'),
+  'io-error': bad('I/O error'),
   crashed: bad('Crashed'),
-  lost: bad('Lost'),
+  lost: bad('Memory lost'),
   unknown: unknown('Unknown'),
 }
 
@@ -48,8 +48,8 @@ const nodeStates = {
 export function nodeCondition(node, { status, events }) {
   const member = status?.nodes.find(member => member.name === node.name)
   if (member?.state === 'isolated') return nodeStates.isolated
-  if (member && isAway(member)) return wasStopped(member, events) ? stopped('Stopped') : bad('Lost')
-  if (!node.facts) return warning('Does not answer')
+  if (member && isAway(member)) return wasStopped(member, events) ? stopped('Stopped') : bad('Failed')
+  if (!node.facts) return warning('Not responding')
   const is = nodeStates[member?.state ?? node.state ?? 'up']
   return is.tone === 'good' && troubles(node).length ? warning(is.word) : is
 }
@@ -79,11 +79,11 @@ export const severities = { information: { sign: 'info', tone: 'quiet', word: ''
 
 /** @type {Record<Verdict, Condition>} */
 export const verdicts = {
-  pass: good('Pass'), warning: warning('Warning'), failure: bad('Failure'), cancelled: stopped('Cancelled'),
+  pass: good('Pass'), warning: warning('Warning'), failure: bad('Failure'), cancelled: stopped('Canceled'),
   'not-applicable': { sign: 'dash', tone: 'quiet', word: 'Not applicable' },
 }
 
-const outcomes = { done: good('Done'), failed: bad('Failed'), cancelled: stopped('Cancelled') }
+const outcomes = { done: good('Done'), failed: bad('Failed'), cancelled: stopped('Canceled') }
 
 /** @param {ClusterTask} task */
-export const taskCondition = task => task.outcome ? outcomes[task.outcome] : moving('Under way')
+export const taskCondition = task => task.outcome ? outcomes[task.outcome] : moving('In progress')

@@ -7,7 +7,7 @@ const firmwares = { bios: 'BIOS', uefi: 'UEFI', kernel: 'direct kernel boot' }
 export const firmwareOf = ({ firmware }) => firmwares[/** @type {keyof typeof firmwares} */ (Object.keys(firmware)[0])]
 
 /** @param {VMDefinition} definition */
-export const afterCrash = ({ onCrash }) => onCrash === 'restart' ? 'Starts again' : 'Stays stopped'
+export const afterCrash = ({ onCrash }) => onCrash === 'restart' ? 'Restart' : 'Stay stopped'
 
 /**
  * 4 GiB, 4,608 MiB: to the last one, because it is to be compared.
@@ -33,16 +33,16 @@ export function differences(now, later) {
 const fieldsOf = definition => new Map([
   ['Memory', exactSize(definition.memoryMiB)],
   ['vCPUs', String(definition.vcpus)],
-  ['Processor', definition.cpuModel],
+  ['CPU model', definition.cpuModel],
   ['Machine type', definition.machineType],
   ['Firmware', firmwareOf(definition)],
   ...definition.disks.map(({ name, byteCount }) => pair(`Disk ${name}`, exactSize(byteCount / 2 ** 20))),
-  ...definition.interfaces.map(adapter => pair(`Adapter ${adapter.name}`, `${placeOf(adapter)}, ${adapter.mac}, sends from ${sendersOf(adapter)}`)),
+  ...definition.interfaces.map(adapter => pair(`Adapter ${adapter.name}`, `${placeOf(adapter)}, ${adapter.mac}, allowed sources: ${sendersOf(adapter)}`)),
   ...(definition.cdroms ?? []).map(({ image }, index) => pair(driveName(index), image ?? 'Empty')),
-  ['Boot order', listed(definition.boot ?? [], 'then') || 'As the disks are listed'],
+  ['Boot order', listed(definition.boot ?? [], 'then') || 'Disk order'],
   ['Secure Boot keys', definition.secureBootKeys ?? '2011'],
   ['Display', definition.vnc ? 'Yes' : 'No'],
-  ['After a crash', afterCrash(definition)],
+  ['On crash', afterCrash(definition)],
   ['Description', definition.description ?? 'None'],
   ['Tags', listed(definition.tags ?? []) || 'None'],
 ])
@@ -52,7 +52,7 @@ const fieldsOf = definition => new Map([
  * @param {Pick<VMInterface, 'hasMACFilter' | 'addresses'>} adapter
  */
 export const sendersOf = ({ hasMACFilter, addresses }) =>
-  (hasMACFilter ? 'its own MAC address' : 'any MAC address') + (addresses ? ` and ${listed(addresses)} alone` : '')
+  (hasMACFilter ? 'own MAC address only' : 'any MAC address') + (addresses ? `, IP ${listed(addresses)} only` : '')
 
 /** @param {string} what @param {string} is @returns {[string, string]} */
 const pair = (what, is) => [what, is]

@@ -16,6 +16,6 @@ struct Page: CustomStringConvertible, Sendable {
 
     /// Nothing on the page waits for an answer.
     static let isDrawn = """
-        document.querySelector('#page') && ![...document.querySelectorAll('#page p.quiet')].some(note => / (is|are) being /.test(note.textContent))
+        document.querySelector('#page') && ![...document.querySelectorAll('#page p.quiet')].some(note => note.textContent.endsWith('…'))
         """
 }
