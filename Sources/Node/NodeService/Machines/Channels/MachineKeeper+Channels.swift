@@ -9,13 +9,18 @@ extension MachineKeeper {
     func openChannel(_ kind: MachineChannelKind) async throws(APIError) -> any MachineChannel {
         // A service that has just begun may not have found it yet.
         if local == nil { await look() }
-        guard let local, !local.process.hasEnded else {
-            throw error(.refused, "\(name) is not running. Start it with: apus vm start \(name)")
-        }
+        let notRunning = error(.refused, "\(name) is not running. Start it with: apus vm start \(name)")
+        guard let local, !local.process.hasEnded else { throw notRunning }
         guard kind != .screen || stored.machine.definition.vnc else {
             throw error(.refused, "\(name) has no display because its definition sets `vnc: false`. Use the serial console instead.")
         }
-        return try await local.channels.open(kind) { await self.ending(of: local) }
+        do {
+            return try await local.channels.open(kind) { await self.ending(of: local) }
+        } catch {
+            // A QEMU that is exiting closes its sockets before the process ends.
+            if error.code != .busy, await local.process.hasEnded(within: .seconds(2)) { throw notRunning }
+            throw error
+        }
     }
 
     /// Why a QEMU ended the connections to it. What becomes of a machine is known here a moment later.
