@@ -102,7 +102,8 @@ struct FirstClusterTests {
             #expect(result.verdict == .pass || result.verdict == .warning, "\(test): \(result.findings.map(\.reason))")
             let disks = Dictionary(grouping: result.findings.filter { $0.subject.disk != nil }) { $0.subject.disk }
             #expect(disks.count == 3, "\(test)")
-            for (disk, findings) in disks where result.verdict == .pass {
+            // The registration limit is a property of the disk, not of a node.
+            for (disk, findings) in disks where result.verdict == .pass && test != "registration-limit" {
                 #expect(Set(findings.compactMap(\.subject.node)).count == 2, "\(test) on \(String(describing: disk))")
             }
         }
