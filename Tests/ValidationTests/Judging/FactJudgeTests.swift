@@ -240,6 +240,14 @@ struct FactJudgeTests {
         #expect((outcome.headline != nil) == (fault.verdict == .failure))
     }
 
+    @Test("Different Apus versions are only a warning in a cluster, as during a rolling update")
+    func rollingUpdate() throws {
+        var facts = GoodNodes.facts { $0.software.apusVersion = "0.2.0" }
+        facts.subject.cluster = ClusterName(unchecked: "prod")
+        let outcome = try #require(judge(SystemCatalogue.versions, from: facts))
+        #expect(TestResult(SystemCatalogue.versions, outcome, milliseconds: 0).verdict == .warning)
+    }
+
     @Test("A disk that one node does not see is named")
     func missingDisk() throws {
         let n3 = GoodNodes.inventory("n3")

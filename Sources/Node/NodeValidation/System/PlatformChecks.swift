@@ -19,7 +19,9 @@ enum PlatformTests: TestFamily {
 
     static func versions(_ facts: CollectedFacts) -> TestOutcome {
         var findings: [ValidationFinding] = []
-        findings += facts.compare("Apus version", differs: .failure, item: "apus", cure: "Install the same version of Apus on all nodes.") {
+        // Members run different versions during a rolling update. Standalone nodes need the same version to form a cluster.
+        let mismatch: Verdict = facts.subject.cluster == nil ? .failure : .warning
+        findings += facts.compare("Apus version", differs: mismatch, item: "apus", cure: "Install the same version of Apus on all nodes.") {
             $0.software.apusVersion
         }
         findings += facts.compare(
