@@ -9,7 +9,7 @@ RELEASE = -c release --static-swift-stdlib
 # Where SwiftPM builds.
 BUILD = $(or $(SWIFTPM_BUILD_DIR),.build)
 
-.PHONY: help setup build build-tests check format lint test test-all test-hosts storm simulate demo lab lab-down bench package
+.PHONY: help setup build build-tests check format lint test test-all test-hosts storm simulate demo lab lab-down bench package repository docs
 
 help:
 	@echo "make setup    install missing Debian packages and create the system user (root)"
@@ -25,6 +25,8 @@ help:
 	@echo "make lab      start a lab of NODES=$(NODES) nodes, PREFIX=$(PREFIX); \`apus lab down\` removes it"
 	@echo "make bench    benchmark against virsh and etcd; ONLY=name selects one benchmark, RUNS=5 sets the number of runs"
 	@echo "make package  build packages for this Debian release in build-packages/; DEBIAN=trixie selects another release, BIN=directory uses prebuilt programs"
+	@echo "make repository add those packages to a signed apt repository in build-repository/; SIGNING_KEY=id uses your own GnuPG key"
+	@echo "make docs     generate Docs/commands.md from the help of apus"
 
 setup:
 	@Lab/setup.sh
@@ -40,6 +42,9 @@ check: test
 format:
 	$(SWIFT) format --in-place --parallel --recursive $(SOURCES)
 
+docs: build
+	Packaging/command-reference $(BUILD)/debug/apus >Docs/commands.md
+
 lint:
 	@Lab/setup.sh browser
 	SWIFT=$(SWIFT) Lab/lint.sh
@@ -47,6 +52,7 @@ lint:
 test: $(if $(ONLY),,lint) build-tests
 	@Lab/setup.sh browser
 	node --test Web/tests/
+	@Packaging/command-reference $(BUILD)/debug/apus | diff Docs/commands.md - || { echo "Docs/commands.md is out of date. Run: make docs"; exit 1; }
 	SWIFT=$(SWIFT) SLOWEST=$(SLOWEST) Lab/test.sh $(ONLY)
 
 test-all:
@@ -54,6 +60,7 @@ test-all:
 	@ALL=1 $(MAKE) test
 
 test-hosts: setup
+	Lab/repository.sh
 	Lab/hosts/test.sh
 	Lab/hosts/networks.sh
 	Lab/hosts/uplinks.sh
@@ -103,3 +110,9 @@ ifndef BIN
 endif
 	@Packaging/build.sh $(or $(BIN),$(BUILD_FOLDER)/release) $(PACKAGES)
 endif
+
+REPOSITORY ?= build-repository
+repository:
+	@Lab/setup.sh package
+	@[ -n "$$(find $(PACKAGES) -name 'apus*.deb' 2>/dev/null)" ] || $(MAKE) package
+	@Packaging/repository.sh $(PACKAGES) $(REPOSITORY)

@@ -33,7 +33,7 @@ case ${1:-} in
   bench) packages+=(libvirt-daemon-system libvirt-clients etcd-server etcd-client) ;;
   browser) packages+=(chromium chromium-driver python3-pip nodejs node-typescript oathtool) ;;
   files) packages+=(guestfish libguestfs-xfs linux-image-amd64) ;;
-  package) packages=("${building[@]}" build-essential debhelper lintian python3) ;;
+  package) packages=("${building[@]}" build-essential debhelper lintian python3 apt-utils gnupg) ;;
   node)
     packages=(
       corosync gdisk iproute2 iputils-ping kmod libiscsi7 libsqlite3-0 lsscsi nftables ovmf perl procps qemu-system-x86 qemu-utils sg3-utils
