@@ -100,7 +100,7 @@ struct LossTests {
             try Data(copy).write(to: URL(fileURLWithPath: folder + "/cluster.sqlite"))
             let error = await #expect(throws: StoreError.self) { try await openStore(folder) }
             guard case .damaged(_, let reason)? = error else { throw WriterError("\(String(describing: error))") }
-            #expect(reason.contains("had been synced"))
+            #expect(reason.contains("was synced, but"))
         }
     }
 
@@ -121,7 +121,7 @@ struct LossTests {
             try files.write(to: folder)
             let error = await #expect(throws: StoreError.self) { try await openStore(folder) }
             guard case .damaged(_, let reason)? = error else { throw WriterError("\(String(describing: error))") }
-            #expect(reason.contains("nothing is left"))
+            #expect(reason.contains("the database is empty"))
             // Nothing was built on top of it.
             #expect(FileSet(of: folder).database == files.database)
             #expect(try ConfigurationStore.quarantine(folder: folder) != nil)

@@ -77,7 +77,7 @@ import Testing
                 #expect(try await Self.content(of: folder + "/" + path, unpackingIn: folder).disk == Self.disk)
             }
             try await Self.run("tar -cJf two.tar.xz \(disk) disk.raw", in: folder)
-            try await Self.refuses(folder + "/two.tar.xz", "Name one of its files")
+            try await Self.refuses(folder + "/two.tar.xz", "Specify one of its files")
             try await Self.refuses(folder + "/web.ova/other.vmdk", "is not in")
             try await Self.run("truncate -s -100000 web.ova", in: folder)
             try await Self.refuses(folder + "/web.ova", "damaged")
@@ -160,7 +160,7 @@ import Testing
             try await Self.run("printf X | dd of=\(data) bs=1 seek=$(($(stat -c %s \(data)) - 9)) conv=notrunc status=none", in: folder)
             try await Self.refuses(folder + "/my disk.vmdk", "\(data) is damaged")
             try await Self.run("rm disk.mf; truncate -s 70000 \(data)", in: folder)
-            try await Self.refuses(folder + "/my disk.vmdk", "is cut off")
+            try await Self.refuses(folder + "/my disk.vmdk", "is truncated")
         }
     }
 
@@ -175,29 +175,29 @@ import Testing
     @Test(
         "An image that needs another file is refused, with the cure",
         arguments: [
-            ("qemu-img create -q -f qcow2 -b disk.raw -F raw image", "differs from another image, disk.raw. Make one of both"),
-            ("qemu-img create -q -f qed -b disk.raw -F raw image", "differs from another image"),
-            ("qemu-img create -q -f qcow2 -o data_file=other.raw image 5M", "keeps its data in another file"),
+            ("qemu-img create -q -f qcow2 -b disk.raw -F raw image", "depends on a backing image, disk.raw. Merge both images"),
+            ("qemu-img create -q -f qed -b disk.raw -F raw image", "depends on a backing image"),
+            ("qemu-img create -q -f qcow2 -o data_file=other.raw image 5M", "stores its data in an external file"),
             (
                 "qemu-img convert -f raw -O vmdk -o subformat=twoGbMaxExtentSparse disk.raw i.vmdk; mv i.vmdk image; rm i-s001.vmdk",
-                "does not lie beside it"
+                "is not in the same directory"
             ),
             // Whoever writes the text must not choose which files of the node are read.
             (
                 "printf '# Disk DescriptorFile\nparentCID=ffffffff\nRW 8 FLAT \"disk.raw\" 0\n' >image; truncate -s 512 image",
-                "describes a disk"
+                "is only a disk descriptor"
             ),
             (
                 "printf '# Disk DescriptorFile\nparentCID=ffffffff\nRW 8 FLAT \"../x.vmdk\" 0\n' >image; truncate -s 512 image",
-                "only describes"
+                "is only a descriptor"
             ),
             (
                 "qemu-img convert -f raw -O vmdk -o subformat=twoGbMaxExtentSparse disk.raw i.vmdk; mv i-s001.vmdk image",
-                "is a part of a disk"
+                "is one part of a disk"
             ),
             (
                 "qemu-img create -q -f vmdk base.vmdk 5M; qemu-img create -q -f vmdk -b base.vmdk -F vmdk image",
-                "differs from another image"
+                "depends on a backing image"
             ),
         ])
     func others(command: String, words: String) async throws {
@@ -210,7 +210,7 @@ import Testing
     @Test(
         "What is no image is refused at once",
         arguments: [
-            (": >image", "is empty"), ("mkdir image", "is a folder"), ("mkfifo image", "is no file"),
+            (": >image", "is empty"), ("mkdir image", "is a directory"), ("mkfifo image", "is not a regular file"),
             ("true", "cannot be read: No such file"),
             ("printf 'PK\\003\\004zip' >image", "Unpack it: unzip"),
             ("gzip -c disk.raw | head -c 3000 >image", "cannot be unpacked"),

@@ -22,7 +22,7 @@ import Testing
             #expect(try Self.names(in: folder) == ["a.img.incomplete"])
             // A second one at the same time would take the first one's file away.
             let problem = await #expect(throws: ImageProblem.self) { try await NewImageFile.make(path: path, byteCount: 5, calls: calls) }
-            #expect(problem?.description.contains("by somebody else") == true)
+            #expect(problem?.description.contains("by another process") == true)
             try await image.complete()
             #expect(try Self.names(in: folder) == ["a.img"])
             let bytes = try Data(contentsOf: URL(filePath: path))

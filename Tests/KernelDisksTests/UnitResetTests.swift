@@ -44,7 +44,7 @@ struct UnitResetTests {
     @Test("A path that takes commands and refuses the reset, or no path at all, is no proof")
     func refused() {
         let refusal = #expect(throws: SCSITransportError.self) { try Self.run(["/dev/sda": [0], "/dev/sdb": [-EIO]]) }
-        #expect(refusal?.description.contains("/dev/sdb takes commands and no reset") == true)
+        #expect(refusal?.description.contains("/dev/sdb accepts commands but rejects the reset") == true)
         #expect(throws: SCSITransportError.self) { try Self.run([:]) }
         // Some drivers answer with success for a device that is gone.
         #expect(throws: SCSITransportError.self) { try Self.run(["/dev/sda": [0]], closing: "/dev/sda") }

@@ -57,11 +57,11 @@ struct MailTests {
         try await TestServer.with(.mail) { (server) async throws in
             let some = mailbox(server.port, to: ["nobody@example.com", "anna@example.com"])
             let answer = try await server.sender.send(Samples.event("x"), to: some)
-            #expect(answer == "250 2.0.0 Ok: queued as 4711 But: 550 5.1.1 There is no such mailbox")
+            #expect(answer == "250 2.0.0 Ok: queued as 4711 Rejected: 550 5.1.1 There is no such mailbox")
             #expect(try server.arrivals.map(\.recipients) == [["anna@example.com"]])
             try await refuses(
                 mailbox(server.port, to: ["nobody@example.com"]), server.sender,
-                "The mail server refuses: 550 5.1.1 There is no such mailbox.")
+                "The mail server rejected the email: 550 5.1.1 There is no such mailbox.")
         }
     }
 

@@ -29,8 +29,9 @@ struct WebhookTests {
     @Test(
         "What is no success is a failure with its reason; a redirect is not followed",
         arguments: [
-            ("/refuse", "It answered 500 Internal Server Error out of [31morder."), ("/hang", "It did not answer within 3 s."),
-            ("/redirect", "Redirects are not followed"), ("/nowhere", "It answered 404 Not Found unknown."),
+            ("/refuse", "The receiver responded with 500 Internal Server Error out of [31morder."),
+            ("/hang", "The receiver did not respond within 3 s."),
+            ("/redirect", "Apus does not follow redirects"), ("/nowhere", "The receiver responded with 404 Not Found unknown."),
         ])
     func refuses(path: String, reason: String) async throws {
         try await TestServer.with(.web) { (server) async throws in
@@ -63,7 +64,7 @@ struct WebhookTests {
         let error = await #expect(throws: DeliveryError.self) {
             try await NotificationSender(folder: "/tmp").send(Samples.event("x"), to: nobody)
         }
-        #expect(error?.description == "There is no connection: Connection refused.")
+        #expect(error?.description == "Cannot connect to the receiver: Connection refused.")
     }
 }
 

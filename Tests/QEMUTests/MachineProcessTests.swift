@@ -126,8 +126,8 @@ struct MachineProcessTests {
             try await MachineProcess.start(commandLine, folder: folder, user: bed.user)
         }
         let message = try #require(error).description
-        #expect(message.hasPrefix("/usr/bin/qemu-system-x86_64 refused to start: "), "\(message)")
-        #expect(message.contains(isProcessor ? "refused to start: TCG doesn't support requested features" : "/nowhere.sock"), "\(message)")
+        #expect(message.hasPrefix("/usr/bin/qemu-system-x86_64 failed to start: "), "\(message)")
+        #expect(message.contains(isProcessor ? "failed to start: TCG doesn't support requested features" : "/nowhere.sock"), "\(message)")
         #expect(MachineProcess.adopt(folder: folder, machine: Sample.id) == nil)
         // The next attempt is not held up by what is left.
         try await bed.withMachine { _ in }

@@ -21,7 +21,7 @@ struct ConnectingTests {
                 == .cannotConnect(
                     socketPath: "/tmp/apus-qmp-nothing-here.sock", .noListener(within: .milliseconds(150), errno: ENOENT)))
         #expect((.milliseconds(50)..<Duration.seconds(3)).contains(clock.now - start))
-        #expect(error.description.contains("No such file or directory") && error.description.contains("Check that this QEMU runs"))
+        #expect(error.description.contains("No such file or directory") && error.description.contains("Check that QEMU is running"))
     }
 
     @Test("A socket that appears while it is awaited")
@@ -71,7 +71,7 @@ struct ConnectingTests {
         #expect(first == .cannotConnect(socketPath: path, .noGreeting(within: .milliseconds(50))))
         let second = try await connectError(path, within: .milliseconds(50))
         #expect(second == .cannotConnect(socketPath: path, .noListener(within: .milliseconds(50), errno: EAGAIN)))
-        #expect(second.description.contains("end the other clients"))
+        #expect(second.description.contains("Disconnect the other clients"))
     }
 
     @Test("Cancelled while it waits for a listener or for the greeting", arguments: [true, false])

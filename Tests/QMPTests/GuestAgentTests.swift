@@ -50,7 +50,10 @@ struct GuestAgentTests {
     /// The answer to a freeze that came too late must not pass for that to the thaw.
     @Test(
         "An agent is told to thaw whatever it is still at, and only its answer to that counts",
-        arguments: [(#"{"return": 2}"#, nil), (#"{"error": {"class": "GenericError", "desc": "no\u001b VSS"}}"#, "Its agent says: no VSS")])
+        arguments: [
+            (#"{"return": 2}"#, nil),
+            (#"{"error": {"class": "GenericError", "desc": "no\u001b VSS"}}"#, "The guest agent reported an error: no VSS"),
+        ])
     func thaw(answer: String, problem: String?) async throws {
         let server = try FakeMonitor { peer, _ in
             let number = try peer.text().filter(\.isNumber)

@@ -32,7 +32,7 @@ struct HostileInputTests {
             Issue.record("\(error)")
             return
         }
-        #expect(error.description.contains("QEMU broke the protocol"))
+        #expect(error.description.contains("QEMU violated the protocol"))
         #expect(error.description.count < 500, "the message is for people, not a copy of the garbage")
     }
 

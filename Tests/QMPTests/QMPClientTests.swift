@@ -35,7 +35,7 @@ struct QMPClientTests {
         let client = try await QMPClient.connect(to: server.path, logger: quiet)
         let error = try await failure { () async throws(QMPError) in try await client.execute(.jobCancel(id: "x")) }
         #expect(error == .refused(class: "DeviceNotFound", text: "Device 'x' not found", command: "job-cancel"))
-        #expect(error.description == "QEMU refused job-cancel: Device 'x' not found (DeviceNotFound).")
+        #expect(error.description == "QEMU rejected job-cancel: Device 'x' not found (DeviceNotFound).")
         #expect(try await client.execute(.queryStatus).running)
     }
 
@@ -141,7 +141,7 @@ struct QMPClientTests {
             try await client.execute(.humanMonitorCommand("a"), within: .milliseconds(100))
         }
         #expect(error == .timeout(command: "human-monitor-command", deadline: .milliseconds(100)))
-        #expect(error.description.contains("may still carry the command out"))
+        #expect(error.description.contains("may still run the command"))
         #expect((.milliseconds(95)..<Duration.seconds(5)).contains(clock.now - start))
         #expect(try await client.execute(.humanMonitorCommand("b")) == "next")
     }

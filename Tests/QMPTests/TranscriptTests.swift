@@ -65,7 +65,7 @@ struct TranscriptTests {
                         class: "GenericError", text: "migrate-pause is currently only supported during postcopy-active state",
                         command: "migrate-pause"))
             _ = try await refusal(client, .migrateRecover(at: "tcp:127.0.0.1:0"))
-            #expect(try await refusal(client, NoSuchCommand()).description.contains("Apus needs QEMU 7.2 or newer"))
+            #expect(try await refusal(client, NoSuchCommand()).description.contains("Apus requires QEMU 7.2 or newer"))
             _ = try await refusal(client, .migrate(to: "carrier-pigeon"))
             let info = try await client.execute(.queryMigrate)
             #expect(info.status == .failed && info.errorText == nil && info.memory == nil)

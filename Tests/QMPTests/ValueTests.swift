@@ -79,8 +79,8 @@ struct ValueTests {
         for error in errors { #expect(error.description.hasSuffix("."), "\(error)") }
         #expect(
             errors[0].description
-                == "QEMU did not answer stop within 5.0 seconds. It may be stopped or overloaded, and may still carry the command out; "
-                + "look at the process and query its state before you repeat it.")
-        #expect(errors[4].description == "Cannot connect to the monitor at /x: Permission denied. Check the path and its permissions.")
+                == "QEMU did not respond to stop within 5.0 seconds. It may be stopped or overloaded, and may still run the command. "
+                + "Check the process and query its state before you retry.")
+        #expect(errors[4].description == "Cannot connect to the QEMU monitor at /x: Permission denied. Check the path and its permissions.")
     }
 }

@@ -96,7 +96,7 @@ struct RepositoryTests {
                 let bytes = try await stage.repository.reading(backup, at: stage.folder + "/open") { open in
                     #expect(open.definition == "name: web1\n")
                     let disk = try await open.disk("root", byteCount: whole)
-                    #expect(await disk.run(at: 0) == ImageRun(isZero: true, end: UInt64(Self.piece)))
+                    #expect(await disk.run(at: 0) == ImageRun(isZero: true, end: UInt64(2 * Self.piece)))
                     #expect(await !disk.run(at: UInt64(3 * Self.piece)).isZero)
                     await #expect(throws: ImageProblem.self) { try await open.disk("root", byteCount: whole + (1 << 20)) }
                     // Over the edges of pieces.
@@ -183,7 +183,7 @@ struct RepositoryTests {
             #expect(missing?.description.contains("mount it there") == true)
             try await stage.repository.create()
             let wrong = await #expect(throws: ResticError.self) { try await stage.stranger.open() }
-            #expect(wrong?.description.contains("another key") == true, "\(wrong.debugDescription)")
+            #expect(wrong?.description.contains("a different key") == true, "\(wrong.debugDescription)")
             try Data().write(to: URL(filePath: stage.folder + "/note"))
             let busy = ResticRepository(location: stage.folder, key: Secret("x"), cache: stage.folder + "/cache")
             let full = await #expect(throws: ResticError.self) { try await busy.create() }

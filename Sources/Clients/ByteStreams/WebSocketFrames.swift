@@ -58,7 +58,7 @@ final class WebSocketFrames: ChannelDuplexHandler {
     private func look() {
         let now = NIODeadline.now()
         if !isReading { lastHeard = now }
-        guard now - lastHeard < ping * 3 else { return lose("It fell silent.") }
+        guard now - lastHeard < ping * 3 else { return lose("The peer stopped responding.") }
         send(.ping, ByteBuffer())
         schedule(in: ping) { _ in self.look() }
     }
@@ -85,7 +85,7 @@ final class WebSocketFrames: ChannelDuplexHandler {
         lastHeard = .now()
         // Clients mask what they send, servers do not (section 5.1).
         guard (frame.maskKey != nil) == (side == .server), frame.reservedBits.isEmpty else {
-            return close(WebSocket.Closing(code: 1002, reason: "A frame breaks the rules of RFC 6455."))
+            return close(WebSocket.Closing(code: 1002, reason: "A frame violates RFC 6455."))
         }
         switch frame.opcode {
         case .binary, .continuation: if closing == nil { context.fireChannelRead(Self.wrapInboundOut(frame.unmaskedData)) }
@@ -94,7 +94,7 @@ final class WebSocketFrames: ChannelDuplexHandler {
         case .ping: if closing == nil, context.channel.isWritable { send(.pong, frame.unmaskedData) }
         case .pong: break
         case .connectionClose: heardGoodbye(frame.unmaskedData)
-        default: close(WebSocket.Closing(code: 1002, reason: "There is no such frame."))
+        default: close(WebSocket.Closing(code: 1002, reason: "Unknown frame type."))
         }
     }
 
@@ -123,21 +123,21 @@ final class WebSocketFrames: ChannelDuplexHandler {
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
         switch error as? NIOWebSocketError {
         case .invalidFrameLength?:
-            close(WebSocket.Closing(code: 1009, reason: "A message may have \(WebSocket.mostFrameBytes >> 20) MiB."))
+            close(WebSocket.Closing(code: 1009, reason: "The maximum message size is \(WebSocket.mostFrameBytes >> 20) MiB."))
         case .fragmentedControlFrame?, .multiByteControlFrameLength?:
-            close(WebSocket.Closing(code: 1002, reason: "A control frame is too long, or in pieces."))
+            close(WebSocket.Closing(code: 1002, reason: "A control frame is too long or fragmented."))
         // After a broken frame the decoder complains of all that follows; that ends with the goodbye.
         case nil: if closing == nil { lose("\(error)") }
         }
     }
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
-        if event as? ChannelEvent == .inputClosed { lose("It went without a word.") }
+        if event as? ChannelEvent == .inputClosed { lose("The peer disconnected without a close frame.") }
         context.fireUserInboundEventTriggered(event)
     }
 
     func channelInactive(context: ChannelHandlerContext) {
-        if closing == nil { closing = .lost("It went without a word.") }
+        if closing == nil { closing = .lost("The peer disconnected without a close frame.") }
         context.fireChannelInactive()
     }
 

@@ -25,23 +25,29 @@ public enum StoreError: Error, Hashable, CustomStringConvertible {
     public var description: String {
         switch self {
         case .contradiction(let what):
-            "The configuration refused a change that contradicts its log: \(what). Nothing was changed. This is a defect of Apus; report it."
+            "The cluster configuration rejected a change that contradicts its log: \(what). Nothing was changed. This is a bug in Apus. "
+                + "Report it."
         case .damaged(let path, let reason):
-            "The configuration in \(path) is damaged: \(reason). Put it aside and fetch it from the other nodes; check the disk it is on."
+            "The cluster configuration in \(path) is damaged: \(reason). Move it aside so that this node fetches a new copy from the "
+                + "other nodes, and check the disk that stores it."
         case .full(let path, let free):
-            "The disk under \(path) is full (\(free >> 10) KiB free); the change was not made. Free at least 64 MiB there."
+            "The file system of \(path) is full (\(free >> 10) KiB free). The change was not saved. Free at least 64 MiB on it."
         case .inUse(let path):
-            "Another process has \(path) open. Only one node service may run with this folder; `fuser -v \(path)` names who it is."
+            "Another process has \(path) open. Only one node service can use this directory. Run `fuser -v \(path)` to find the process."
         case .foreign(let path, let what):
-            "\(path) is not a configuration of Apus: \(what). It was not touched. Move it away, or use another state folder."
+            "\(path) is not an Apus cluster configuration: \(what). The file was not changed. Move it away, or use another state "
+                + "directory."
         case .otherOwner(let path, let cluster, let node):
-            "\(path) belongs to node \(node) of cluster \(cluster.uuidString.lowercased()). It was not touched. Move it away, or use its own state folder."
+            "\(path) belongs to node \(node) of cluster \(cluster.uuidString.lowercased()). The file was not changed. Move it away, or "
+                + "use a separate state directory for this node."
         case .newer(let path, let version, let known):
-            "\(path) has version \(version), this Apus knows up to \(known). It was not touched. Install the Apus that wrote it, or a newer one."
+            "\(path) has format version \(version), but this version of Apus supports only up to \(known). The file was not changed. "
+                + "Install the version of Apus that wrote it, or a newer one."
         case .inputOutput(let path, let reason):
-            "The configuration in \(path) cannot be read or written: \(reason). Check the disk. This copy counts again once it could be written anew."
+            "The cluster configuration in \(path) cannot be read or written: \(reason). Check the disk. This copy is not used until it "
+                + "has been rewritten successfully."
         case .closed(let path):
-            "The configuration in \(path) was closed."
+            "The cluster configuration in \(path) was closed."
         }
     }
 }

@@ -35,17 +35,17 @@ public struct CorosyncCode: RawRepresentable, Hashable, Sendable, CustomStringCo
     /// What it means here and what can be done.
     var advice: String {
         switch self {
-        case .library: "Corosync is not running or was restarted; see its log, then connect again."
-        case .access: "This process may not talk to Corosync; run it as root, or allow its user in /etc/corosync/uidgid.d."
-        case .tryAgain: "Corosync is busy, usually because the membership is changing; try again."
-        case .timeout: "Corosync did not answer; see its log."
-        case .invalidParameter: "Corosync refused the value; its log says why."
-        case .doesNotExist: "Corosync does not know it."
-        case .exists: "It exists already, or under another name on another node."
+        case .library: "Corosync is not running or was restarted. Check its log, then connect again."
+        case .access: "This process is not allowed to connect to Corosync. Run it as root, or allow its user in /etc/corosync/uidgid.d."
+        case .tryAgain: "Corosync is busy, usually because the membership is changing. Try again."
+        case .timeout: "Corosync did not respond. Check its log."
+        case .invalidParameter: "Corosync rejected the value. Check its log for the reason."
+        case .doesNotExist: "The requested item does not exist in Corosync."
+        case .exists: "The item already exists, possibly under another name on another node."
         case .noResources, CorosyncCode(CS_ERR_NO_MEMORY), CorosyncCode(CS_ERR_NO_SPACE):
-            "The system is out of memory, descriptors or space in /dev/shm."
-        case .notSupported, CorosyncCode(CS_ERR_VERSION): "This Corosync is too old; Apus needs 3.1."
-        default: "Corosync's log may say more."
+            "The system is out of memory, file descriptors or space in /dev/shm."
+        case .notSupported, CorosyncCode(CS_ERR_VERSION): "This Corosync is too old. Apus requires version 3.1."
+        default: "Check the Corosync log for details."
         }
     }
 

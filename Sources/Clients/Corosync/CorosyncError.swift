@@ -22,20 +22,22 @@ public enum CorosyncError: Error, Hashable, Sendable, CustomStringConvertible {
         switch self {
         case .refused(let call, let code): "\(call) failed with \(code). \(code.advice)"
         case .busy(let call, let limit):
-            "\(call) found Corosync busy for \(limit), usually because the membership is changing. Try again; if it lasts, see its log."
+            "\(call) timed out: Corosync was busy for \(limit), usually because the membership is changing. Try again. If the problem "
+                + "persists, check the Corosync log."
         case .noAnswer(let call, let limit):
-            "\(call) had no answer for \(limit): Corosync hangs or was stopped. See its process and its log."
-        case .notConnected(let limit, let code): "No connection to Corosync within \(limit): \(code). \(code.advice)"
-        case .tooLarge(let count, let limit): "A message of \(count) bytes is more than the \(limit) that are sent in one piece; divide it."
+            "\(call) timed out after \(limit): Corosync is unresponsive or was stopped. Check its process and its log."
+        case .notConnected(let limit, let code): "Cannot connect to Corosync within \(limit): \(code). \(code.advice)"
+        case .tooLarge(let count, let limit): "A message of \(count) bytes exceeds the limit of \(limit) bytes. Split the message."
         case .readerTooSlow(let count):
-            "\(count) events of Corosync were waiting to be read, so the connection was given up. This node is overloaded; connect again."
+            "The connection to Corosync was closed because \(count) events were waiting to be read. This node is overloaded. Connect "
+                + "again."
         case .staleRing(let ring): "The vote for ring \(ring) came too late: the membership has changed. Vote for the new ring."
         case .deviceDisabled(let name):
-            "Corosync takes no vote of the quorum device \(name): device votes and expected_votes in corosync.conf do not fit together, "
-                + "as its log says. Write a file where the nodes have at least two votes and reload it."
-        case .invalidName(let name): "\"\(name)\" cannot be a name for Corosync: use 1 to 127 bytes without a zero."
-        case .closed(let call): "\(call) was called on a connection that is closed."
-        case .cancelled(let call): "\(call) was cancelled."
+            "Corosync rejects the vote of the quorum device \(name): the device votes and expected_votes in corosync.conf are "
+                + "inconsistent (see the Corosync log). Give the nodes at least two votes in that file and reload it."
+        case .invalidName(let name): "\"\(name)\" is not a valid Corosync name. Use 1 to 127 bytes without a null byte."
+        case .closed(let call): "\(call) was called on a closed connection."
+        case .cancelled(let call): "\(call) was canceled."
         }
     }
 

@@ -90,7 +90,7 @@ final class DataPathLine: Sendable {
                 Foundation.send(descriptor, $0.baseAddress.map { $0 + sent }, bytes.count - sent, Int32(MSG_NOSIGNAL))
             }
             if count < 0, errno == EINTR { continue }
-            guard count > 0 else { return lose("it takes no messages: \(String(cString: strerror(errno)))") }
+            guard count > 0 else { return lose("sending a message failed: \(String(cString: strerror(errno)))") }
             sent += count
         }
         lookAtTheClock()
@@ -126,13 +126,13 @@ final class DataPathLine: Sendable {
                     onChange(status)
                 }
             }
-        } catch { lose("what it said cannot be understood: \(error)") }
-        if hasEnded { lose("it ended") }
+        } catch { lose("it sent an invalid message: \(error)") }
+        if hasEnded { lose("the process exited") }
     }
 
     private func lose(_ reason: String) {
         let (waiting, watch) = state.withLock { state in
-            state.loss = state.loss ?? "the data path of this node is gone: \(reason)"
+            state.loss = state.loss ?? "the data path (apus-diskd) of this node is unavailable: \(reason)"
             defer { (state.waiting, state.watch) = ([:], nil) }
             return (state.waiting, state.watch)
         }

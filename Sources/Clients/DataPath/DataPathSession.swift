@@ -37,7 +37,7 @@ public final class DataPathSession: SCSITransport {
             await pause(for: .milliseconds(5))
         }
         defer { line.close() }
-        throw .notConnected(name, reason: line.loss ?? line.status?.problem ?? "its data path did not answer within \(limit)")
+        throw .notConnected(name, reason: line.loss ?? line.status?.problem ?? "the data path (apus-diskd) did not respond within \(limit)")
     }
 
     /// How the data path is, as it told last.
@@ -47,17 +47,17 @@ public final class DataPathSession: SCSITransport {
     public var loss: String? {
         if let loss = line.loss { return loss }
         guard let status = line.status, status.session != number else { return nil }
-        return status.problem ?? "the data path logged in anew"
+        return status.problem ?? "the data path (apus-diskd) started a new iSCSI session"
     }
 
     /// Has machines served from these disks.
     public func admit(_ units: [DataPathUnit]) async throws(SCSITransportError) {
-        _ = try await ask(.admit(session: number, units: units), "Serving machines", within: .seconds(5))
+        _ = try await ask(.admit(session: number, units: units), "The request to start VM disk I/O", within: .seconds(5))
     }
 
     /// Has machines wait at these disks until they are admitted again.
     public func hold(_ disks: [DiskID]) async throws(SCSITransportError) {
-        _ = try await ask(.hold(session: number, disks: disks), "Holding machines", within: .seconds(5))
+        _ = try await ask(.hold(session: number, disks: disks), "The request to suspend VM disk I/O", within: .seconds(5))
     }
 
     public func execute(
@@ -104,8 +104,8 @@ public final class DataPathSession: SCSITransport {
             ]
             throw failure(causes[cause] ?? .refused, isSent, reason)
         case .answered: return SCSIReply(status: .good)
-        case .cancelled: throw failure(.cancelled, true, "it was cancelled")
-        case .late: throw failure(.deadline, true, "the data path did not answer")
+        case .cancelled: throw failure(.cancelled, true, "it was canceled")
+        case .late: throw failure(.deadline, true, "the data path (apus-diskd) did not respond")
         case .lost(let reason): throw failure(.transportLost, true, reason)
         }
     }
@@ -117,8 +117,8 @@ public enum DataPathError: Error, Hashable, CustomStringConvertible {
 
     public var description: String {
         switch self {
-        case .socket(let path, let problem): "The data path of this node cannot be reached at \(path): \(problem)."
-        case .notConnected(let target, let reason): "There is no session to \(target): \(reason)\(reason.hasSuffix(".") ? "" : ".")"
+        case .socket(let path, let problem): "The data path (apus-diskd) of this node cannot be reached at \(path): \(problem)."
+        case .notConnected(let target, let reason): "There is no iSCSI session to \(target): \(reason)\(reason.hasSuffix(".") ? "" : ".")"
         }
     }
 }

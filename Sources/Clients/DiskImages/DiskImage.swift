@@ -47,7 +47,7 @@ public struct DiskImage: Sendable {
                     return try await DiskImage(path: path, kind, file, expected)
                 }
             }
-            throw ImageProblem(path, "is packed in too many layers. Unpack it.")
+            throw ImageProblem(path, "has too many layers of compression or archiving. Unpack it first.")
         } catch let problem as ImageProblem {
             throw problem
         } catch { throw ImageProblem(path, "cannot be read: \(error)") }
@@ -68,7 +68,7 @@ public struct DiskImage: Sendable {
         do {
             byteCount = try await ImageTool.facts(of: file, driver).virtualByteCount
             guard try await ImageTool.isWhole(file, driver) else {
-                throw ImageProblem(path, "is damaged, or a part of it is missing. Copy it again, or look: qemu-img check \(path)")
+                throw ImageProblem(path, "is damaged or incomplete. Copy it again, or check it: qemu-img check \(path)")
             }
         } catch let refusal as ImageTool.Refusal { throw Self.problem(path, kind, refusal) }
     }
@@ -111,9 +111,9 @@ public struct DiskImage: Sendable {
     private static func problem(_ path: String, _ kind: ImageKind, _ refusal: ImageTool.Refusal) -> ImageProblem {
         let cure =
             if refusal.words.contains("needs to be replayed") {
-                " Its machine was not shut down, or the copy was made while it ran. Mend the copy: qemu-img check -r all \(path)"
+                " The source VM was not shut down, or was running during the copy. Repair the copy: qemu-img check -r all \(path)"
             } else if kind == .vhdx, refusal.words.contains("not supported") {
-                " If the machine has checkpoints, delete them first, or export it."
+                " If the source VM has checkpoints, delete them first, or export the VM."
             } else { "" }
         return ImageProblem(path, "cannot be read as \(kind): \(refusal.words).\(cure)")
     }
@@ -131,7 +131,7 @@ public struct DiskImage: Sendable {
                 guard let members = try await TarArchive.members(of: file) else { break }
                 let name = path.dropFirst(archive.count + 1)
                 guard let member = members.first(where: { $0.name == name || $0.name == "./" + name }) else {
-                    throw ImageProblem(path, "is not in \(archive), which has: " + members.map(\.name).joined(separator: ", "))
+                    throw ImageProblem(path, "is not in \(archive), which contains: " + members.map(\.name).joined(separator: ", "))
                 }
                 return (file.part(member.run, path: path), try await manifest(of: members, in: file)?.checksum(of: member.name))
             }
@@ -149,7 +149,9 @@ public struct DiskImage: Sendable {
             let names = disks.map(\.name).joined(separator: ", ")
             throw ImageProblem(
                 archive.path,
-                disks.isEmpty ? "is an archive without a disk." : "is an archive. Name one of its files: \(archive.path)/FILE, of \(names)")
+                disks.isEmpty
+                    ? "is an archive that contains no disk image."
+                    : "is an archive. Specify one of its files as \(archive.path)/FILE. Available files: \(names)")
         }
         let checksum = try await manifest(of: members, in: archive)?.checksum(of: disk.name)
         return (archive.part(disk.run, path: archive.path + "/" + disk.name), checksum)

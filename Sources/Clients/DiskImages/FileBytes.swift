@@ -17,15 +17,16 @@ final class FileBytes: ImageBytes {
         // Opening a pipe would wait for somebody who writes.
         let opened = Foundation.open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
         guard opened >= 0 else {
-            throw ImageProblem(path, "cannot be read: \(Self.systemMessage()). It must be a file there, with its full path.")
+            throw ImageProblem(
+                path, "cannot be read: \(Self.systemMessage()). Specify the full path of a file on the node that reads the image.")
         }
         let descriptor = FileDescriptorOwner(opened)
         var about = stat()
         guard fstat(opened, &about) == 0 else { throw ImageProblem(path, "cannot be read: \(Self.systemMessage()).") }
         switch about.st_mode & S_IFMT {
         case S_IFREG, S_IFBLK: break
-        case S_IFDIR: throw ImageProblem(path, "is a folder. Name a disk image, a file.")
-        default: throw ImageProblem(path, "is no file. Name a disk image.")
+        case S_IFDIR: throw ImageProblem(path, "is a directory. Specify a disk image file.")
+        default: throw ImageProblem(path, "is not a regular file or block device. Specify a disk image.")
         }
         let end = lseek(opened, 0, SEEK_END)
         guard end >= 0 else { throw ImageProblem(path, "cannot be read: \(Self.systemMessage()).") }
@@ -60,7 +61,8 @@ final class FileBytes: ImageBytes {
                 let got = pread(descriptor.number, start + filled, min(count, isThere) - filled, place)
                 if got < 0, errno == EINTR { continue }
                 guard got > 0 else {
-                    problem = ImageProblem(path, got < 0 ? "cannot be read: \(Self.systemMessage())." : "became shorter while it was read.")
+                    problem = ImageProblem(
+                        path, got < 0 ? "cannot be read: \(Self.systemMessage())." : "was truncated while it was being read.")
                     return
                 }
                 filled += got
@@ -88,7 +90,7 @@ final class FileBytes: ImageBytes {
     func write(_ bytes: [UInt8], at offset: UInt64) async throws(ImageProblem) { throw readOnly }
     func zero(at offset: UInt64, count: UInt64) async throws(ImageProblem) { throw readOnly }
     func synchronize() async throws(ImageProblem) {}
-    private var readOnly: ImageProblem { ImageProblem(path, "is only read, and was to be written.") }
+    private var readOnly: ImageProblem { ImageProblem(path, "is read-only and cannot be written.") }
 
     static func systemMessage() -> String { String(cString: strerror(errno)) }
 }

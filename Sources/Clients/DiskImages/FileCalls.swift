@@ -93,5 +93,5 @@ public final class FileCalls: Sendable {
 /// The kernel does not come back with an answer about a file.
 public struct FileSilence: Error, Hashable, CustomStringConvertible {
     public var path: String
-    public var description: String { "\(path) does not answer. Check the disk or the server that it lies on." }
+    public var description: String { "\(path) does not respond. Check the disk or the server that stores it." }
 }

@@ -37,7 +37,7 @@ public struct GuestFiles: Sendable {
         {
             guard failure.isOfTheDisks else { throw failure }
             let known = try await run(["run", ":", "list-filesystems"], in: scratch).split(separator: "\n").joined(separator: ", ")
-            throw Failure("\(failure) The disks have these file systems, of which --file-system names one: \(Self.plain(known))")
+            throw Failure("\(failure) Select one of these file systems with --file-system: \(Self.plain(known))")
         }
     }
 
@@ -67,8 +67,10 @@ public struct GuestFiles: Sendable {
             environment: .custom(environment), platformOptions: options, output: .string(limit: 1 << 20), error: .string(limit: 16 << 20))
         try Task.checkCancellation()
         if ended.terminationStatus.isSuccess { return ended.standardOutput }
-        if ended.terminationStatus == .exited(127) { throw Failure("guestfish is not installed on this node: apt install guestfish") }
-        let first = ended.standardError.split(separator: "\n").first.map(String.init) ?? "It ended with \(ended.terminationStatus)."
+        if ended.terminationStatus == .exited(127) {
+            throw Failure("guestfish is not installed on this node. Install it: apt install guestfish")
+        }
+        let first = ended.standardError.split(separator: "\n").first.map(String.init) ?? "guestfish failed: \(ended.terminationStatus)."
         var failure = Failure(Self.plain(first.replacing(#/^(libguestfs: error|guestfish): /#, with: "")) + ".")
         failure.isOfTheDisks = ["operating system", "not a file or directory", "o such file", "mount"].contains(where: first.contains)
         throw failure

@@ -41,8 +41,9 @@ enum ImageHeader {
         guard let last = isGPT ? head.little(UInt64.self, at: 560) : lastOfMBR(head) else { return nil }
         guard last >= file.fileByteCount / 512, last < 1 << 50 else { return nil }
         guard try await !file.read(at: 32_768, count: 512)[1..<6].elementsEqual("CD001".utf8) else { return nil }
-        return "is cut off: by its partition table the disk has at least \((last + 1) * 512) bytes, and the image has "
-            + "\(file.fileByteCount). Copy it again."
+        return
+            "is truncated: its partition table requires at least \((last + 1) * 512) bytes, but the image has \(file.fileByteCount). Copy "
+            + "it again."
     }
 
     /// The last sector that a master boot record gives to a partition. nil where there is none: a file system without partitions begins with code, too.
@@ -61,7 +62,7 @@ enum ImageHeader {
         )
         let needed = UInt64(start) + UInt64(block) * UInt64(count)
         guard needed > byteCount else { return nil }
-        return "is cut off: it should have \(needed) bytes, and has \(byteCount). Copy it again."
+        return "is truncated: it should have \(needed) bytes, but has \(byteCount). Copy it again."
     }
 
     private static func qcow2(_ head: [UInt8], _ path: String) -> String? {
@@ -72,16 +73,16 @@ enum ImageHeader {
         }
         let hasFeatures = head.big(UInt32.self, at: 4) >= 3
         guard hasFeatures, head.big(UInt64.self, at: 72) & 4 != 0 else { return nil }
-        return "keeps its data in another file. Make one of both: qemu-img convert -O qcow2 \(path) whole.qcow2"
+        return "stores its data in an external file. Merge both files: qemu-img convert -O qcow2 \(path) whole.qcow2"
     }
 
     private static func other(_ path: String, _ name: String) -> String {
-        "holds only what differs from another image\(name). Make one of both: qemu-img convert -O qcow2 \(path) whole.qcow2"
+        "is a differencing image that depends on a backing image\(name). Merge both images: qemu-img convert -O qcow2 \(path) whole.qcow2"
     }
 
     private static func vmdk(_ head: [UInt8], _ file: FileBytes) async throws(ImageProblem) -> String? {
         let part =
-            "is a part of a disk whose description is in another file. Make one of all: qemu-img convert -O qcow2 DISK.vmdk whole.qcow2"
+            "is one part of a disk whose descriptor is in another file. Merge all parts: qemu-img convert -O qcow2 DISK.vmdk whole.qcow2"
         if head.starts(with: "#".utf8) { return description(head, of: file.path) }
         guard head.starts(with: "KDMV".utf8) else { return part }
         let (place, count) = (head.little(UInt64.self, at: 28), head.little(UInt64.self, at: 36))
@@ -96,9 +97,9 @@ enum ImageHeader {
         let words = String(decoding: head.prefix { $0 != 0 }, as: UTF8.self)
         let flat = words.matches(of: /(?m)^RW [0-9]+ (?:FLAT|VMFS) "([^"\/]+)"/).map { String($0.1) }
         guard flat.count == 1, let name = flat.first else {
-            return "only describes a disk that lies in other files. Make one of all: qemu-img convert -O qcow2 \(path) whole.qcow2"
+            return "is only a descriptor of a disk that is stored in other files. Merge them: qemu-img convert -O qcow2 \(path) whole.qcow2"
         }
-        return "only describes a disk. Name the file that has it: "
+        return "is only a disk descriptor. Specify the data file: "
             + URL(filePath: path).deletingLastPathComponent().appending(path: name).path
     }
 

@@ -135,7 +135,7 @@ enum ImageTool {
             let lines = output.split(whereSeparator: \.isNewline)
             words =
                 lines.map { String($0.replacing(/^qemu-img: |'?json:\{.*\}'?:? ?/, with: "")) }.first { !$0.isEmpty }
-                ?? "qemu-img ended without a word"
+                ?? "qemu-img exited without an error message"
         }
     }
 
@@ -154,7 +154,7 @@ enum ImageTool {
     ) async throws -> Result {
         var ends: [Int32] = [0, 0]
         guard socketpair(AF_UNIX, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0, &ends) == 0 else {
-            throw Refusal("no socket: " + FileBytes.systemMessage())
+            throw Refusal("cannot create a socket: " + FileBytes.systemMessage())
         }
         let theirs = FileDescriptor(rawValue: ends[1])
         let stream = try await ByteStream.adopt(ends[0])
@@ -173,7 +173,7 @@ enum ImageTool {
                         progress(server.position)
                         if server.requestCount != last { (last, since) = (server.requestCount, .now) }
                         if ContinuousClock.now - since > silence {
-                            throw Refusal("qemu-img did nothing for \(silence.components.seconds) s")
+                            throw Refusal("qemu-img made no progress for \(silence.components.seconds) s")
                         }
                     }
                     return nil

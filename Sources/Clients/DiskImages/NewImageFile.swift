@@ -28,15 +28,15 @@ public final class NewImageFile: ImageBytes {
     /// - Throws: Also when there is a file of that name, or somebody else writes it.
     public static func make(path: String, byteCount: UInt64, calls: FileCalls) async throws -> NewImageFile {
         let descriptor = try await calls.run { () throws in
-            guard access(path, F_OK) != 0 else { throw ImageProblem(path, "cannot be made: File exists.") }
+            guard access(path, F_OK) != 0 else { throw ImageProblem(path, "cannot be created: File exists.") }
             try removeRemains(of: path)
             let opened = open(path + ending, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
-            guard opened >= 0 else { throw ImageProblem(path, "cannot be made: \(FileBytes.systemMessage()).") }
+            guard opened >= 0 else { throw ImageProblem(path, "cannot be created: \(FileBytes.systemMessage()).") }
             let descriptor = FileDescriptorOwner(opened)
             // Shows others that it is in use; a server without locks does as well.
             _ = flock(opened, LOCK_EX | LOCK_NB)
             guard ftruncate(opened, off_t(clamping: byteCount)) == 0 else {
-                throw ImageProblem(path, "cannot be made: \(FileBytes.systemMessage()).")
+                throw ImageProblem(path, "cannot be created: \(FileBytes.systemMessage()).")
             }
             return descriptor
         }
@@ -54,7 +54,7 @@ public final class NewImageFile: ImageBytes {
         }
         let descriptor = FileDescriptorOwner(opened)
         guard flock(descriptor.number, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK else {
-            throw ImageProblem(path + ending, "is being written by somebody else. Wait, or choose another folder.")
+            throw ImageProblem(path + ending, "is being written by another process. Wait, or choose another directory.")
         }
         guard unlink(path + ending) == 0 else { throw ImageProblem(path + ending, "cannot be removed: \(FileBytes.systemMessage()).") }
     }
@@ -123,9 +123,9 @@ public final class NewImageFile: ImageBytes {
     /// Gives it its name, once it is settled.
     public func complete() async throws {
         try await calls.run { [path] in
-            guard access(path, F_OK) != 0 else { throw ImageProblem(path, "cannot be made: File exists.") }
+            guard access(path, F_OK) != 0 else { throw ImageProblem(path, "cannot be created: File exists.") }
             guard rename(path + Self.ending, path) == 0 else {
-                throw ImageProblem(path, "cannot be made: \(FileBytes.systemMessage()).")
+                throw ImageProblem(path, "cannot be created: \(FileBytes.systemMessage()).")
             }
         }
         isComplete.withLock { $0 = true }

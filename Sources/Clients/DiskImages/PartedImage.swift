@@ -33,7 +33,8 @@ enum PartedImage {
             let file: FileBytes
             do { file = try FileBytes(path: path) } catch {
                 throw ImageProblem(
-                    description.path, "names \(match.3), which does not lie beside it. Copy all parts of the disk to one folder.")
+                    description.path,
+                    "refers to \(match.3), which is not in the same directory. Copy all parts of the disk to one directory.")
             }
             let isFlat = match.2.uppercased() != "SPARSE"
             parts.append(Part(file: file, byteCount: count * 512, flatOffset: isFlat ? (match.4.flatMap { UInt64($0) } ?? 0) * 512 : nil))
@@ -54,7 +55,8 @@ enum PartedImage {
                 }
             }
             guard output.byteCount == start + part.byteCount else {
-                throw ImageProblem(part.file.path, "has another size than \(description.path) says. Copy all parts of the disk again.")
+                throw ImageProblem(
+                    part.file.path, "does not have the size that \(description.path) specifies. Copy all parts of the disk again.")
             }
         }
         return (output.finished(description.path), nil)
@@ -95,7 +97,7 @@ enum PartedImage {
         else {
             throw ImageProblem(
                 file.path,
-                "is no part of a disk that is known here. Make one file of all parts: qemu-img convert -O qcow2 DISK.vmdk whole.qcow2")
+                "is a disk part in an unsupported format. Merge all parts: qemu-img convert -O qcow2 DISK.vmdk whole.qcow2")
         }
         let span = grain * perTable
         let count = (part.byteCount + span - 1) / span
@@ -127,6 +129,6 @@ enum PartedImage {
     }
 
     private static func cutOff(_ file: ReadFile) -> ImageProblem {
-        ImageProblem(file.path, "is cut off: a part of its data is missing. Copy it again.")
+        ImageProblem(file.path, "is truncated: part of its data is missing. Copy it again.")
     }
 }

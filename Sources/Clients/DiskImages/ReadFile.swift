@@ -27,7 +27,7 @@ final class ReadFile: ImageBytes {
     func read(at offset: UInt64, count: Int) async throws -> [UInt8] {
         // From its very beginning a VMDK is read to look for a description, however long that is.
         guard !isOpenEnded || offset == 0 || offset + UInt64(count) <= file.byteCount else {
-            throw ImageProblem(file.path, "is cut off: it has data behind its end, at byte \(offset). Copy it again.")
+            throw ImageProblem(file.path, "is truncated: it refers to data beyond its end, at byte \(offset). Copy it again.")
         }
         place.withLock { $0 = offset + UInt64(count) }
         return try await file.read(at: offset, count: count)
@@ -63,7 +63,8 @@ final class ReadFile: ImageBytes {
         guard found != expected else { return }
         throw ImageProblem(
             path,
-            "is damaged, or not complete: it has the \(found.short), and its manifest says \(expected.short). Copy or download it again.")
+            "is damaged or incomplete: its checksum is \(found.short), but its manifest specifies \(expected.short). Copy or download it "
+                + "again.")
     }
 
     private func checksum(_ algorithm: FileChecksum.Algorithm) async throws -> FileChecksum {

@@ -35,7 +35,7 @@ enum TarArchive {
                 members.append(Member(name: nextName ?? prefix + text(header[0..<100]), run: start..<start + size))
                 guard members.count <= mostMembers else {
                     throw ImageProblem(
-                        archive.path, "is an archive with more than \(mostMembers) files. Unpack it, and name the disk image.")
+                        archive.path, "is an archive with more than \(mostMembers) files. Unpack it, and specify the disk image.")
                 }
                 fallthrough
             default: (nextName, nextSize) = (nil, nil)
@@ -46,7 +46,7 @@ enum TarArchive {
     }
 
     private static func broken(_ archive: FileBytes, _ offset: UInt64) -> ImageProblem {
-        ImageProblem(archive.path, "is an archive that is damaged at byte \(offset), or not complete. Copy it again.")
+        ImageProblem(archive.path, "is an archive that is incomplete or damaged at byte \(offset). Copy it again.")
     }
 
     private static func text(_ bytes: ArraySlice<UInt8>) -> String { String(decoding: bytes.prefix { $0 != 0 }, as: UTF8.self) }

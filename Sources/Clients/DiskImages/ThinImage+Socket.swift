@@ -26,7 +26,7 @@ extension ThinImage {
                         input: .fileDescriptor(FileDescriptor(rawValue: theirs), closeAfterSpawningProcess: true),
                         output: .fileDescriptor(output, closeAfterSpawningProcess: true), error: .string(limit: 64 << 10))
                     try Task.checkCancellation()
-                    throw ImageProblem(path, "is not shown: \(ImageTool.Refusal(ended.standardError).words).")
+                    throw ImageProblem(path, "cannot be served: \(ImageTool.Refusal(ended.standardError).words).")
                 }
                 group.addTask { try await body() }
                 defer { group.cancelAll() }

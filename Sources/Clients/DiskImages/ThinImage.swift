@@ -21,7 +21,7 @@ public struct ThinImage: Sendable {
             .name("qemu-img"), arguments: ["create", "-q", "-f", Self.driver, path, String(byteCount)], output: .discarded,
             error: .string(limit: 64 << 10))
         guard result.terminationStatus.isSuccess else {
-            throw ImageProblem(path, "cannot be made: \(ImageTool.Refusal(result.standardError).words).")
+            throw ImageProblem(path, "cannot be created: \(ImageTool.Refusal(result.standardError).words).")
         }
         try await room.copy(try FileBytes(path: path), isBlank: false)
     }

@@ -37,7 +37,9 @@ enum Unpacking {
             }
         }
         guard result.terminationStatus.isSuccess else {
-            let words = result.standardError.split(whereSeparator: \.isNewline).first.map(String.init) ?? "\(program) ended without a word"
+            let words =
+                result.standardError.split(whereSeparator: \.isNewline).first.map(String.init)
+                ?? "\(program) exited without an error message"
             throw ImageProblem(file.path, "cannot be unpacked: \(words.replacing("\(program): ", with: "")). Copy it again.")
         }
     }
@@ -94,8 +96,8 @@ final class TemporaryFile: @unchecked Sendable {
         if fstatvfs(descriptor.number, &about) == 0, UInt64(about.f_bavail) * UInt64(about.f_frsize) < Self.reserve {
             return ImageProblem(
                 source,
-                "needs more room than there is in \(folder): unpacked it has more than \(byteCount >> 20) MiB. "
-                    + "Unpack it where there is room, and name that file.")
+                "does not fit in the free space of \(folder): its unpacked size exceeds \(byteCount >> 20) MiB. Unpack it in a directory "
+                    + "with enough free space, and specify the unpacked file.")
         }
         var done = 0
         while done < bytes.count {

@@ -74,7 +74,7 @@ public struct FileFailure: Error, Hashable, Sendable, CustomStringConvertible {
         case changeMode = "change of mode"
         case synchronize = "fsync"
         case openFolder = "open"
-        case synchronizeFolder = "fsync of the folder"
+        case synchronizeFolder = "fsync of the directory"
     }
     /// The file that was to be replaced, or the folder.
     public var path: String

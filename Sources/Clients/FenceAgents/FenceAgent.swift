@@ -16,7 +16,7 @@ public struct FenceAgent: Sendable {
 
     /// - Parameter folder: Where Debian's package has them; tests have others.
     public init(_ name: String, folder: String = "/usr/sbin") {
-        precondition(FenceDevice.isAgent(name), "\(name) is no name of a fence agent")
+        precondition(FenceDevice.isAgent(name), "\(name) is not the name of a fence agent")
         self.name = name
         self.folder = folder
     }
@@ -73,9 +73,9 @@ public struct FenceAgent: Sendable {
                 platformOptions: options, input: .string(lines.joined(separator: "\n") + "\n"), output: .string(limit: 256 << 10),
                 error: .string(limit: 64 << 10))
             guard case .exited(let code) = ended.terminationStatus else {
-                return Run(code: nil, output: "", reason: "it had not ended after \(seconds) s and was killed")
+                return Run(code: nil, output: "", reason: "it timed out after \(seconds) s and was killed")
             }
-            let words = Self.lastWords(ended.standardError) ?? Self.lastWords(ended.standardOutput) ?? "it ended with code \(code)"
+            let words = Self.lastWords(ended.standardError) ?? Self.lastWords(ended.standardOutput) ?? "it exited with code \(code)"
             return Run(code: code, output: ended.standardOutput, reason: Self.hide(device?.password, in: words))
         } catch {
             throw .failed(agent: name, action: action, reason: Self.hide(device?.password, in: "\(error)"))
@@ -101,9 +101,10 @@ public enum FenceAgentError: Error, Hashable, CustomStringConvertible {
 
     public var description: String {
         switch self {
-        case .notInstalled(let agent): "\(agent) is not installed. Debian has it in the package fence-agents, or one named after it."
-        case .failed(let agent, let action, let reason): "\(agent) failed to carry out \"\(action)\": \(reason)."
-        case .stillOn(let agent): "\(agent) switched it off, and it is still on."
+        case .notInstalled(let agent):
+            "\(agent) is not installed. Install the Debian package fence-agents, or the package that is named after the agent."
+        case .failed(let agent, let action, let reason): "\(agent) failed to run the action \"\(action)\": \(reason)."
+        case .stillOn(let agent): "\(agent) sent the power-off command, but the host is still on."
         }
     }
 }

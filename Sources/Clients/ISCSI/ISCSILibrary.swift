@@ -33,12 +33,12 @@ public enum ISCSILibrary {
     ///
     /// - Throws: ``ForeignISCSILibrary``
     public static func check() throws(ForeignISCSILibrary) {
-        guard shift != nil else { throw ForeignISCSILibrary(difference: "its answers lie elsewhere") }
+        guard shift != nil else { throw ForeignISCSILibrary(difference: "its response fields have an unknown layout") }
         let answer: [UInt8] = [0x01, 0x02, 0x03, 0x04, 0x00, 0x00, 0x10, 0x00]
         guard let task = makeTask(answering: answer.count),
             // The task frees it.
             let data = malloc(answer.count)?.assumingMemoryBound(to: UInt8.self)
-        else { throw ForeignISCSILibrary(difference: "there is no memory to look at it") }
+        else { throw ForeignISCSILibrary(difference: "not enough memory to check it") }
         defer { scsi_free_scsi_task(task) }
         data.update(from: answer, count: answer.count)
         rest(of: task).pointee.datain = scsi_data(size: Int32(answer.count), data: data)
@@ -50,10 +50,10 @@ public enum ISCSILibrary {
             defer { scsi_task_set_iov_in(task, nil, 0) }
             return rest(of: task).pointee.iovector_in.iov == vector && rest(of: task).pointee.iovector_in.niov == 1
         }
-        guard isSameVector else { throw ForeignISCSILibrary(difference: "its tags lie elsewhere") }
+        guard isSameVector else { throw ForeignISCSILibrary(difference: "its task tags have an unknown layout") }
         let capacity = scsi_datain_unmarshall(task)?.assumingMemoryBound(to: scsi_readcapacity10.self).pointee
         guard capacity?.lba == 0x0102_0304, capacity?.block_size == 4_096 else {
-            throw ForeignISCSILibrary(difference: "it reads another answer than this program")
+            throw ForeignISCSILibrary(difference: "it decodes a test response differently")
         }
     }
 }
@@ -63,8 +63,8 @@ public struct ForeignISCSILibrary: Error, Hashable, CustomStringConvertible {
     var difference: String
     public var description: String {
         """
-        This program does not know the version of libiscsi that this host has (\(difference)), and would not notice when a disk refuses it, as \
-        after a fence. Install the packages of Apus that were built for this release of Debian.
+        The version of libiscsi on this host is not supported (\(difference)). Apus would not detect that a disk rejects its commands, \
+        for example after fencing. Install the Apus packages that were built for this Debian release.
         """
     }
 }

@@ -42,7 +42,7 @@ public struct ISCSITarget: Hashable, Sendable {
             throw .invalidTarget("the CHAP user must have 1 to 255 bytes")
         }
         guard (12...255).contains(credentials.secret.utf8.count), !credentials.secret.utf8.contains(0) else {
-            throw .invalidTarget("the CHAP secret must have 12 to 255 bytes (RFC 7143 asks for 96 bits at least)")
+            throw .invalidTarget("the CHAP secret must have 12 to 255 bytes (RFC 7143 requires at least 96 bits)")
         }
     }
 }
@@ -83,22 +83,24 @@ public enum ISCSIError: Error, Hashable, CustomStringConvertible {
 
     public var description: String {
         switch self {
-        case .invalidTarget(let problem): "The iSCSI settings are not usable: \(problem)."
-        case .noResources(let what): "No iSCSI session: the system has no \(what) left."
+        case .invalidTarget(let problem): "Invalid iSCSI settings: \(problem)."
+        case .noResources(let what): "Cannot open an iSCSI session: the system has no \(what) left."
         case .noAnswer(let target, let limit):
             "The portal \(target.portal) of \(target.name) did not complete the login within \(limit). "
-                + "Check the storage network and that the target runs."
+                + "Check the storage network and that the target is running."
         case .loginFailed(let target, let reason):
             "Login to \(target.name) at \(target.portal) as \(target.initiator) failed: \(reason).\(Self.advice(for: reason))"
-        case .cancelled: "The login was cancelled."
+        case .cancelled: "The login was canceled."
         }
     }
 
     /// libiscsi puts the login status (RFC 7143 section 11.13.5) into its text as a decimal number in parentheses.
     private static func advice(for reason: String) -> String {
         if reason.contains("(513)") { return " Check the CHAP user and secret." }
-        if reason.contains("(514)") { return " The target does not let this initiator in: add its name to the target's access list." }
-        if reason.contains("(515)") { return " Check the target's name, and that its access list has this initiator's name." }
+        if reason.contains("(514)") {
+            return " The target denies access to this initiator. Add the initiator name to the target's access list."
+        }
+        if reason.contains("(515)") { return " Check the target name, and that the target's access list contains this initiator name." }
         return " Check the portal's address and the storage network. See troubleshooting.md: A disk is not listed."
     }
 }

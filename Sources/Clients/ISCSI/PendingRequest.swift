@@ -80,7 +80,7 @@ final class PendingRequest: SessionCommand {
         defer { loop.finished(self) }
         guard let response else { return failWithoutAnswer() }
         guard response == .complete else {
-            return fail(.refused, "the target refused it with response \(response.rawValue) (RFC 7143 section 11.6.1)")
+            return fail(.refused, "the target rejected it with response \(response.rawValue) (RFC 7143 section 11.6.1)")
         }
         loop.resetCompleted(self)
         answer(.success(SCSIReply(status: .good)))

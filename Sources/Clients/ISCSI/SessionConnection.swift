@@ -78,7 +78,7 @@ public final class SessionConnection {
         // Were this process killed, or the session given up, the kernel would go on sending what is queued, long after another
         // node took the disk over. With this, closing drops it.
         guard ciscsi_discard_on_close(iscsi_get_fd(context)) == 0 else {
-            return .failure(.loginFailed(target, reason: "the socket does not take SO_LINGER"))
+            return .failure(.loginFailed(target, reason: "the socket does not support SO_LINGER"))
         }
         wire = SessionWire(context: context)
         lastHeard = .now
@@ -139,7 +139,7 @@ public final class SessionConnection {
         }
         let silence = now - asked.first + .seconds(1)
         if silence >= answerLimit || silence >= silenceLimit && !isHostThere {
-            loss = loss ?? "the target has been silent for \(Int(silence / .seconds(1))) s"
+            loss = loss ?? "the target has not responded for \(Int(silence / .seconds(1))) s"
         } else if now - asked.last >= .seconds(1) {
             // Only what is sent is acknowledged.
             ask(at: now)
@@ -162,9 +162,9 @@ public final class SessionConnection {
     var lastError: String { Self.errorText(of: context) }
 
     static func errorText(of context: OpaquePointer?) -> String {
-        guard let context, let text = iscsi_get_error(context) else { return "the connection broke" }
+        guard let context, let text = iscsi_get_error(context) else { return "the connection was lost" }
         let trimmed = String(cString: text).trimmingCharacters(in: .whitespacesAndNewlines.union(CharacterSet(charactersIn: ".")))
-        return trimmed.isEmpty ? "the connection broke" : trimmed
+        return trimmed.isEmpty ? "the connection was lost" : trimmed
     }
 
     // MARK: End

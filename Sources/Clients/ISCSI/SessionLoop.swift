@@ -71,7 +71,7 @@ final class SessionLoop {
             connection.ping()
             sendDrainedResets()
         }
-        end(because: loss ?? "it ended", closing: [])
+        end(because: loss ?? "the session ended", closing: [])
     }
 
     /// One poll, and what libiscsi makes of it.
@@ -139,16 +139,16 @@ final class SessionLoop {
     /// The target has ended every command that it had for this logical unit; it answers none of them (SAM-5 5.3.3).
     func resetCompleted(_ reset: PendingRequest) {
         for other in sent.values where other.order < reset.order && other.request.lun == reset.request.lun {
-            other.fail(.reset, "a reset of the logical unit ended it")
+            other.fail(.reset, "a reset of the logical unit aborted it")
         }
     }
 
-    private func cancel(_ id: UInt64) { giveUp(.cancelled, "the request was cancelled") { $0.request.id == id } }
+    private func cancel(_ id: UInt64) { giveUp(.cancelled, "the request was canceled") { $0.request.id == id } }
 
     private func expire() {
         let now = ContinuousClock.now
         for pending in allOpen where pending.request.deadline <= now {
-            giveUp(.deadline, "there was no answer within \(pending.request.limit)") { $0 === pending }
+            giveUp(.deadline, "there was no response within \(pending.request.limit)") { $0 === pending }
         }
     }
 

@@ -66,7 +66,7 @@ final class SessionMailbox: Sendable {
                 return SCSITransportError(cause: .transportLost, outcome: .notSent, description: notSent(request, because: loss))
             }
             if state.cancelledEarly.contains(request.id) {
-                return SCSITransportError(cause: .cancelled, outcome: .notSent, description: notSent(request, because: "it was cancelled"))
+                return SCSITransportError(cause: .cancelled, outcome: .notSent, description: notSent(request, because: "it was canceled"))
             }
             state.submitted.insert(request.id)
             state.delivery.requests.append(request)

@@ -82,7 +82,7 @@ final class SessionWire {
             if count > 0 { break }
             if count < 0, errno == EAGAIN || errno == EINTR { break }
             hasEnded = true
-            return count == 0 ? "the target closed the connection" : "the connection broke: \(String(cString: strerror(errno)))"
+            return count == 0 ? "the target closed the connection" : "the connection was lost: \(String(cString: strerror(errno)))"
         }
         return nil
     }
@@ -127,7 +127,7 @@ final class SessionWire {
         var failure: String?
         let count = outgoing.drain { bytes in
             let sent = send(connection, bytes.baseAddress, bytes.count, Int32(MSG_NOSIGNAL))
-            if sent < 0, errno != EAGAIN, errno != EINTR { failure = "the connection broke: \(String(cString: strerror(errno)))" }
+            if sent < 0, errno != EAGAIN, errno != EINTR { failure = "the connection was lost: \(String(cString: strerror(errno)))" }
             return max(sent, 0)
         }
         return (count, failure)

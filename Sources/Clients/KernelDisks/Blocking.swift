@@ -22,11 +22,11 @@ enum Blocking {
                 clock.asyncAfter(deadline: .now() + limit / .seconds(1)) {
                     waiter.end(
                         .failure(
-                            SCSITransportError(cause: .deadline, outcome: .unknown, description: "\(what) has no answer after \(limit).")))
+                            SCSITransportError(cause: .deadline, outcome: .unknown, description: "\(what) timed out after \(limit).")))
                 }
             }
         } onCancel: {
-            waiter.end(.failure(SCSITransportError(cause: .cancelled, outcome: .unknown, description: "\(what) was cancelled.")))
+            waiter.end(.failure(SCSITransportError(cause: .cancelled, outcome: .unknown, description: "\(what) was canceled.")))
         }
         return try result.get()
     }

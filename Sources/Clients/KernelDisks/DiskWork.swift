@@ -176,9 +176,9 @@ struct DiskWork: Sendable {
     }
 
     private func lost(_ reasons: [String]) -> SCSITransportError {
-        let why = reasons.isEmpty ? "it has none" : reasons.joined(separator: "; ")
+        let why = reasons.isEmpty ? "the device has no paths" : reasons.joined(separator: "; ")
         return SCSITransportError(
-            cause: .refused, outcome: .unknown, description: "\(command.name) got through no path of \(disk.device): \(why).")
+            cause: .refused, outcome: .unknown, description: "\(command.name) failed on all paths of \(disk.device): \(why).")
     }
 
     private func send(_ command: SCSICommand, to path: String) -> PathOutcome {
@@ -198,7 +198,9 @@ struct DiskWork: Sendable {
         }
         guard problem == 0 else { return .failed(String(cString: strerror(-problem))) }
         // With a status of its own the device has answered, whatever the kernel makes of that.
-        guard answer.transport == 0 || answer.status != 0 else { return .failed("the kernel's SCSI layer says \(answer.transport)") }
+        guard answer.transport == 0 || answer.status != 0 else {
+            return .failed("the kernel's SCSI layer reported host status \(answer.transport)")
+        }
         let sense = withUnsafeBytes(of: answer.sense) { Array($0.prefix(Int(answer.sense_length))) }
         let came = direction == CBLOCK_FROM_DEVICE ? Array(data.prefix(max(0, data.count - Int(answer.missing)))) : []
         return .answered(SCSIReply(status: SCSIStatus(code: answer.status), data: came, sense: try? SCSISense(parsing: sense)))

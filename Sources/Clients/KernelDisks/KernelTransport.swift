@@ -131,11 +131,11 @@ public final class KernelTransport: SCSITransport {
             guard ContinuousClock.now < end else {
                 throw SCSITransportError(
                     cause: .deadline, outcome: .unknown,
-                    description: "\(disk(lun)?.device ?? "\(lun)") does not answer writes of this host.")
+                    description: "\(disk(lun)?.device ?? "\(lun)") does not respond to writes from this host.")
             }
             do { try await Task.sleep(for: .milliseconds(5)) } catch {
                 throw SCSITransportError(
-                    cause: .cancelled, outcome: .unknown, description: "Waiting for writes of this host was cancelled.")
+                    cause: .cancelled, outcome: .unknown, description: "Waiting for pending writes of this host was canceled.")
             }
         }
     }

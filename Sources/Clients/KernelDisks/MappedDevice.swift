@@ -77,12 +77,14 @@ public struct MappedDevice: Hashable, Sendable {
 
     /// Lets its user open it. udev gives the device to root at every change, and is done with that when ``make()`` is.
     public func show() throws(DeviceMapperError) {
-        guard chown(path, user, 0) == 0 else { throw DeviceMapperError(problem: "\(path) cannot be given to user \(user): error \(errno)") }
+        guard chown(path, user, 0) == 0 else {
+            throw DeviceMapperError(problem: "the owner of \(path) cannot be changed to user \(user): error \(errno)")
+        }
     }
     /// Lets nobody but root open those any more whose names begin so.
     public static func hideAll(beginningWith prefix: String) throws(DeviceMapperError) {
         for path in names(beginningWith: prefix).map(path) where chown(path, 0, 0) != 0 && errno != ENOENT {
-            throw DeviceMapperError(problem: "\(path) cannot be given to root: error \(errno)")
+            throw DeviceMapperError(problem: "the owner of \(path) cannot be changed to root: error \(errno)")
         }
     }
 
@@ -102,8 +104,10 @@ public struct MappedDevice: Hashable, Sendable {
     /// - Throws: When one place has failed. Writes wait then until the device is made without the copy.
     public func copiedByteCount() async throws(DeviceMapperError) -> UInt64 {
         let status = try await Self.run(["status", name])
-        guard let mirror = MirrorStatus(status) else { throw DeviceMapperError(problem: "\(name) is no mirror: \(status)") }
-        guard mirror.isHealthy else { throw DeviceMapperError(problem: "one of the places cannot be read or written (\(mirror.health))") }
+        guard let mirror = MirrorStatus(status) else { throw DeviceMapperError(problem: "\(name) is not a mirror: \(status)") }
+        guard mirror.isHealthy else {
+            throw DeviceMapperError(problem: "the source or the destination cannot be read or written (\(mirror.health))")
+        }
         guard mirror.done == mirror.all else { return place.byteCount / max(mirror.all, 1) * mirror.done }
         let new = Self.path(halves.new)
         do throws(SCSITransportError) {

@@ -16,7 +16,7 @@ public struct MappedDeviceState: Hashable, Sendable, CustomStringConvertible {
     public var isSuspended = false
 
     public var description: String {
-        requestCount > 0 ? "\(requestCount) requests of \(name) have no answer yet" : "\(name) is still open"
+        requestCount > 0 ? "\(name) has \(requestCount) pending request\(requestCount == 1 ? "" : "s")" : "\(name) is still open"
     }
 
     /// - Parameter system: As of ``KernelDisk/all(in:)``.

@@ -51,7 +51,9 @@ struct UnitReset: Sendable {
             // An adapter sends one reset at a time, of whichever disk. One that hangs holds up all disks behind it: they get as long without.
             let now = ContinuousClock.now
             let pause = max(now - began, .milliseconds(50))
-            guard now + pause < end else { throw failure("\(path) takes commands and no reset: \(String(cString: strerror(-result)))") }
+            guard now + pause < end else {
+                throw failure("\(path) accepts commands but rejects the reset: \(String(cString: strerror(-result)))")
+            }
             usleep(UInt32(clamping: Int(pause / .microseconds(1))))
         }
     }

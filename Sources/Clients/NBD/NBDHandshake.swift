@@ -89,15 +89,15 @@ public struct NBDHandshake: Sendable {
             guard input.count >= 4 else { return (0, [], nil) }
             let flags = UInt32(bigEndian: input.loadUnaligned(as: UInt32.self))
             clientFlags = flags
-            return (4, [], flags & ~3 == 0 && flags & 1 == 1 ? nil : .closed("its flags \(flags) are not known"))
+            return (4, [], flags & ~3 == 0 && flags & 1 == 1 ? nil : .closed("unknown client flags \(flags)"))
         }
         guard input.count >= 16 else { return (0, [], nil) }
         guard UInt64(bigEndian: input.loadUnaligned(as: UInt64.self)) == Self.optionMagic else {
-            return (input.count, [], .closed("what it sent is no option"))
+            return (input.count, [], .closed("the client sent an invalid option"))
         }
         let number = UInt32(bigEndian: input.loadUnaligned(fromByteOffset: 8, as: UInt32.self))
         let length = Int(UInt32(bigEndian: input.loadUnaligned(fromByteOffset: 12, as: UInt32.self)))
-        guard length <= Self.largestOption else { return (input.count, [], .closed("an option of \(length) bytes")) }
+        guard length <= Self.largestOption else { return (input.count, [], .closed("an option of \(length) bytes is too large")) }
         guard input.count >= 16 + length else { return (0, [], nil) }
         let (output, outcome) = answer(number, OptionData(UnsafeRawBufferPointer(rebasing: input[16..<16 + length])), flags, exports)
         return (16 + length, output, outcome)
@@ -118,7 +118,9 @@ public struct NBDHandshake: Sendable {
         switch Option(rawValue: number) {
         case .exportName:
             // This option knows no error: the connection ends.
-            guard let name = data.rest(), let export = exports(name).first else { return ([], .closed("it asked for an unknown export")) }
+            guard let name = data.rest(), let export = exports(name).first else {
+                return ([], .closed("the client requested an unknown export"))
+            }
             var bytes = [UInt8]()
             bytes.append(number: export.byteCount)
             bytes.append(number: Self.transmissionFlags(of: export))
@@ -162,7 +164,7 @@ public struct NBDHandshake: Sendable {
             context.append(number: Self.allocationContext)
             context += Array("base:allocation".utf8)
             return ((isWanted ? reply(.metaContext, context) : []) + reply(.acknowledged), nil)
-        case .abort: return (reply(.acknowledged), .closed("it had enough"))
+        case .abort: return (reply(.acknowledged), .closed("the client aborted the handshake"))
         case nil: return (reply(.unsupported), nil)
         }
     }

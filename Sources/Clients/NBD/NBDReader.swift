@@ -37,7 +37,7 @@ public final class NBDReader: Sendable {
     /// Fills a buffer, of 32 MiB at most.
     public func read(at offset: UInt64, into buffer: UnsafeMutableRawBufferPointer) throws(NBDReaderError) {
         guard offset <= byteCount, UInt64(buffer.count) <= byteCount - offset, buffer.count <= NBDHandshake.largestRequest else {
-            throw NBDReaderError("\(buffer.count) bytes at \(offset) are not on a disk of \(byteCount)")
+            throw NBDReaderError("\(buffer.count) bytes at offset \(offset) are outside the disk of \(byteCount) bytes")
         }
         try connection.withLock { (connection) throws(NBDReaderError) in
             if let problem = connection.problem { throw problem }
@@ -53,7 +53,7 @@ public final class NBDReader: Sendable {
     ///
     /// - Precondition: ``knowsChanges``
     public func changes() throws(NBDReaderError) -> [Range<UInt64>] {
-        precondition(knowsChanges, "nothing is noted of what was written")
+        precondition(knowsChanges, "the export has no dirty bitmap")
         return try connection.withLock { (connection) throws(NBDReaderError) in
             if let problem = connection.problem { throw problem }
             var (place, changes): (UInt64, [Range<UInt64>]) = (0, [])
@@ -164,7 +164,7 @@ public final class NBDReader: Sendable {
         }
         guard UnixSocket.peer(of: socket)?.user == user else {
             close(socket)
-            throw NBDReaderError("somebody else listens at \(path)")
+            throw NBDReaderError("a process of another user is listening on \(path)")
         }
         return socket
     }
@@ -216,7 +216,9 @@ public final class NBDReader: Sendable {
                 hasContext = true
                 continue
             }
-            guard kind == 3 else { throw NBDReaderError("the server refuses to show the disk (\(kind))", isAnswer: true) }
+            guard kind == 3 else {
+                throw NBDReaderError("the NBD server rejected the request for the disk (reply type \(kind))", isAnswer: true)
+            }
             if length >= 10, content.number(UInt16.self) == 0 { size = content.number(UInt64.self) }
         }
     }
@@ -266,8 +268,8 @@ public struct NBDReaderError: Error, Hashable, CustomStringConvertible {
     /// - Parameter errno: As the protocol has it: Linux's numbers.
     init(errno: UInt32) { self.init("the disk cannot be read: \(String(cString: strerror(Int32(clamping: errno))))", isAnswer: true) }
     static func ofSystem(_ path: String) -> NBDReaderError { NBDReaderError("\(path): \(String(cString: strerror(errno)))") }
-    static let silence = NBDReaderError("the program that shows the disk has ended, or says nothing")
-    static let disorder = NBDReaderError("the program that shows the disk does not keep to the protocol")
+    static let silence = NBDReaderError("the NBD server of the disk exited or does not respond")
+    static let disorder = NBDReaderError("the NBD server of the disk violated the protocol")
 }
 
 extension ArraySlice<UInt8> {

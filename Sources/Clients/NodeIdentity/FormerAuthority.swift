@@ -77,7 +77,7 @@ extension Certificate {
     /// A text may have others behind it: authorities between, or further ones that are trusted.
     init(firstInPEM text: String) throws {
         guard let first = try PEMDocument.parseMultiple(pemString: text).first else {
-            throw ASN1Error.invalidPEMDocument(reason: "there is none")
+            throw ASN1Error.invalidPEMDocument(reason: "no PEM document found")
         }
         try self.init(pemDocument: first)
     }

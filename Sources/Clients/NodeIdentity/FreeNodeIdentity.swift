@@ -68,7 +68,7 @@ public struct FreeNodeIdentity: Hashable, Sendable {
                 }, issuerPrivateKey: Certificate.PrivateKey(key))
             return KeyPair(certificate: certificate, key: key)
         } catch {
-            throw .cryptography(action: "make a certificate for \(node)", reason: "\(error)")
+            throw .cryptography(action: "create a certificate for \(node)", reason: "\(error)")
         }
     }
 }

@@ -125,7 +125,7 @@ extension CertificateAuthority {
     /// - Throws: ``IdentityError`` when one is damaged, has expired, or does not belong to the others.
     public init(_ files: AuthorityFiles, now: Date?) throws(IdentityError) {
         func pair(_ certificate: String, _ key: String, _ what: String) throws(IdentityError) -> KeyPair {
-            let place = "the \(what) root in the cluster's configuration"
+            let place = "the \(what) root in the cluster configuration"
             let parsed: KeyPair
             do {
                 parsed = KeyPair(
@@ -143,7 +143,7 @@ extension CertificateAuthority {
         let cluster = try pair(files.clusterCertificate, files.clusterKey, "cluster")
         let stream = try pair(files.streamCertificate, files.streamKey, "stream")
         guard let name = cluster.certificate.commonName, Self.isLabel(name), stream.certificate.commonName == name else {
-            throw .notAnAuthority(path: "the cluster's configuration")
+            throw .notAnAuthority(path: "the cluster configuration")
         }
         self.init(cluster: name, clusterRoot: cluster, streamRoot: stream, former: files.former)
     }

@@ -37,7 +37,7 @@ public struct CertificateWithKey: Hashable, Sendable {
 /// The SHA-256 fingerprint, hexadecimal, of the first certificate of a text.
 public func fingerprint(ofFirstInPEM text: String) throws(IdentityError) -> String {
     do { return hexadecimal(try Certificate(firstInPEM: text).fingerprint()) } catch {
-        throw .malformed(path: "a text", expected: "a certificate", reason: "\(error)")
+        throw .malformed(path: "the supplied text", expected: "a certificate", reason: "\(error)")
     }
 }
 

@@ -93,7 +93,8 @@ public struct NodeIdentity: Hashable, Sendable {
     public func renewalAdvice(now: Date) -> String? {
         let days = Int(expires.timeIntervalSince(now) / 86_400)
         guard days < 30 else { return nil }
-        return "The certificates of node \(node) expire in \(max(days, 0)) days. Issue new ones with the cluster's authority before then."
+        return "The certificates of node \(node) expire in \(max(days, 0)) day\(days == 1 ? "" : "s"). Issue new ones with the cluster's "
+            + "certificate authority (CA) before then."
     }
 }
 

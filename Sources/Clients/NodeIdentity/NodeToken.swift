@@ -96,10 +96,10 @@ public enum TokenError: Error, Hashable, CustomStringConvertible {
 
     public var description: String {
         switch self {
-        case .notAToken: "This is no token. It begins with apus1; `apus node token` prints one on the node that shall join."
+        case .notAToken: "Invalid join token. Join tokens start with \"apus1\". Run `apus node token` on the node that you want to add."
         case .otherVersion:
-            "This token was made by another version of Apus. Install the same version on all nodes, then make a new token."
-        case .mistyped: "The token is incomplete or mistyped. Copy the whole word that `apus node token` printed."
+            "This join token was created by another version of Apus. Install the same version on all nodes, then create a new token."
+        case .mistyped: "The join token is incomplete or mistyped. Copy the whole token that `apus node token` printed."
         }
     }
 }

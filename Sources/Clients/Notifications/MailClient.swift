@@ -12,13 +12,13 @@ struct MailClient: Sendable {
 
     func send(_ notification: EventNotification, by settings: MailSettings) async throws(DeliveryError) -> String {
         guard access("/usr/bin/curl", X_OK) == 0 else {
-            throw DeliveryError("curl is not installed, which sends the mail: apt install curl")
+            throw DeliveryError("Sending email requires curl, which is not installed. Install it: apt install curl")
         }
         let file = "\(folder)/mail-\(UUID().uuidString)"
         let message = MailMessage(notification, by: settings, at: Date())
         defer { unlink(file) }
         guard FileManager.default.createFile(atPath: file, contents: Data(message.text.utf8), attributes: [.posixPermissions: 0o600]) else {
-            throw DeliveryError("The mail cannot be written to \(folder): \(String(cString: strerror(errno))).")
+            throw DeliveryError("The email cannot be written to \(folder): \(String(cString: strerror(errno))).")
         }
         return try await run(options(for: settings, file: file), hiding: settings.password)
     }
@@ -61,13 +61,15 @@ struct MailClient: Sendable {
             throw DeliveryError(dialogue.refusal ?? Self.words(of: ended.standardError))
         } catch let error as DeliveryError {
             throw DeliveryError(password.map { error.description.replacing($0.exposed, with: "\($0)") } ?? error.description)
-        } catch { throw DeliveryError("curl, which sends the mail, cannot be run or says too much.") }
+        } catch { throw DeliveryError("The email was not sent: curl cannot be run or produced too much output.") }
     }
 
     /// `curl: (7) Failed to connect to ...`, sometimes with lines of advice after it.
     private static func words(of complaint: String) -> String {
-        guard let words = complaint.firstMatch(of: /curl: \(\d+\) (.+)/)?.output.1 else { return "The mail server did not answer in time." }
-        return "The mail was not sent: \(quotation(words))."
+        guard let words = complaint.firstMatch(of: /curl: \(\d+\) (.+)/)?.output.1 else {
+            return "The mail server did not respond in time."
+        }
+        return "The email was not sent: \(quotation(words))."
     }
 }
 
@@ -78,12 +80,12 @@ struct MailDialogue {
 
     /// Its last word about the mail, and whom it refused.
     var answer: String {
-        let last = replies.last { !$0.hasPrefix("221") } ?? "It took the mail."
+        let last = replies.last { !$0.hasPrefix("221") } ?? "The mail server accepted the email."
         // 50x only says that it does not know a command for which there is another one.
         let refused = refusals.filter { !$0.hasPrefix("50") }
-        return refused.isEmpty ? last : "\(last) But: \(refused.joined(separator: "; "))"
+        return refused.isEmpty ? last : "\(last) Rejected: \(refused.joined(separator: "; "))"
     }
     /// Why it took nothing; nil when it did not say so.
-    var refusal: String? { refusals.last.map { "The mail server refuses: \($0)." } }
+    var refusal: String? { refusals.last.map { "The mail server rejected the email: \($0)." } }
     private var refusals: [String] { replies.filter { $0.hasPrefix("4") || $0.hasPrefix("5") } }
 }

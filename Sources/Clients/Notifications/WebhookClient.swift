@@ -66,11 +66,12 @@ struct WebhookClient: Sendable {
                 let status = "\(response.status.code) \(response.status.reasonPhrase)"
                 if let place = response.headers.first(name: "location"), (300..<400).contains(response.status.code) {
                     throw DeliveryError(
-                        "It answered \(quotation(status)) and names \(quotation(place)). Redirects are not followed: set that URL instead.")
+                        "The receiver responded with \(quotation(status)) and redirects to \(quotation(place)). Apus does not follow "
+                            + "redirects. Set that URL instead.")
                 }
                 let text = try await Self.beginning(of: response.body)
                 let answer = quotation("\(status) \(text)")
-                guard (200..<300).contains(response.status.code) else { throw DeliveryError("It answered \(answer).") }
+                guard (200..<300).contains(response.status.code) else { throw DeliveryError("The receiver responded with \(answer).") }
                 return answer
             }
             group.addTask { [patience] in
@@ -97,19 +98,19 @@ struct WebhookClient: Sendable {
         switch error {
         case let error as HTTPClientError: reason(forClient: error)
         case let error as NIOConnectionError:
-            error.connectionErrors.first.map { reason(for: $0.error) } ?? "The name \(error.host) is not known to this node."
-        case let error as IOError: "There is no connection: \(String(cString: strerror(error.errnoCode)))."
-        case is NIOSSLError, is NIOSSLExtraError, is BoringSSLError: "This node does not trust its certificate: \(error)."
-        default: "The call failed: \(quotation("\(error)"))."
+            error.connectionErrors.first.map { reason(for: $0.error) } ?? "This node cannot resolve the host name \(error.host)."
+        case let error as IOError: "Cannot connect to the receiver: \(String(cString: strerror(error.errnoCode)))."
+        case is NIOSSLError, is NIOSSLExtraError, is BoringSSLError: "This node does not trust the receiver's certificate: \(error)."
+        default: "The webhook request failed: \(quotation("\(error)"))."
         }
     }
 
     private func reason(forClient error: HTTPClientError) -> String {
         switch error {
-        case .deadlineExceeded, .readTimeout: "It did not answer within \(patience.components.seconds) s."
-        case .connectTimeout, .getConnectionFromPoolTimeout: "It does not take the connection in time."
-        case .remoteConnectionClosed: "It closed the connection before it answered."
-        default: "The call failed: \(error.shortDescription)."
+        case .deadlineExceeded, .readTimeout: "The receiver did not respond within \(patience.components.seconds) s."
+        case .connectTimeout, .getConnectionFromPoolTimeout: "The connection to the receiver timed out."
+        case .remoteConnectionClosed: "The receiver closed the connection without a response."
+        default: "The webhook request failed: \(error.shortDescription)."
         }
     }
 }

@@ -48,11 +48,11 @@ struct IDToken {
         guard parts.count == 3, let header = Data(base64URL: parts[0]).flatMap({ try? JSONDecoder().decode(Header.self, from: $0) }),
             let payload = Data(base64URL: parts[1]), let signature = Data(base64URL: parts[2]),
             let claims = try? JSONSerialization.jsonObject(with: payload) as? [String: Any]
-        else { throw .invalidToken("it cannot be read") }
+        else { throw .invalidToken("it is malformed") }
         let signed = Data("\(parts[0]).\(parts[1])".utf8)
         let fitting = keys.filter { ($0.use ?? "sig") == "sig" && (header.kid == nil || $0.kid == nil || $0.kid == header.kid) }
         guard fitting.contains(where: { $0.hasMade(signature, for: signed, header.alg) }) else {
-            throw .invalidToken("its signature is not the provider's, or of a kind (\(header.alg.prefix(20))) that is not taken")
+            throw .invalidToken("its signature is not from the provider or uses an unsupported algorithm (\(header.alg.prefix(20)))")
         }
         return try identity(claims, expected)
     }
@@ -60,16 +60,18 @@ struct IDToken {
     private static func identity(_ claims: [String: Any], _ expected: Expectation) throws(SignOnError) -> ProvenIdentity {
         let audience = claims["aud"] as? [String] ?? [claims["aud"] as? String].compactMap(\.self)
         let now = expected.now.timeIntervalSince1970
-        guard claims["iss"] as? String == expected.issuer else { throw .invalidToken("another provider has made it") }
+        guard claims["iss"] as? String == expected.issuer else { throw .invalidToken("it was issued by another provider") }
         guard audience.contains(expected.client), audience.count == 1 || claims["azp"] as? String == expected.client else {
-            throw .invalidToken("it is for somebody else")
+            throw .invalidToken("it was issued for another client")
         }
         guard let ends = claims["exp"] as? Double, now < ends + tolerance, let made = claims["iat"] as? Double, made < now + tolerance
         else {
-            throw .invalidToken("it is not valid now; look whether the clocks are right")
+            throw .invalidToken("it has expired or is not yet valid (check the clocks of the node and the provider)")
         }
-        guard claims["nonce"] as? String == expected.nonce else { throw .invalidToken("it answers another question") }
-        guard let subject = claims["sub"] as? String, (1...255).contains(subject.utf8.count) else { throw .invalidToken("it names nobody") }
+        guard claims["nonce"] as? String == expected.nonce else { throw .invalidToken("its nonce does not match this sign-in request") }
+        guard let subject = claims["sub"] as? String, (1...255).contains(subject.utf8.count) else {
+            throw .invalidToken("it has no valid subject")
+        }
         return ProvenIdentity(subject: subject, name: name(in: claims) ?? subject, groups: try groups(expected.groupsClaim, in: claims))
     }
 
@@ -126,12 +128,13 @@ public enum SignOnError: Error, Hashable, CustomStringConvertible {
 
     public var description: String {
         switch self {
-        case .noAnswer(let what, let reason): "The provider does not tell \(what): \(reason). Its address is set with: apus user sign-on"
-        case .refused(let reason): "The provider refused it: \(reason)"
+        case .noAnswer(let what, let reason):
+            "Cannot get \(what) from the identity provider: \(reason). To change the provider's address, run: apus user sso"
+        case .refused(let reason): "The identity provider rejected the sign-in: \(reason)"
         case .groupOverage:
             "The identity provider did not send your groups, because you are in too many (group overage). Ask an administrator to send "
                 + "only the groups that are assigned to the application, or to use app roles with --groups-claim roles."
-        case .invalidToken(let reason): "What the provider says of you is not taken: \(reason)."
+        case .invalidToken(let reason): "The token from the identity provider was rejected: \(reason)."
         }
     }
 }

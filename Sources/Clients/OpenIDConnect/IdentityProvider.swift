@@ -92,8 +92,8 @@ public final class IdentityProvider: Sendable {
             if let secret = settings.secret { fields.append(("client_secret", secret.exposed)) }
         }
         request.body = .bytes(ByteBuffer(string: Self.form(fields)))
-        let tokens: Tokens = try await answer(to: request, "who you are")
-        let keys: IDToken.KeySet = try await answer(to: HTTPClientRequest(url: facts.jwksUri), "its keys")
+        let tokens: Tokens = try await answer(to: request, "your ID token")
+        let keys: IDToken.KeySet = try await answer(to: HTTPClientRequest(url: facts.jwksUri), "the signing keys")
         let identity = try IDToken.identity(
             in: tokens.idToken, keys.keys,
             .init(issuer: settings.issuer, client: settings.client, nonce: attempt.nonce, groupsClaim: settings.groupsClaim, now: now))
@@ -111,13 +111,13 @@ public final class IdentityProvider: Sendable {
         if let known = known.withLock(\.self), known.at + Self.memory > .now { return known.facts }
         let base = settings.issuer.hasSuffix("/") ? String(settings.issuer.dropLast()) : settings.issuer
         let facts: Facts = try await answer(
-            to: HTTPClientRequest(url: base + "/.well-known/openid-configuration"), "where one signs in")
+            to: HTTPClientRequest(url: base + "/.well-known/openid-configuration"), "the OpenID configuration")
         guard facts.issuer == settings.issuer else {
-            throw .noAnswer(what: "where one signs in", reason: "it calls itself \(facts.issuer.prefix(200)), not \(settings.issuer)")
+            throw .noAnswer(what: "the OpenID configuration", reason: "its issuer is \(facts.issuer.prefix(200)), not \(settings.issuer)")
         }
         let places = [facts.authorizationEndpoint, facts.tokenEndpoint, facts.jwksUri]
         if let open = places.first(where: { !SignOnProvider.isProtected($0) }) {
-            throw .noAnswer(what: "where one signs in", reason: "\(open.prefix(200)) is not protected by TLS")
+            throw .noAnswer(what: "the OpenID configuration", reason: "\(open.prefix(200)) is not protected by TLS")
         }
         known.withLock { $0 = (facts, .now) }
         return facts
@@ -140,7 +140,7 @@ public final class IdentityProvider: Sendable {
             let (status, body) = try answer.get()
             if (200..<300).contains(status.code) { return try body as? Value ?? decoder.decode(Value.self, from: body) }
             guard let refusal = try? decoder.decode(Refusal.self, from: body) else {
-                throw SignOnError.noAnswer(what: what, reason: "it answered \(status.code)")
+                throw SignOnError.noAnswer(what: what, reason: "it responded with HTTP status \(status.code)")
             }
             throw SignOnError.refused(String((refusal.errorDescription ?? refusal.error).prefix(300)))
         } catch let error as SignOnError { throw error } catch { throw .noAnswer(what: what, reason: "\(error)") }

@@ -79,9 +79,10 @@ public enum HostPasswordError: Error, Hashable, CustomStringConvertible {
     public var description: String {
         switch self {
         case .noRules(let path):
-            "PAM has no rules for Apus on this node. Write \(path), for instance with the lines `@include common-auth` and `@include common-account`."
-        case .failed(let reason): "PAM fails on this node: \(reason). The host's log says more."
-        case .silent: "PAM does not answer on this node. If it asks a directory, look whether that is there."
+            "PAM has no rules for Apus on this node. Create \(path), for example with the lines `@include common-auth` and `@include "
+                + "common-account`."
+        case .failed(let reason): "PAM failed on this node: \(reason). Check the host's system log for details."
+        case .silent: "PAM does not respond on this node. If PAM uses a directory service, check that the service is reachable."
         }
     }
 }

@@ -29,7 +29,9 @@ public struct ResticError: Error, Hashable, CustomStringConvertible {
 
     init(_ status: TerminationStatus, output: String, errors: String, location: String) {
         let lines = errors.split(whereSeparator: \.isNewline).map(String.init).filter { !$0.allSatisfy(\.isWhitespace) }
-        let words = lines.first { $0.hasPrefix("Fatal: ") }.map { String($0.dropFirst(7)) } ?? lines.last ?? "it ended with \(status)"
+        let words =
+            lines.first { $0.hasPrefix("Fatal: ") }.map { String($0.dropFirst(7)) } ?? lines.last
+            ?? "restic failed without an error message (\(status))"
         let backend = RepositoryLocation(location).kind
         let badLogins = ["401 Unauthorized", "(401)", "Access Key Id you provided", "request signature we calculated"]
         if status == .exited(127) {
@@ -51,11 +53,11 @@ public struct ResticError: Error, Hashable, CustomStringConvertible {
                 : "There is no restic repository at \(location), or the server is not reachable: \(words)"
             self.init(text, .noRepository)
         } else if errors.contains("wrong password or no key found") {
-            self.init("The repository in \(location) has another key. Give its key with --key-file.", .wrongKey)
+            self.init("The repository in \(location) uses a different key. Specify its key with --key-file.", .wrongKey)
         } else if errors.contains("already locked") {
             self.init("The repository in \(location) is locked by another process: \(words)")
         } else {
-            self.init("restic, in \(location): \(words)")
+            self.init("restic failed for the repository \(location): \(words)")
         }
         self.errors = errors
         if status == .exited(3) { incompleteBackup = try? ResticSnapshot.id(inSummary: output) }

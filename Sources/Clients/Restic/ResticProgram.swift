@@ -76,7 +76,7 @@ struct ResticProgram: Sendable {
                     if count() != last { (last, since) = (count(), .now) }
                 }
                 throw ResticError(
-                    "restic has done nothing for \(Self.silence.components.seconds / 60) minutes. Check the server that has \(location).")
+                    "restic made no progress for \(Self.silence.components.seconds / 60) minutes. Check the server that hosts \(location).")
             }
             defer { group.cancelAll() }
             while let ended = try await group.next() { if let output = ended { return output } }
@@ -98,7 +98,7 @@ struct ResticProgram: Sendable {
             guard arguments.first == "backup" else { throw error }
             try await Task.sleep(for: Self.lockPause)
         }
-        preconditionFailure("the last try ends by itself")
+        preconditionFailure("the last attempt returns or throws")
     }
 
     private typealias Ended = (status: TerminationStatus, output: Data, errors: String)
@@ -139,7 +139,7 @@ struct ResticProgram: Sendable {
         task.cancel()
         _ = await Task { await task.value(until: .now + Self.farewell) }.value
         if isCancelled { throw CancellationError() }
-        throw ResticError("restic has no answer after \(limit?.components.seconds ?? 0) s. Check the server that has \(location).")
+        throw ResticError("restic timed out after \(limit?.components.seconds ?? 0) s. Check the server that hosts \(location).")
     }
 }
 

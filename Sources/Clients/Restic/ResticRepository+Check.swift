@@ -140,7 +140,7 @@ extension ResticRepository {
                 savedCount += 1
             } catch let error as ResticError where CheckReport.isCorruption(error.errors) { continue }
         }
-        guard try await restic.removeStaleLocks() else { throw ResticError("Another process uses the repository.") }
+        guard try await restic.removeStaleLocks() else { throw ResticError("Another process is using the repository.") }
         do {
             try await calls.run(within: .seconds(600)) {
                 try FileManager.default.createDirectory(atPath: location + "/quarantine", withIntermediateDirectories: true)

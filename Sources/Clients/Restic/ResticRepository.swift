@@ -47,7 +47,8 @@ public struct ResticRepository: Sendable {
                 return try FileManager.default.contentsOfDirectory(atPath: folder)
             }
             if let stranger = names.filter({ $0 != "lost+found" }).min() {
-                throw ResticError("\(folder) has other files, for instance \(stranger). Name a folder that is empty, or is not there yet.")
+                throw ResticError(
+                    "\(folder) contains other files, for example \(stranger). Specify a directory that is empty or does not exist yet.")
             }
         }
         // Both 0.14 and all later versions know this format, and it compresses.

@@ -20,7 +20,7 @@ struct ResticSnapshot: Decodable {
             enum CodingKeys: String, CodingKey { case id = "snapshot_id" }
         }
         guard let line = text.split(separator: "\n").last(where: { $0.contains("snapshot_id") }) else {
-            throw ResticError("restic does not say what it has made")
+            throw ResticError("restic did not report the ID of the new backup")
         }
         return try JSONDecoder().decode(Summary.self, from: Data(line.utf8)).id
     }

@@ -88,7 +88,7 @@ actor SnapshotMount {
                 _ = try await restic.data(["mount", "--no-lock", new.path], within: nil)
                 throw ResticError("restic has unmounted \(restic.location).")
             } catch {
-                let failure: any Error = error is CancellationError ? ResticError("The mount of \(restic.location) was ended.") : error
+                let failure: any Error = error is CancellationError ? ResticError("The mount of \(restic.location) was canceled.") : error
                 new.failure.withLock { $0 = failure }
             }
         }

@@ -52,8 +52,9 @@ public struct SharedDiskInventory: Sendable {
         }
         if reported.unreachableCount > 0 {
             inventory.problems.append(
-                "\(transport.name) has \(reported.unreachableCount) logical units that cannot be reached, since their addresses are longer "
-                    + "than two bytes; give them numbers up to \(LogicalUnitNumber.largest) on the storage array.")
+                "\(transport.name) has \(reported.unreachableCount) LUN\(reported.unreachableCount == 1 ? "" : "s") that Apus cannot "
+                    + "reach, because it does not support addresses longer than two bytes. Assign LUN numbers up to "
+                    + "\(LogicalUnitNumber.largest) on the storage array.")
         }
         inventory.markDoubles()
         return inventory
@@ -72,7 +73,7 @@ public struct SharedDiskInventory: Sendable {
     private mutating func markDoubles() {
         for (id, alike) in Dictionary(grouping: items.indices, by: { items[$0].disk.id }) where alike.count > 1 {
             let numbers = alike.map { "\(items[$0].status.lun)" }.joined(separator: ", ")
-            let text = "LUNs \(numbers) claim the same identity \(id); give them different ones on the storage array"
+            let text = "LUNs \(numbers) report the same identity \(id). Assign a unique identity to each LUN on the storage array"
             problems.append(text + ".")
             for index in alike { items[index].status.content = .damaged(text) }
         }

@@ -50,5 +50,5 @@ public final class ARPSocket: Sendable {
 public struct ARPError: Error, Hashable, CustomStringConvertible {
     public var interface: String
     public var reason: String
-    public var description: String { "ARP on interface \(interface) is not possible: \(reason). The node service must run as root." }
+    public var description: String { "Cannot use ARP on interface \(interface): \(reason). The node service must run as root." }
 }

@@ -12,18 +12,18 @@ public enum FrameError: Error, Hashable, CustomStringConvertible {
     public var description: String {
         switch self {
         case .invalidAddress(let bytes):
-            "\(bytes.map { String($0, radix: 16) }.joined(separator: ":")) is no Ethernet address of one station: give six bytes, "
-                + "the first even."
+            "\(bytes.map { String($0, radix: 16) }.joined(separator: ":")) is not a unicast MAC address. Specify six bytes, with an even "
+                + "first byte."
         case .cannotOpen(let interface, let reason):
-            "Cannot watch interface \(interface): \(reason). Check that the machine's tap exists on this node and that the node "
-                + "service runs as root. The machine can still move; frames that arrive while it is paused may be lost."
+            "Cannot capture frames on interface \(interface): \(reason). Check that the VM's tap device exists on this node and that the "
+                + "node service runs as root. The VM can still be migrated, but frames that arrive while it is paused may be lost."
         case .cannotPrepare(let interface, let step, let reason):
             "Cannot \(step) interface \(interface): \(reason). Check that the node service runs as root."
         case .cannotWrite(let interface, let written, let reason):
-            "Interface \(interface) took \(written) frames and then no more: \(reason). The remaining ones are lost; "
-                + "protocols that repeat will send them again."
+            "Sending on interface \(interface) failed after \(written) frame\(written == 1 ? "" : "s"): \(reason). The remaining frames "
+                + "are lost. Protocols that retransmit will send them again."
         case .stopped(let interface):
-            "Interface \(interface) is no longer watched: this recorder or injector was stopped."
+            "The frame recorder or injector on interface \(interface) was stopped."
         }
     }
 }

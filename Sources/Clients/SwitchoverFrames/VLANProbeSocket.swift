@@ -16,7 +16,7 @@ public final class VLANProbeSocket: Sendable {
     public init(interface: String) throws(Failure) {
         var own = [UInt8](repeating: 0, count: 6)
         let answer = cpacket_open_type(interface, Self.type, &own)
-        guard answer >= 0 else { throw Failure(description: "No frames can be sent on \(interface): \(reason(answer)).") }
+        guard answer >= 0 else { throw Failure(description: "Cannot send frames on \(interface): \(reason(answer)).") }
         (descriptor, self.own) = (answer, own)
     }
 

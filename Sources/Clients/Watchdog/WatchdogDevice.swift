@@ -17,7 +17,7 @@ public struct WatchdogDevice: ~Copyable {
     public init(_ path: String, seconds: Int) throws(WatchdogError) {
         let opened = open(path, O_WRONLY | O_CLOEXEC | O_NONBLOCK)
         guard opened >= 0 else {
-            let advice = errno == EBUSY ? ". Something else feeds it, systemd for instance (RuntimeWatchdogSec)" : ""
+            let advice = errno == EBUSY ? ". Another program is using it, for example systemd (RuntimeWatchdogSec)" : ""
             throw WatchdogError("The watchdog \(path) cannot be opened: \(problem())\(advice).")
         }
         do throws(WatchdogError) { self.seconds = try Self.set(opened, path, seconds) } catch {
@@ -32,17 +32,17 @@ public struct WatchdogDevice: ~Copyable {
 
     private static func set(_ descriptor: Int32, _ path: String, _ seconds: Int) throws(WatchdogError) -> Int {
         var status = stat()
-        guard fstat(descriptor, &status) == 0 else { throw WatchdogError("\(path) cannot be looked at: \(problem()).") }
+        guard fstat(descriptor, &status) == 0 else { throw WatchdogError("\(path) cannot be inspected: \(problem()).") }
         if status.st_mode & S_IFMT == S_IFIFO { return seconds }
         // struct watchdog_info: options, firmware version, 32 bytes of identity.
         var info = [UInt32](repeating: 0, count: 10)
-        guard ioctl(descriptor, getSupport, &info) == 0 else { throw WatchdogError("\(path) is no watchdog: \(problem()).") }
+        guard ioctl(descriptor, getSupport, &info) == 0 else { throw WatchdogError("\(path) is not a watchdog device: \(problem()).") }
         guard info[0] & keepsCounting != 0 else {
-            throw WatchdogError("The watchdog \(path) stops when the program that feeds it dies, so it proves nothing.")
+            throw WatchdogError("The watchdog \(path) stops when the program that feeds it exits, so it cannot be used for fencing.")
         }
         var limit = Int32(seconds)
         guard ioctl(descriptor, setTimeout, &limit) == 0, limit >= 1 else {
-            throw WatchdogError("The watchdog \(path) does not take \(seconds) s: \(problem()).")
+            throw WatchdogError("The watchdog \(path) does not accept a timeout of \(seconds) s: \(problem()).")
         }
         return Int(limit)
     }

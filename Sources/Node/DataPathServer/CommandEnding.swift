@@ -23,7 +23,7 @@ final class CommandEnding {
     /// Why the session has to end: nothing else ends the command.
     func failure(at now: ContinuousClock.Instant) -> String? {
         guard !command.isOver else { return nil }
-        return refusal ?? (now >= end ? "the target neither answers nor ends a command" : nil)
+        return refusal ?? (now >= end ? "the target neither completes nor aborts a command" : nil)
     }
 
     /// Takes the next step. Only while everything that was sent is on the wire.
@@ -49,7 +49,7 @@ final class CommandEnding {
             switch response {
             case .complete: step = .ended
             case .noSuchTask: step = step == .asked ? .unknown : .ended
-            default: refusal = "the target does not end a command (response \(response.rawValue), RFC 7143 section 11.6.1)"
+            default: refusal = "the target failed to abort a command (response \(response.rawValue), RFC 7143 section 11.6.1)"
             }
         }
     }

@@ -38,7 +38,7 @@ final class ControlConnection {
                 take(frame.number, try frame.decoded(as: DataPathRequest.self), [UInt8](frame.data))
             }
         } catch {
-            log("the node service sent something that cannot be understood: \(error)")
+            log("the node service sent an invalid message: \(error)")
             socket.end()
         }
     }
@@ -46,7 +46,7 @@ final class ControlConnection {
     /// - Returns: When the next limit passes.
     func look(at now: ContinuousClock.Instant) -> ContinuousClock.Instant? {
         for (number, entry) in pending where entry.end <= now {
-            fail(number, .deadline, isSent: entry.isSent, "there was no answer in time")
+            fail(number, .deadline, isSent: entry.isSent, "the request timed out")
         }
         let ready = waiting
         waiting = []
@@ -73,7 +73,7 @@ final class ControlConnection {
             carryOut(number, request, data)
         }
     }
-    private var lost: String { link.problem ?? "the data path logged in anew" }
+    private var lost: String { link.problem ?? "the data path (apus-diskd) started a new iSCSI session" }
 
     private func carryOut(_ number: UInt64, _ request: DataPathRequest, _ data: [UInt8]) {
         switch request {
@@ -102,7 +102,7 @@ final class ControlConnection {
             pending[number]?.isSent = true
             link.reset(lun) { [weak self] isDone in
                 guard let self, pending.removeValue(forKey: number) != nil else { return }
-                reply(number, isDone ? .done : .failure(cause: .refused, isSent: true, reason: "the target did not carry it out"))
+                reply(number, isDone ? .done : .failure(cause: .refused, isSent: true, reason: "the target did not perform the reset"))
             }
         }
     }
@@ -136,7 +136,7 @@ final class ControlConnection {
 
     private func reply(_ number: UInt64, _ reply: DataPathReply, _ data: [UInt8] = []) {
         do { socket.write(try DataPathFrame.bytes(number, reply, data: data)) } catch {
-            log("an answer cannot be encoded: \(error)")
+            log("a response cannot be encoded: \(error)")
             socket.end()
         }
     }

@@ -153,7 +153,7 @@ public final class DataPathServer {
         let isFenced = !used.isEmpty && used.allSatisfy { if case .refused = $0.gate { true } else { false } }
         guard isFenced else { return }
         for process in Set(machines.compactMap(\.socket.peer?.process)) {
-            log("ending process \(process): this node was fenced, and its node service does not run")
+            log("killing process \(process): this node was fenced, and its node service is not running")
             kill(process, SIGKILL)
         }
     }

@@ -74,7 +74,7 @@ final class DiskCopy {
         guard userCount == 0 else { return }
         client.isOver = true
         // What others write goes on, to the disk alone.
-        problem = problem ?? "nobody wants it any more"
+        problem = problem ?? "the copy was canceled"
         letGoOn()
     }
 
@@ -135,7 +135,7 @@ final class DiskCopy {
     /// - Returns: Whether whoever wrote it must be told. While the copy is not complete nobody counts on it.
     private func mustTell(_ error: NBDError) -> Bool {
         guard !isComplete else { return true }
-        give(up: "the new volume refused a write (\(error))")
+        give(up: "a write to the destination volume failed (\(error))")
         return false
     }
 
@@ -166,11 +166,11 @@ final class DiskCopy {
         step = next
         let memory = DiskMemory(byteCount: next.count)
         sourceUnit.submit(.read, of: client, source, at: next.lowerBound, count: next.count, memory: memory) { [self] error in
-            if let error { return give(up: "the disk cannot be read (\(error))") }
+            if let error { return give(up: "the source disk cannot be read (\(error))") }
             targetUnit.submit(
                 memory.isZero ? .zero(keepsRoom: false) : .write, of: client, target, at: next.lowerBound, count: next.count, memory: memory
             ) { [self] error in
-                if let error { return give(up: "the new volume refused a write (\(error))") }
+                if let error { return give(up: "a write to the destination volume failed (\(error))") }
                 byteCount = next.upperBound
                 step = nil
                 tell()
@@ -186,7 +186,7 @@ final class DiskCopy {
         targetUnit.submit(
             DiskRequest(.flush, of: client, byteOffset: 0, byteCount: 0, isDurable: true) { [self] error in
                 step = nil
-                if let error { return give(up: "the new volume refused to keep what it was given (\(error))") }
+                if let error { return give(up: "flushing the destination volume failed (\(error))") }
                 isComplete = true
                 tell()
                 noteChange()

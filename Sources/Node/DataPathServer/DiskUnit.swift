@@ -95,7 +95,7 @@ final class DiskUnit {
             link.reset(lun) { [unowned self] isDone in
                 guard !isDone, link.session != 0 else { return }
                 // The login has ended the session before it, with its commands, where a target keeps to RFC 7143 section 6.3.5.
-                log("disk \(disk): the target refuses a reset after a lost session")
+                log("disk \(disk): the target rejected a reset after the session was lost")
                 mustReset = false
             }
         }
@@ -112,7 +112,7 @@ final class DiskUnit {
     func refuse(_ reason: String) {
         if case .refused = gate { return }
         gate = .refused(reason)
-        log("disk \(disk): every request is refused: \(reason)")
+        log("disk \(disk): rejecting all requests: \(reason)")
         // What is under way is refused by the disk itself.
         goOn()
         link.noteChange()
@@ -256,7 +256,7 @@ final class DiskUnit {
         switch answer.status {
         case .good, .conditionMet: finish(request, attempt.byteCount)
         case .reservationConflict:
-            refuse("another node took this one's registration away")
+            refuse("another node removed the registration of this node")
             refuse(request, .notPermitted)
         case .busy, .taskSetFull: putOff(request, for: .milliseconds(10))
         case .taskAborted: submit(request)
@@ -286,7 +286,7 @@ final class DiskUnit {
         let request = attempt.request
         guard let sense else { return request.end(.failed) }
         if sense.isReservationPreempted {
-            refuse("another node preempted this one")
+            refuse("another node preempted this node")
             return refuse(request, .notPermitted)
         }
         switch sense.key {
@@ -348,7 +348,7 @@ final class DiskUnit {
         let limit = patience.limit
         let late = underWay.values.count { !$0.isEnding && now - $0.sentAt >= limit }
         guard late > 0 else { return }
-        log("disk \(disk): no answer to \(late) commands for \(limit); they are ended and sent again")
+        log("disk \(disk): \(late) command\(late == 1 ? "" : "s") timed out after \(limit), aborting and retrying")
         patience.ranOut()
         endCommands { attempt in
             guard now - attempt.sentAt >= limit else { return false }

@@ -24,7 +24,7 @@ final class KeyCheck {
                     !found.isTruncated,
                     !found.keys.contains(ReservationKey(rawValue: key))
                 else { return }
-                unit.refuse("its registration is gone: another node fenced this one")
+                unit.refuse("the registration of this node was removed: another node fenced this node")
             })
     }
 }

@@ -77,7 +77,7 @@ final class LocalSocket {
             DataPathServerError("\(path): \(what) failed: \(String(cString: strerror(errno))).")
         }
         let descriptor = socket(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue), 0)
-        guard descriptor >= 0 else { throw failure("making a socket") }
+        guard descriptor >= 0 else { throw failure("creating a socket") }
         guard unlink(path) == 0 || errno == ENOENT else { throw failure("removing the old socket") }
         let mask = umask(~mode & 0o777)
         defer { umask(mask) }

@@ -105,7 +105,7 @@ final class MachineConnection {
                 continue
             }
             guard incoming == nil, unread.count >= NBDRequest.byteCount else { return }
-            guard let request = NBDRequest(unread) else { return leave("what it sent is no request") }
+            guard let request = NBDRequest(unread) else { return leave("it sent an invalid request") }
             inputStart += NBDRequest.byteCount
             take(request)
         }
@@ -121,7 +121,7 @@ final class MachineConnection {
         case .closed(let reason): leave(reason)
         case .opened(let agreement):
             guard let export = self.export(named: agreement.export.name) else {
-                leave("its export is gone")
+                leave("its export no longer exists")
                 return true
             }
             let unit = link.unit(export.disk)
@@ -153,7 +153,7 @@ final class MachineConnection {
     }
 
     private func leave(_ reason: String) {
-        log("a client was let go: \(reason)")
+        log("disconnected a client: \(reason)")
         // What it is still to be told has been handed to the kernel, or it does not listen.
         socket.end()
     }
@@ -167,7 +167,7 @@ final class MachineConnection {
         let isWhole = request.offset % block == 0 && UInt64(request.length) % block == 0
         switch request.command {
         case .write:
-            guard request.length <= NBDHandshake.largestRequest else { return leave("a write of \(request.length) bytes") }
+            guard request.length <= NBDHandshake.largestRequest else { return leave("a write of \(request.length) bytes is too large") }
             // Its data comes in any case.
             let memory = DiskMemory(byteCount: Int(request.length))
             let there = min(unread.count, Int(request.length))

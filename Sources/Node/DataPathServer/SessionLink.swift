@@ -117,7 +117,7 @@ final class SessionLink {
     /// Why the session has to end though it lives.
     private func failure(at now: ContinuousClock.Instant) -> String? {
         let isStuck = resets.contains { $0.sentAt.map { now - $0 >= Self.resetLimit } ?? false }
-        return isStuck ? "the target does not answer a reset" : endings.lazy.compactMap { $0.failure(at: now) }.first
+        return isStuck ? "the target does not respond to a reset" : endings.lazy.compactMap { $0.failure(at: now) }.first
     }
 
     private func begin() {

@@ -108,7 +108,7 @@ public actor HeartbeatAgent {
         if !isListed(access, on: disk.id) { try await requireRegistration(access, on: disk, timeout: timeout) }
         guard await disks.servesGuests(on: disk.id) else {
             try await requireRegistration(access, on: disk, timeout: timeout)
-            throw HeartbeatError("apus-diskd does not serve guests on it")
+            throw HeartbeatError("apus-diskd does not serve VM I/O on this volume")
         }
         counter += 1
         let condition: StorageHeartbeat.Condition = isServiceActive ? assignment.condition : hasGuests ? .running : .idle

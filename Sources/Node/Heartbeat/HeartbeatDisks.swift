@@ -22,7 +22,7 @@ actor HeartbeatDisks {
         if let disk = disks[volume.disk] { return disk }
         let hint = volume.lun.flatMap { LogicalUnitNumber(address: $0) }
         guard let disk = try await SharedDisk.find(volume.disk, hint: hint, on: transport, within: DiskPatience.question) else {
-            throw HeartbeatError("this node does not see the disk")
+            throw HeartbeatError("this node cannot find the disk")
         }
         // The session may have been replaced meanwhile.
         if dataPath == nil || (transport as? DataPathSession) === session { disks[volume.disk] = disk }

@@ -51,7 +51,7 @@ final class Lanes: Sendable {
     func finish(within limit: Duration) {
         let end = DispatchTime.now() + limit / .seconds(1)
         for _ in sessions where ended.wait(timeout: end) == .timedOut {
-            fail("the other end does not close it")
+            fail("the peer did not close the connection")
             ended.wait()
         }
     }
@@ -84,8 +84,8 @@ final class Lanes: Sendable {
             default: count = nil
             }
             if let count {
-                guard count <= Self.pieceByteCount else { return fail("a piece of \(count) bytes came") }
-                guard case .moved = take(count, lane, room) else { return fail("a piece is not whole") }
+                guard count <= Self.pieceByteCount else { return fail("received an oversized chunk of \(count) bytes") }
+                guard case .moved = take(count, lane, room) else { return fail("a chunk is incomplete") }
             }
             let isGiven = inTurn(lane) { () -> Bool? in
                 // All that was sent before has been given to QEMU.
@@ -145,7 +145,7 @@ final class Lanes: Sendable {
             let rest = UnsafeMutableRawBufferPointer(rebasing: room[done..<count])
             switch finished(sessions[lane].socket, POLLIN, { sessions[lane].read(into: rest) }) {
             case .moved(let more): done += more
-            case let ending: return done == 0 ? ending : .ended("a piece is not whole")
+            case let ending: return done == 0 ? ending : .ended("a chunk is incomplete")
             }
         }
         return .moved(done)
@@ -159,7 +159,7 @@ final class Lanes: Sendable {
         while !rest.isEmpty {
             switch finished(socket, POLLOUT, { write(UnsafeRawBufferPointer(rebasing: rest)) }) {
             case .moved(let count): rest = rest.dropFirst(count)
-            case .ended(let problem): return problem ?? "the connection ended"
+            case .ended(let problem): return problem ?? "the connection was closed"
             case .blocked: break
             }
         }

@@ -100,7 +100,7 @@ public struct MemoryRelay: Sendable {
         case .receive(let path):
             let session = try awaitPeer(listener, context, until: end)
             let count = Int(try session.hear(until: .now + Self.handshake))
-            guard count <= Self.connectionLimit else { throw .refused(peer: peer, "it wants \(count) connections") }
+            guard count <= Self.connectionLimit else { throw .refused(peer: peer, "the peer requested too many connections (\(count))") }
             var lanes: [TLSSession] = []
             while lanes.count < count { lanes.append(try awaitPeer(listener, context, until: .now + Self.handshake)) }
             // QEMU takes whoever connects for its source, so not before that sends.
@@ -130,7 +130,7 @@ public struct MemoryRelay: Sendable {
 
     private func giveUpPrivileges() throws(RelayError) {
         guard getuid() == 0, user != 0 else { return }
-        guard setgroups(0, nil) == 0, setgid(group) == 0, setuid(user) == 0 else { throw .system("becoming user \(user)", errno) }
+        guard setgroups(0, nil) == 0, setgid(group) == 0, setuid(user) == 0 else { throw .system("switching to user \(user)", errno) }
     }
 
     private func prepare(_ socket: Int32) {
@@ -154,7 +154,7 @@ public struct MemoryRelay: Sendable {
                 pollfd(fd: session?.socket ?? -1, events: Int16(POLLIN), revents: 0),
             ]
             guard poll(&waiting, 2, 1_000) > 0 else { continue }
-            if waiting[1].revents != 0 { throw .refused(peer: peer, "it has closed the connection") }
+            if waiting[1].revents != 0 { throw .refused(peer: peer, "the peer closed the connection") }
             if let socket = try accept(on: listener, until: end) { return socket }
         }
         throw .silence
@@ -222,9 +222,9 @@ public struct RelayReport: Hashable, Sendable, CustomStringConvertible {
         let seconds = took / .seconds(1)
         let rate = Double(max(sent, received)) * 8 / max(seconds, 0.001) / 1e6
         let numbers =
-            "sent \(sent) bytes, received \(received), in \(Int(seconds * 1_000)) ms (\(Int(rate)) Mbit/s), of a processor "
+            "sent \(sent) bytes, received \(received), in \(Int(seconds * 1_000)) ms (\(Int(rate)) Mbit/s), CPU time "
             + "\(Int(processor / .milliseconds(1))) ms"
-        return problem.map { "\(numbers); the stream broke: \($0)" } ?? numbers
+        return problem.map { "\(numbers); the stream failed: \($0)" } ?? numbers
     }
 
     private static func processorTime() -> Duration {
@@ -247,12 +247,12 @@ public enum RelayError: Error, Hashable, Sendable, CustomStringConvertible {
 
     public var description: String {
         switch self {
-        case .identity(let folder, let reason): "The certificate for memory streams in \(folder) cannot be used: \(reason)."
+        case .identity(let folder, let reason): "The certificate for migration streams in \(folder) cannot be used: \(reason)."
         case .tls(let reason): "TLS cannot be set up: \(reason)."
-        case .noAddress(let text): "\"\(text)\" is no IP address."
+        case .noAddress(let text): "\"\(text)\" is not an IP address."
         case .system(let doing, let error): "\(doing) failed: \(String(cString: strerror(error)))."
-        case .refused(let peer, let reason): "No stream between this node and \(peer): \(reason)."
-        case .silence: "Nobody came to send or to receive."
+        case .refused(let peer, let reason): "Cannot open a migration stream between this node and \(peer): \(reason)."
+        case .silence: "Timed out waiting for the sender or the receiver to connect."
         }
     }
 }

@@ -63,7 +63,7 @@ final class TLSContext: @unchecked Sendable {
         var name: UnsafePointer<UInt8>?
         var length: UInt32 = 0
         SSL_get0_alpn_selected(handle, &name, &length)
-        guard length > 0 else { throw .refused(peer: peer, "it names no migration") }
+        guard length > 0 else { throw .refused(peer: peer, "the peer did not send a migration ID") }
         // A client is done before its certificate was looked at (RFC 8446, section 2), so it waits for a word of the server.
         if isSender { try session.hear(until: end) } else { try session.say(until: end) }
         return session
@@ -71,7 +71,7 @@ final class TLSContext: @unchecked Sendable {
 
     static func lastProblem() -> String {
         let code = ERR_peek_last_error()
-        guard code != 0 else { return errno == 0 ? "the connection ended" : String(cString: strerror(errno)) }
+        guard code != 0 else { return errno == 0 ? "the connection was closed" : String(cString: strerror(errno)) }
         return ERR_reason_error_string(code).map { String(cString: $0) } ?? "OpenSSL error \(code)"
     }
 }
@@ -151,7 +151,7 @@ final class TLSSession: @unchecked Sendable {
             switch attempt() {
             case .moved: return
             case .blocked: try wait(for: events, until: end)
-            case .ended(let problem): throw .refused(peer: peer, problem ?? "it has closed the connection")
+            case .ended(let problem): throw .refused(peer: peer, problem ?? "the peer closed the connection")
             }
         }
     }

@@ -26,7 +26,7 @@ extension RealCorosync {
                 try await probe.line("lost", after: mark) { $0.event == "lost" }
                 try await probe.line("lost", after: mark) { $0.event == "quorum-lost" }
                 let refusal = try await probe.reply("join g 300").error ?? "none"
-                #expect(refusal.contains("No connection to Corosync within 0.3 seconds"), "\(refusal)")
+                #expect(refusal.contains("Cannot connect to Corosync within 0.3 seconds"), "\(refusal)")
                 #expect(try await probe.reply("info 1").ok == false)
                 // Stopped already: no error.
                 try await probe.ask("stop")

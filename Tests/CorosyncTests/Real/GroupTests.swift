@@ -74,7 +74,7 @@ extension RealCorosync {
 
                 try await first.ask("send-size 1000000")
                 try await second.line("the large message") { $0.event == "message" && $0.bytes == 1_000_000 && $0.from == 1 }
-                #expect(try await first.reply("send-size 1000001").error?.contains("more than the 1000000") == true)
+                #expect(try await first.reply("send-size 1000001").error?.contains("exceeds the limit of 1000000") == true)
                 try await first.ask("send-size 0")
                 try await second.line("the empty message") { $0.event == "message" && $0.bytes == 0 }
 
@@ -89,7 +89,7 @@ extension RealCorosync {
                 try await hasty.ask("join g")
                 try await hasty.ask("post 1 1000001")
                 let end = try await hasty.line("the end of its membership") { $0.event == "lost" }
-                #expect(end.error?.contains("more than the 1000000") == true)
+                #expect(end.error?.contains("exceeds the limit of 1000000") == true)
 
                 // 10 events may wait, one is read every 200 ms.
                 let slow = try cluster.probe(2)
@@ -128,8 +128,8 @@ extension RealCorosync {
                 let began = ContinuousClock.now
                 // Messages go to a buffer until that is full; questions want an answer.
                 for _ in 0..<4 { _ = try await probe.reply("send-size-within 500000 300") }
-                #expect(try await probe.reply("send-size-within 500000 300").error?.contains("found Corosync busy") == true)
-                #expect(try await probe.reply("info 1 300").error?.contains("had no answer") == true)
+                #expect(try await probe.reply("send-size-within 500000 300").error?.contains("Corosync was busy") == true)
+                #expect(try await probe.reply("info 1 300").error?.contains("Corosync is unresponsive") == true)
                 #expect(ContinuousClock.now - began < .seconds(4))
                 // Who does not wait can look.
                 try await probe.ask("post 1 500000")

@@ -201,7 +201,7 @@ extension RealCorosync {
                 let mark = one.probe.mark
                 try await one.probe.ask("reload")
                 try await one.probe.line("the refused poll", after: mark) {
-                    $0.error?.contains("takes no vote of the quorum device") == true
+                    $0.error?.contains("rejects the vote of the quorum device") == true
                 }
                 // A good file brings it back.
                 for number in 1...2 { try cluster.node(number).files.write(heavier, replacesDamaged: true) }

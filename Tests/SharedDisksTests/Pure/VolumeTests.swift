@@ -19,8 +19,8 @@ struct VolumeTests {
             (0, "LUKS\u{ba}", nil), (0, "XFSB", "an XFS file system"), (65_600, "_BHRfS_M", "a btrfs file system"),
             (512, "LABELONE", "an LVM2 physical volume"), (4_086, "SWAPSPACE2", "a Linux swap space"),
             (3, "NTFS    ", "an NTFS file system"),
-            (32_769, "CD001", "an ISO 9660 image"), (82, "FAT32   ", "a FAT32 file system"), (700_000, "x", "data of an unknown kind"),
-            (33_554_431, "x", "data of an unknown kind"), (32_505_856, "x", "data of an unknown kind"),
+            (32_769, "CD001", "an ISO 9660 image"), (82, "FAT32   ", "a FAT32 file system"), (700_000, "x", "data of an unknown type"),
+            (33_554_431, "x", "data of an unknown type"), (32_505_856, "x", "data of an unknown type"),
         ] as [(Int, String, String?)])
     func signatures(offset: Int, text: String, expected: String?) async throws {
         var unit = MemoryTarget.disk(mebibytes: 32)
@@ -31,7 +31,7 @@ struct VolumeTests {
         let error = await #expect(throws: VolumeError.self) {
             try await ClusterSharedVolume.initialize(disk, label: "csv1", cluster: "lab")
         }
-        #expect(error?.description.contains(expected ?? "data of an unknown kind") == true, "\(error?.description ?? "")")
+        #expect(error?.description.contains(expected ?? "data of an unknown type") == true, "\(error?.description ?? "")")
         #expect(target.bytes() == unit.bytes)
     }
 

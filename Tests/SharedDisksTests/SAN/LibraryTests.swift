@@ -30,6 +30,6 @@ struct LibraryTests {
             .name("env"), arguments: Arguments(["LD_PRELOAD=\(library)", program] + words.map(String.init)), output: .discarded,
             error: .string(limit: 1 << 16))
         #expect(!run.terminationStatus.isSuccess)
-        #expect(run.standardError.contains("does not know the version of libiscsi that this host has"))
+        #expect(run.standardError.contains("The version of libiscsi on this host is not supported"))
     }
 }

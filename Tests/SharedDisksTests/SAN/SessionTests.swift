@@ -160,7 +160,7 @@ struct SessionTests {
             let clock = ContinuousClock()
             let began = clock.now
             while session.loss == nil, clock.now - began < .seconds(10) { try await Task.sleep(for: .milliseconds(50)) }
-            #expect(session.loss?.contains("silent") == true)
+            #expect(session.loss?.contains("has not responded") == true)
             let later = await #expect(throws: SCSITransportError.self) {
                 try await session.execute(.testUnitReady, on: disk.lun, within: .seconds(1))
             }

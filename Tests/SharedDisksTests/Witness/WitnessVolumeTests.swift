@@ -36,7 +36,7 @@ struct WitnessVolumeTests {
         let large = await #expect(throws: WitnessError.self) {
             try await again.write(WitnessContent(payload: [UInt8](repeating: 1, count: Int(again.payloadLimit) + 1)))
         }
-        #expect(large?.description.contains("room for") == true)
+        #expect(large?.description.contains("can store only") == true)
     }
 
     /// Without it a service that stood still while another node held the witness could bury acknowledged changes when it holds it again.

@@ -102,7 +102,7 @@ static int create(const char *name, uid_t owner, int multiqueue, const char **st
     int error = 0;
     *step = "creating the tap";
     if (ioctl(device, TUNSETIFF, &question) < 0) error = errno;
-    *step = error ? *step : "giving the tap to the machine user";
+    *step = error ? *step : "assigning the tap to the QEMU user";
     if (!error && ioctl(device, TUNSETOWNER, (unsigned long)owner) < 0) error = errno;
     *step = error ? *step : "making the tap persistent";
     if (!error && ioctl(device, TUNSETPERSIST, 1UL) < 0) error = errno;

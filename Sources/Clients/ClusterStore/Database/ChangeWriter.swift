@@ -27,7 +27,7 @@ struct ChangeWriter {
 
     private mutating func append(_ entries: [LogEntry]) throws {
         for entry in entries {
-            try require(position.replica.adopted > 0, "entry \(entry.index) for a replica that adopted no log yet")
+            try require(position.replica.adopted > 0, "entry \(entry.index) for a replica that has not adopted a log")
             // A promise means to accept nothing of a lower epoch, so between a promise and its log nothing can be added.
             try require(
                 entry.epoch == position.replica.adopted && entry.epoch == position.replica.promised,
@@ -36,7 +36,7 @@ struct ChangeWriter {
             try require(
                 entry.index == position.replica.lastIndex + 1 && entry.index <= UInt64(Int64.max),
                 "entry \(entry.index) after entry \(position.replica.lastIndex)")
-            try require(entry.follows(chain: position.replica.chain), "entry \(entry.index) does not follow from the one before")
+            try require(entry.follows(chain: position.replica.chain), "entry \(entry.index) does not follow from the previous entry")
             try StoredLog.append(entry, to: database)
             position.replica.lastIndex = entry.index
             position.replica.chain = entry.chain
@@ -54,7 +54,7 @@ struct ChangeWriter {
         try require(
             index > position.snapshotIndex && index <= position.committed,
             "a snapshot at \(index), with one at \(position.snapshotIndex) and \(position.committed) committed")
-        guard let chain = try StoredLog.chain(of: index, in: database) else { throw Damage("entry \(index) is not there") }
+        guard let chain = try StoredLog.chain(of: index, in: database) else { throw Damage("entry \(index) is missing") }
         let votes = try StoredLog.votes(upTo: index, in: database) ?? StoredSnapshot.read(from: database).votes
         try StoredSnapshot(index: index, chain: chain, votes: votes, state: state).write(to: database)
         try StoredLog.remove(upTo: index, in: database)
@@ -102,7 +102,8 @@ struct ChangeWriter {
         let ours =
             committed == position.snapshotIndex
             ? try StoredSnapshot.read(from: database).chain : try StoredLog.chain(of: committed, in: database)
-        try require(image.chain(at: committed) == ours, "a log that differs from ours at the committed entry \(committed) or before")
+        try require(
+            image.chain(at: committed) == ours, "a log that differs from the local log at the committed entry \(committed) or before")
     }
 
     private func require(_ condition: Bool, _ otherwise: @autoclosure () -> String) throws {

@@ -37,7 +37,7 @@ struct OpenDatabase {
             queue = try DatabaseQueue(path: files.database, configuration: Schema.configuration())
             position = try Self.verified(queue, files, first: first, wasWritten: isThere && marked > 0)
             guard position.changes >= marked else {
-                throw Damage("change \(marked) had been synced, the last one that is there is \(position.changes)")
+                throw Damage("change \(marked) was synced, but the last stored change is \(position.changes)")
             }
         } catch { throw Self.translated(error, files, isOpening: true) }
         try files.fillLog(upTo: Self.logByteCount)
@@ -57,10 +57,10 @@ struct OpenDatabase {
                 try files.renewLog()
                 try checkStructure(of: database)
             // Until the first checkpoint all there is lies in the log. SQLite takes one that is damaged for empty, and the database with it.
-            case .blank: if wasWritten { throw Damage("nothing is left in it, although changes had been synced") }
+            case .blank: if wasWritten { throw Damage("the database is empty, although changes were synced") }
             }
             guard try String.fetchOne(database, sql: "PRAGMA journal_mode = WAL") == "wal" else {
-                throw StoreError.inputOutput(path: files.database, reason: "SQLite cannot keep a write-ahead log here")
+                throw StoreError.inputOutput(path: files.database, reason: "SQLite cannot use a write-ahead log in this directory")
             }
             try database.execute(sql: "PRAGMA synchronous = FULL")
         }
@@ -118,7 +118,7 @@ struct OpenDatabase {
         try files.renewLog()
         do {
             guard try queue.read({ try StoredPosition.read(from: $0) }) == position else {
-                throw Damage("it is not as it was before a write failed")
+                throw Damage("the database changed during a failed write")
             }
             _ = try Self.image(in: queue)
         } catch { throw Self.translated(error, files, isOpening: false) }
@@ -182,7 +182,7 @@ struct OpenDatabase {
 /// - Throws: ``Damage`` with the first thing that SQLite finds wrong with pages, rows and types (sqlite.org/pragma.html#pragma_quick_check).
 private func checkStructure(of database: Database) throws {
     let lines = try String.fetchAll(database, sql: "PRAGMA quick_check(1)")
-    guard lines == ["ok"] else { throw Damage(lines.first ?? "SQLite's check said nothing") }
+    guard lines == ["ok"] else { throw Damage(lines.first ?? "the SQLite integrity check returned no result") }
 }
 
 extension DurableChange {

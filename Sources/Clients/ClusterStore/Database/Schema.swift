@@ -52,7 +52,7 @@ enum Schema {
         }
         guard found <= version else { throw StoreError.newer(path: path, version: found, known: version) }
         // Or the migrations would make them anew, without what was in them.
-        guard found > 0, !tables.isEmpty else { throw Damage("its tables are gone") }
+        guard found > 0, !tables.isEmpty else { throw Damage("its tables are missing") }
         return .ours
     }
 

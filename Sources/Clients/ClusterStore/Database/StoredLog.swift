@@ -60,7 +60,7 @@ enum StoredLog {
         var entries: [LogEntry] = []
         while let row = try rows.next() {
             guard let number = UInt16(exactly: try word(row[2])), let node = NodeID(rawValue: number) else {
-                throw Damage("a request of the log names no node")
+                throw Damage("a request in the log has an invalid node ID")
             }
             let votes: DatabaseValue = row[6]
             entries.append(

@@ -51,7 +51,7 @@ struct StoredPosition: Hashable, Sendable {
         guard rows.count == 1, let row = rows.first else { throw Damage("\(rows.count) positions instead of one") }
         guard let cluster = UUID(uuidString: try text(row[0])), let number = UInt16(exactly: try word(row[1])),
             let node = NodeID(rawValue: number), let memory = ReplicaMemory(rawValue: try text(row[2]))
-        else { throw Damage("the position has values that nobody wrote") }
+        else { throw Damage("the log position has invalid values") }
         let position = StoredPosition(
             cluster: cluster, node: node, memory: memory, changes: try word(row[3]),
             replica: ReplicaPosition(
@@ -84,6 +84,6 @@ func bytes(_ value: DatabaseValue) throws -> [UInt8] {
 }
 
 func text(_ value: DatabaseValue) throws -> String {
-    guard case .string(let text) = value.storage else { throw Damage("a text is missing") }
+    guard case .string(let text) = value.storage else { throw Damage("a text value is missing") }
     return text
 }

@@ -36,7 +36,7 @@ struct StoreFiles: Sendable {
             if errno == ENOENT { return false }
             throw failure(path)
         }
-        guard status.st_mode & S_IFMT == S_IFREG else { throw .foreign(path: path, what: "it is no regular file") }
+        guard status.st_mode & S_IFMT == S_IFREG else { throw .foreign(path: path, what: "it is not a regular file") }
         return status.st_size > 0
     }
 

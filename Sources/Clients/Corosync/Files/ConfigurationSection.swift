@@ -29,11 +29,11 @@ struct ConfigurationSection: Hashable {
             let line = raw.trimmingSpaces
             if line.isEmpty || line.hasPrefix("#") { continue }
             guard line.utf8.allSatisfy({ $0 >= 0x20 || $0 == 0x09 }) else {
-                throw Problem(line: number, text: "There is a control character.")
+                throw Problem(line: number, text: "The line contains a control character.")
             }
             if line == "}" {
                 let done = open.removeLast()
-                guard let last = open.indices.last else { throw Problem(line: number, text: "A section ends that did not begin.") }
+                guard let last = open.indices.last else { throw Problem(line: number, text: "A closing brace has no matching section.") }
                 open[last].sections.append(done)
             } else if line.hasSuffix("{") {
                 guard open.count <= maximumDepth else { throw Problem(line: number, text: "Sections are nested too deeply.") }
@@ -43,10 +43,10 @@ struct ConfigurationSection: Hashable {
                 let value = line[line.index(after: colon)...].trimmingSpaces
                 open[open.count - 1].entries.append(Entry(key: String(key), value: String(value), line: number))
             } else {
-                throw Problem(line: number, text: "This is neither \"key: value\" nor a section.")
+                throw Problem(line: number, text: "The line is neither \"key: value\" nor a section.")
             }
         }
-        guard open.count == 1 else { throw Problem(line: open[open.count - 1].line, text: "This section does not end.") }
+        guard open.count == 1 else { throw Problem(line: open[open.count - 1].line, text: "This section has no closing brace.") }
         return open[0]
     }
 

@@ -51,13 +51,13 @@ extension CorosyncConfiguration {
             let ours = rewritten.split(separator: "\n", omittingEmptySubsequences: false)
             let theirs = text.split(separator: "\n", omittingEmptySubsequences: false)
             let same = zip(ours, theirs).prefix { $0 == $1 }.count
-            throw .damaged(line: same + 1, "Apus would write something else here.")
+            throw .damaged(line: same + 1, "The line differs from the configuration that Apus generates.")
         }
     }
 
     private static func node(_ reader: Reader) throws(CorosyncConfigurationError) -> Node {
         let text = try reader.text("name")
-        guard let name = try? NodeName(text) else { throw reader.damaged("\"\(text)\" is no node name.") }
+        guard let name = try? NodeName(text) else { throw reader.damaged("\"\(text)\" is not a valid node name.") }
         var addresses = [try reader.text("ring0_addr")]
         if let second = reader.section.value("ring1_addr") { addresses.append(second) }
         return Node(
@@ -103,7 +103,7 @@ extension CorosyncConfiguration {
         }
         func number<Integer: FixedWidthInteger>(_ key: String) throws(CorosyncConfigurationError) -> Integer {
             let text = try text(key)
-            guard let value = Integer(text) else { throw damaged("\(key): \"\(text)\" is no number that fits.") }
+            guard let value = Integer(text) else { throw damaged("\(key): \"\(text)\" is not a number in the valid range.") }
             return value
         }
         func milliseconds(_ key: String) throws(CorosyncConfigurationError) -> Duration {

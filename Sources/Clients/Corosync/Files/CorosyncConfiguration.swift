@@ -107,10 +107,10 @@ public enum CorosyncConfigurationError: Error, Hashable, Sendable, CustomStringC
 
     public var description: String {
         switch self {
-        case .invalid(let problems): "The Corosync configuration is not usable. " + problems.joined(separator: " ")
+        case .invalid(let problems): "The Corosync configuration is invalid. " + problems.joined(separator: " ")
         case .notOurs: "This corosync.conf was not written by Apus."
         case .damaged(let line, let problem):
-            "This corosync.conf was written by Apus and changed since: \(line.map { "line \($0): " } ?? "")\(problem) "
+            "This corosync.conf was written by Apus and modified afterward: \(line.map { "line \($0): " } ?? "")\(problem) "
                 + "Restore it from another node of the cluster."
         }
     }

@@ -56,10 +56,10 @@ public struct CorosyncFiles: Hashable, Sendable {
         let text: String
         do throws(CorosyncConfigurationError) { text = try configuration.text() } catch { throw .invalid(error) }
         guard configuration.keyFile == keyPath || folder != "/etc/corosync" else {
-            throw .invalid(.invalid(["The key is written to \(keyPath), so the configuration must name it."]))
+            throw .invalid(.invalid(["The key is written to \(keyPath), so the configuration must specify that path."]))
         }
         if let key, !(128...4_096).contains(key.count) {
-            throw .invalid(.invalid(["The key has \(key.count) bytes; Corosync takes 128 to 4096."]))
+            throw .invalid(.invalid(["The key has \(key.count) bytes. Corosync requires 128 to 4096."]))
         }
         switch try content() {
         case .nothing: break
@@ -107,11 +107,11 @@ public enum CorosyncFileError: Error, Hashable, Sendable, CustomStringConvertibl
     public var description: String {
         switch self {
         case .notOurs(let path):
-            "\(path) was not written by Apus, so it is left as it is. This host may belong to another cluster (Pacemaker, Proxmox VE). "
+            "\(path) was not written by Apus, so it was not changed. This host may belong to another cluster (Pacemaker, Proxmox VE). "
                 + "If it does not, move the file away: mv \(path) \(path).old"
-        case .otherCluster(let path): "\(path) belongs to another cluster of Apus. Take this node out of that one first."
+        case .otherCluster(let path): "\(path) belongs to another Apus cluster. Remove this node from that cluster first."
         case .notNewer(let present, let new):
-            "The Corosync configuration on this node has version \(present); version \(new) with another content is not newer."
+            "The Corosync configuration on this node has version \(present). Version \(new) has different content but is not newer."
         case .invalid(let error): error.description
         case .file(let path, let operation, let error):
             "\(path): \(operation) failed: \(String(cString: strerror(error)))."

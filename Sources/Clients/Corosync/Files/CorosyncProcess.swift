@@ -195,13 +195,13 @@ public enum CorosyncProcessError: Error, Hashable, Sendable, CustomStringConvert
         case .notRun(let program, let reason): "\(program) could not be run: \(reason). Install the Debian package corosync."
         case .refusedToStart(let code, let words):
             "Corosync did not start\(code == 0 ? "" : " (exit code \(code))"): "
-                + (words.isEmpty ? "it said nothing; see /var/log/corosync/corosync.log." : words)
-        case .doesNotAnswer(let limit, let error): "Corosync runs but did not answer within \(limit). \(error)"
-        case .refusedToStop(let code, let words): "Corosync could not be told to stop (code \(code)): \(words)"
+                + (words.isEmpty ? "it printed no output. See /var/log/corosync/corosync.log." : words)
+        case .doesNotAnswer(let limit, let error): "Corosync is running but did not respond within \(limit). \(error)"
+        case .refusedToStop(let code, let words): "Corosync could not be stopped (exit code \(code)): \(words)"
         case .didNotStop(let processID, let limit):
-            "Corosync, process \(processID), did not end within \(limit). This node is not out of the cluster until it has."
+            "Corosync (process \(processID)) did not exit within \(limit). This node remains in the cluster until Corosync exits."
         case .pidFile(let path, let error): "\(path) cannot be read: \(String(cString: strerror(error)))."
-        case .cancelled: "Waiting for Corosync was cancelled."
+        case .cancelled: "Waiting for Corosync was canceled."
         }
     }
 }

@@ -30,7 +30,7 @@ struct NVMeIdentity: Hashable, Sendable {
         // Bits 5 and 6 continue the number where there are more than 16 formats.
         let index = Int(format & 0x0f) | (try space.byte(at: 25) > 15 ? Int(format >> 5 & 3) << 4 : 0)
         let exponent = try space.byte(at: 128 + index * 4 + 2)
-        guard (9...16).contains(exponent) else { throw space.malformed("blocks of 2^\(exponent) bytes") }
+        guard (9...16).contains(exponent) else { throw space.malformed("unsupported block size of 2^\(exponent) bytes") }
         blockByteCount = 1 << UInt32(exponent)
         let canWriteZeroes = commands & 1 << 3 != 0
         let (features, deallocation) = (try space.byte(at: 24), try space.byte(at: 33))

@@ -25,7 +25,7 @@ struct NVMeReservationReport: Hashable, Sendable {
         let typeCode = try reader.byte(at: 4)
         type = ReservationType(nvmeCode: typeCode)
         // One that is not known must not look like none.
-        guard type != nil || typeCode == 0 else { throw reader.malformed("reservation type \(typeCode)") }
+        guard type != nil || typeCode == 0 else { throw reader.malformed("unknown reservation type \(typeCode)") }
         registrantCount = Int(try reader.littleEndian(at: 5, as: UInt16.self))
         persistsThroughPowerLoss = try reader.byte(at: 9) & 1 != 0
         registrants = []

@@ -43,7 +43,7 @@ struct NVMeWork: Sendable {
 
     private func lost(_ reason: String) -> SCSITransportError {
         SCSITransportError(
-            cause: .refused, outcome: .unknown, description: "\(command.name) did not get through to \(disk.device): \(reason).")
+            cause: .refused, outcome: .unknown, description: "\(command.name) did not reach \(disk.device): \(reason).")
     }
 
     /// As much as was asked for; a refusal where there is nothing.

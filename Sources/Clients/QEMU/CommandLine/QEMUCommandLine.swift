@@ -79,13 +79,13 @@ public enum CommandLineError: Error, Hashable, Sendable, CustomStringConvertible
     public var description: String {
         switch self {
         case .noAttachment(let vm, let disk):
-            "Disk \(disk) of \(vm) has no extent that this node can reach. Look at `apus disk list`."
+            "Disk \(disk) of \(vm) has no extent that this node can reach. Check `apus disk list`."
         case .noTap(let vm, let interface): "Network adapter \(interface) of \(vm) has no tap device on this node."
-        case .noFirmwareVariables(let vm): "\(vm) uses UEFI but has no extent for its variables. Delete and create it again."
+        case .noFirmwareVariables(let vm): "\(vm) uses UEFI but has no extent for its UEFI variables. Delete the VM and create it again."
         case .noTPM(let vm):
-            "With a fixed list of nodes \(vm) cannot have a TPM. Give it firmware: bios, or form a cluster: apus cluster create"
+            "\(vm) cannot have a TPM on nodes that use a fixed node list. Set firmware: bios, or create a cluster: apus cluster create"
         case .socketPathTooLong(let path):
-            "\(path) is longer than the 107 bytes that a Unix socket's path may have. Use a shorter runtime directory."
+            "\(path) exceeds the limit of 107 bytes for a Unix socket path. Use a shorter runtime directory."
         }
     }
 }

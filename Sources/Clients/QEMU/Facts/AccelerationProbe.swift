@@ -28,8 +28,8 @@ public enum AccelerationProbe {
         let words = lastWords(in: run.errors, program: program)
         let reason =
             run.wasKilled
-            ? "it had not finished its work after \(deadline / .seconds(1)) s"
-            : words.isEmpty ? "QEMU ended with code \(run.exitCode.map(String.init) ?? "none") and said nothing" : words
+            ? "it timed out after \(deadline / .seconds(1)) s"
+            : words.isEmpty ? "QEMU exited with code \(run.exitCode.map(String.init) ?? "none") and no error message" : words
         return Trial(succeeded: false, milliseconds: milliseconds, reason: reason)
     }
 

@@ -88,7 +88,7 @@ public final class Hypervisor: Sendable {
         var problem = await kvmProblem(host, skipsGuest: trustsCache && lastKVM?.isFromThisBoot == true)
         if problem == nil {
             do {
-                let facts = try await facts(.kvm, "A guest ran with KVM and its result was right.", host, cached)
+                let facts = try await facts(.kvm, "A test guest ran successfully with KVM.", host, cached)
                 return Status(facts: facts, vhostNet: await vhostNet(host))
             } catch { problem = "\(error)".trimmingCharacters(in: ["."]) }
         }

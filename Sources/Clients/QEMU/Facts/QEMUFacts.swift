@@ -13,9 +13,9 @@ public enum QEMUFactsError: Error, Hashable, Sendable, CustomStringConvertible {
         switch self {
         case .notStarted(let program, let reason):
             "\(program) cannot be run: \(reason). Install the Debian package qemu-system-x86."
-        case .noProbeFile(let reason): "The guest that probes acceleration cannot be written: \(reason)"
+        case .noProbeFile(let reason): "The test guest for the acceleration check cannot be written: \(reason)"
         case .noAnswer(let program, let words):
-            "\(program) did not say what it offers within 60 s." + (words.isEmpty ? "" : " Its last words: \(words)")
+            "\(program) did not report its capabilities within 60 s." + (words.isEmpty ? "" : " Last output: \(words)")
         case .cache(let path, let reason): "\(path) cannot be written: \(reason)"
         }
     }

@@ -8,8 +8,9 @@ public enum FirmwareVariablesError: Error, Hashable, Sendable, CustomStringConve
 
     public var description: String {
         switch self {
-        case .unknownFormat: "These are no variables of OVMF."
-        case .full(let missing): "The firmware's variables have no room: \(missing) bytes are missing. Its menu can remove some."
+        case .unknownFormat: "The UEFI variable store is not in OVMF format."
+        case .full(let missing):
+            "The UEFI variable store is full: \(missing) more bytes are needed. Delete variables in the VM's firmware menu."
         }
     }
 }
@@ -134,7 +135,7 @@ struct Variable: Hashable, Sendable {
 enum GUID {
     /// As UEFI writes it: the first three groups in little endian.
     static func bytes(_ text: String) -> [UInt8] {
-        guard let id = UUID(uuidString: text) else { preconditionFailure("\(text) is no GUID") }
+        guard let id = UUID(uuidString: text) else { preconditionFailure("\(text) is not a GUID") }
         let bytes = withUnsafeBytes(of: id.uuid, Array.init)
         return bytes[..<4].reversed() + bytes[4..<6].reversed() + bytes[6..<8].reversed() + bytes[8...]
     }

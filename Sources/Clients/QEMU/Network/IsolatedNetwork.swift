@@ -31,7 +31,7 @@ public struct IsolatedNetwork: Hashable, Sendable {
             MachineDevice.networkID(of: adapter) ?? adapter, "tcp:127.0.0.1:\(door)-\(address(ending: guest[3])):\(port)"
         )
         let words = try await monitor.execute(.humanMonitorCommand("hostfwd_add \(network) \(rule)"))
-        guard words.isEmpty else { throw Refusal(description: "QEMU does not lead to port \(port) of the guest: \(words)") }
+        guard words.isEmpty else { throw Refusal(description: "QEMU cannot forward connections to port \(port) of the guest: \(words)") }
     }
 
     private struct Refusal: Error, CustomStringConvertible { var description: String }

@@ -10,7 +10,7 @@ public enum SenderFilterError: Error, Hashable, CustomStringConvertible {
     public var description: String {
         switch self {
         case .notInstalled: "nft is not installed. Install the Debian package nftables."
-        case .refused(let reason): "nft says: \(reason)"
+        case .refused(let reason): "nft failed: \(reason)"
         }
     }
 }
@@ -99,7 +99,9 @@ public actor SenderFilters {
             let run = try await QEMURun.run(Self.program, arguments, input: input, user: nil, deadline: Self.patience)
             if run.exitCode == 0 { return run.output }
             throw SenderFilterError.refused(
-                run.wasKilled ? "nothing for \(Self.patience)" : run.errors.split(separator: "\n").first.map(String.init) ?? "nothing")
+                run.wasKilled
+                    ? "no response within \(Self.patience)" : run.errors.split(separator: "\n").first.map(String.init) ?? "no error message"
+            )
         } catch { throw error as? SenderFilterError ?? .refused("\(error)") }
     }
 }

@@ -14,11 +14,11 @@ public enum TapDeviceError: Error, Hashable, Sendable, CustomStringConvertible {
     public var description: String {
         switch self {
         case .noBridge(let bridge):
-            "There is no bridge \(bridge) on this node. Make it, or name another one in the machine's definition."
+            "There is no bridge \(bridge) on this node. Create it, or specify another bridge in the VM definition."
         case .tunNotAccessible(let user):
-            "\(user), the user QEMU runs as, may not open /dev/net/tun. Load the module tun and set the usual permissions: "
-                + "chmod 0666 /dev/net/tun (making a device still takes CAP_NET_ADMIN)."
-        case .busy(let tap): "A process has \(tap) open: another QEMU of this machine still runs on this node. End it first."
+            "The QEMU user (\(user)) cannot open /dev/net/tun. Load the tun module and set the default permissions: chmod 0666 "
+                + "/dev/net/tun (creating a device still requires CAP_NET_ADMIN)."
+        case .busy(let tap): "\(tap) is in use: another QEMU process of this VM is still running on this node. Stop that process first."
         case .system(let tap, let step, let error):
             "\(tap): \(step) failed: \(systemMessage(error))."
                 + (error == EPERM ? " The node service needs CAP_NET_ADMIN." : "")

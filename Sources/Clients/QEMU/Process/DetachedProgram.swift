@@ -105,14 +105,14 @@ public struct DetachedProgram: Hashable, Sendable {
 
     private static func stageName(_ stage: Int32) -> String {
         switch cprocess_stage(UInt32(bitPattern: stage)) {
-        case CPROCESS_STAGE_PIPE: "making a pipe"
+        case CPROCESS_STAGE_PIPE: "creating a pipe"
         case CPROCESS_STAGE_FORK: "fork"
         case CPROCESS_STAGE_IDENTITY: "reading /proc/self/stat"
         case CPROCESS_STAGE_RECORD: "writing the process record"
-        case CPROCESS_STAGE_DESCRIPTORS: "setting up its files"
-        case CPROCESS_STAGE_GROUPS: "taking on the machine user's groups"
-        case CPROCESS_STAGE_USER: "becoming the machine user"
-        case CPROCESS_STAGE_NO_NEW_PRIVILEGES: "giving up privileges"
+        case CPROCESS_STAGE_DESCRIPTORS: "setting up its file descriptors"
+        case CPROCESS_STAGE_GROUPS: "setting the groups of the QEMU user"
+        case CPROCESS_STAGE_USER: "switching to the QEMU user"
+        case CPROCESS_STAGE_NO_NEW_PRIVILEGES: "dropping privileges"
         case CPROCESS_STAGE_EXECUTE: "running the program"
         default: "waiting for it to run"
         }

@@ -23,13 +23,13 @@ extension MachineFolder {
         }
         guard mkdir(path, 0o700) == 0 || errno == EEXIST else { throw failure(path, "creating it") }
         guard chmod(path, 0o700) == 0 else { throw failure(path, "setting its permissions") }
-        guard chown(path, 0, user.groupID) == 0 else { throw failure(path, "giving it to group \(user.groupID)") }
+        guard chown(path, 0, user.groupID) == 0 else { throw failure(path, "changing its group to \(user.groupID)") }
     }
 
     /// Keeps what a machine left that has ended for root, so that another one may have its user. Nothing happens when the folder is not there.
     public func giveBack() throws(MachineProcessError) {
         if chmod(path, 0o700) != 0, errno == ENOENT { return }
-        guard chown(path, 0, 0) == 0 else { throw failure(path, "giving it to root") }
+        guard chown(path, 0, 0) == 0 else { throw failure(path, "changing its owner to root") }
     }
 
     /// Of the folders beside this one: each is claimed for a machine's user.
@@ -72,7 +72,7 @@ extension MachineFolder {
         defer { close(descriptor) }
         // Belongs to the user only once it is complete.
         guard Glibc.write(descriptor, bytes, bytes.count) == bytes.count else { throw failure(path, "writing it") }
-        guard fchown(descriptor, user.userID, user.groupID) == 0 else { throw failure(path, "giving it to \(user.name)") }
+        guard fchown(descriptor, user.userID, user.groupID) == 0 else { throw failure(path, "changing its owner to \(user.name)") }
     }
 
     func remove(_ path: String) throws(MachineProcessError) {
@@ -125,7 +125,7 @@ extension MachineFolder {
         let count = pread(descriptor, &bytes, wanted, facts.st_size - off_t(wanted))
         // QEMU appends (`logappend=on` opens with O_APPEND), so it goes on behind whatever is left here.
         guard count >= 0, ftruncate(descriptor, 0) == 0, pwrite(descriptor, bytes, count, 0) == count else {
-            throw failure(serialLog, "shortening it")
+            throw failure(serialLog, "truncating it")
         }
         return true
     }

@@ -24,22 +24,24 @@ public enum MachineProcessError: Error, Hashable, Sendable, CustomStringConverti
         switch self {
         case .noSuchUser(let name):
             "There is no user \(name) on this node. Create it: useradd --system --no-create-home --shell /usr/sbin/nologin \(name)"
-        case .privilegedUser(let name): "QEMU would run as \(name), who is root. Name an unprivileged user as machineUser."
+        case .privilegedUser(let name): "QEMU would run as \(name), which has root privileges. Set machineUser to an unprivileged user."
         case .noUserLeft(let range):
-            "All users that machines may run as, \(range), have processes or machines' folders. Give more of them in node.yaml: machineIDs"
+            "No user ID is free for the VM: all IDs in \(range) are in use by processes or VM directories. Extend the range in node.yaml: "
+                + "machineIDs"
         case .file(let path, let operation, let error): "\(path): \(operation) failed: \(systemMessage(error))."
         case .spawn(let program, let stage, let error):
             "\(program) did not start: \(stage) failed: \(systemMessage(error))."
                 + (error == ENOENT ? " Install the Debian package \(program.hasSuffix("swtpm") ? "swtpm" : "qemu-system-x86")." : "")
         case .endedAtStart(let program, let words):
-            (words.isEmpty ? "\(program) ended at once without a word." : "\(program) refused to start: \(words)") + Self.advice(on: words)
+            (words.isEmpty ? "\(program) exited immediately without an error message." : "\(program) failed to start: \(words)")
+                + Self.advice(on: words)
         case .notReady(let program, let seconds, let words):
-            "\(program) was not ready within \(seconds) s and was ended." + (words.isEmpty ? "" : " Its last words: \(words)")
+            "\(program) was not ready within \(seconds) s and was killed." + (words.isEmpty ? "" : " Last output: \(words)")
         case .alreadyRunning(let folder, let processID):
-            "The machine of \(folder) runs already as process \(processID); adopt or end it first."
+            "The VM in \(folder) is already running as process \(processID). Adopt or stop that process first."
         case .unkillable(let processID, let seconds):
-            "Process \(processID) is still there \(seconds) s after SIGKILL: it waits in the kernel, usually for a disk. "
-                + "Its machine must not be started elsewhere until it is gone."
+            "Process \(processID) still exists \(seconds) s after SIGKILL. It is blocked in the kernel, usually on disk I/O. Do not start "
+                + "its VM on another node until the process has exited."
         }
     }
 }
@@ -49,7 +51,7 @@ extension MachineProcessError {
     fileprivate static func advice(on words: String) -> String {
         guard words.contains("doesn't support requested features") else { return "" }
         let end = words.last == "." ? "" : "."
-        return end + " This node cannot present the machine's CPU model. Name another one in its definition: Nehalem runs everywhere."
+        return end + " This node does not support the VM's CPU model. Set another model in the VM definition. Nehalem runs on all hosts."
     }
 }
 

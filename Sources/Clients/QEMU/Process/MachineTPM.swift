@@ -61,7 +61,7 @@ public struct MachineTPM: Hashable, Sendable {
                 let arrived = Self.arrivedState(in: folder)
                 let descriptor = try folder.createForRoot(arrived)
                 defer { close(descriptor) }
-                guard ftruncate(descriptor, 1 << 20) == 0 else { throw .file(path: arrived, operation: "making room", errno: errno) }
+                guard ftruncate(descriptor, 1 << 20) == 0 else { throw .file(path: arrived, operation: "setting its size", errno: errno) }
                 let local: OptionValue = ["driver": "file", "node-name": "tpm-arrived", "filename": .text(arrived)]
                 nodes = [local.json, Self.shown(of: "tpm-arrived").json]
             }
@@ -79,7 +79,7 @@ public struct MachineTPM: Hashable, Sendable {
                 return stat(file, &facts) == 0 && facts.st_size == off_t(Self.stateByteCount)
             }
             guard chown(file, user.userID, user.groupID) == 0 else {
-                throw .file(path: file, operation: "giving it to \(user.name)", errno: errno)
+                throw .file(path: file, operation: "changing its owner to \(user.name)", errno: errno)
             }
             let arguments = [
                 "socket", "--tpm2", "--terminate", "--ctrl", "type=unixio,path=\(folder.tpmSocket),mode=0600", "--tpmstate",

@@ -153,7 +153,7 @@ struct ListeningSocket: ~Copyable {
         hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
         var found: UnsafeMutablePointer<addrinfo>?
         guard getaddrinfo(address, "0", &hints, &found) == 0, let own = found?.pointee else {
-            throw .file(path: address, operation: "listening there", errno: EINVAL)
+            throw .file(path: address, operation: "listening on it", errno: EINVAL)
         }
         defer { freeaddrinfo(found) }
         let descriptor = Self.listen(own.ai_family) { bind($0, own.ai_addr, own.ai_addrlen) == 0 }
@@ -176,7 +176,7 @@ struct ListeningSocket: ~Copyable {
     private static func failure(_ place: String, closing descriptor: Int32) -> MachineProcessError {
         let problem = errno
         if descriptor >= 0 { close(descriptor) }
-        return .file(path: place, operation: "listening there", errno: problem)
+        return .file(path: place, operation: "listening on it", errno: problem)
     }
 
     /// Of a TCP socket.
@@ -187,7 +187,7 @@ struct ListeningSocket: ~Copyable {
             let result = withUnsafeMutablePointer(to: &address) { pointer in
                 pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { getsockname(descriptor, $0, &length) }
             }
-            guard result == 0 else { throw .file(path: "socket", operation: "asking for its port", errno: errno) }
+            guard result == 0 else { throw .file(path: "socket", operation: "reading its port", errno: errno) }
             // The port is at the same place in both families (ip(7), ipv6(7)).
             return withUnsafeBytes(of: address) { Int(UInt16(bigEndian: $0.loadUnaligned(fromByteOffset: 2, as: UInt16.self))) }
         }

@@ -52,7 +52,9 @@ public struct GuestAgent: ~Copyable {
     ///
     /// - Returns: Why it did not, as a sentence; nil when it did.
     public static func freeze(at socketPath: String) async -> String? {
-        guard let agent = GuestAgent(socketPath), await agent.answers(within: .seconds(5)) else { return "Its agent does not answer." }
+        guard let agent = GuestAgent(socketPath), await agent.answers(within: .seconds(5)) else {
+            return "The guest agent does not respond."
+        }
         return await agent.carryOut("guest-fsfreeze-freeze", within: freezing)
     }
 
@@ -61,7 +63,7 @@ public struct GuestAgent: ~Copyable {
     /// - Parameter limit: For its answer; nil for as long as freezing may take.
     /// - Returns: As ``freeze(at:)``.
     public static func thaw(at socketPath: String, within limit: Duration? = nil) async -> String? {
-        guard let agent = GuestAgent(socketPath) else { return "Its agent is not reached." }
+        guard let agent = GuestAgent(socketPath) else { return "The guest agent is unreachable." }
         return await agent.carryOut("guest-fsfreeze-thaw", within: limit ?? freezing)
     }
 
@@ -93,14 +95,14 @@ public struct GuestAgent: ~Copyable {
     /// The order is sent at once, so that an agent which is still at the one before gets it, however long that takes.
     private func carryOut(_ order: String, within limit: Duration) async -> String? {
         let (number, greeting) = Self.greeting()
-        guard send(greeting), send(Self.order(order)) else { return "Its agent is not reached." }
+        guard send(greeting), send(Self.order(order)) else { return "The guest agent is unreachable." }
         var isGreeted = false
         let answer = await line(within: limit) { answer in
             defer { isGreeted = isGreeted || answer.return == number }
             return isGreeted
         }
-        guard let answer else { return "Its agent did not answer within \(limit.components.seconds) s." }
-        return answer.error.map { "Its agent says: " + $0.text }
+        guard let answer else { return "The guest agent did not respond within \(limit.components.seconds) s." }
+        return answer.error.map { "The guest agent reported an error: " + $0.text }
     }
 
     private static func order(_ name: String) -> [UInt8] { Array(#"{"execute":"\#(name)"}"#.utf8) }

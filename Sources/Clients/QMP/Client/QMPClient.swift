@@ -225,7 +225,7 @@ public actor QMPClient {
                 let hadLost = subscribers[key]?.lost ?? 0
                 subscribers[key]?.deliver(event)
                 if hadLost == 0, let lost = subscribers[key]?.lost, lost > 0 {
-                    logger.warning("A reader of QMP events is too slow; events are dropped.", metadata: ["monitor": "\(socketPath)"])
+                    logger.warning("A reader of QMP events is too slow. Events are dropped.", metadata: ["monitor": "\(socketPath)"])
                 }
             }
         case .success(.text(let id)): finish(id, with: .success(line))
@@ -234,11 +234,11 @@ public actor QMPClient {
         case .success(.foreign), .failure(.foreign, _, _): reportUnasked()
         case .failure(.absent, _, let text):
             // QEMU answers so when it cannot read what it was sent: which command was lost is unknown.
-            throw QMPMessage.Invalid(reason: "an error names no command: \(text)")
-        case .success(.absent): throw QMPMessage.Invalid(reason: "a reply names no command")
+            throw QMPMessage.Invalid(reason: "an error has no command ID: \(text)")
+        case .success(.absent): throw QMPMessage.Invalid(reason: "a reply has no command ID")
         case .greeting:
             // A starting QEMU moves its monitor to an I/O thread. Both threads can greet a client that connects at that moment.
-            guard !hasReply else { throw QMPMessage.Invalid(reason: "a second greeting came") }
+            guard !hasReply else { throw QMPMessage.Invalid(reason: "a second greeting was received") }
         }
     }
 
@@ -250,7 +250,7 @@ public actor QMPClient {
             request.deadline.cancel()
             request.continuation.resume(returning: result)
         } else if abandoned.remove(id) != nil {
-            logger.debug("A reply came after its command was given up.", metadata: ["monitor": "\(socketPath)"])
+            logger.debug("A QMP reply arrived after its command timed out or was canceled.", metadata: ["monitor": "\(socketPath)"])
         } else {
             reportUnasked()
         }
@@ -258,14 +258,14 @@ public actor QMPClient {
 
     /// Most likely the reply was owed to the client that was connected before.
     private func reportUnasked() {
-        logger.warning("A reply to a command that was never sent was dropped.", metadata: ["monitor": "\(socketPath)"])
+        logger.warning("Dropped a QMP reply to a command that was never sent.", metadata: ["monitor": "\(socketPath)"])
     }
 
     /// The first reason given counts.
     func end(_ reason: QMPDisconnection) {
         guard ending == nil else { return }
         ending = reason
-        logger.debug("The monitor connection ended.", metadata: ["monitor": "\(socketPath)", "reason": "\(reason)"])
+        logger.debug("The QEMU monitor connection was closed.", metadata: ["monitor": "\(socketPath)", "reason": "\(reason)"])
         for request in waiting.values {
             request.deadline.cancel()
             request.continuation.resume(returning: .failure(.disconnected(reason, command: request.command)))

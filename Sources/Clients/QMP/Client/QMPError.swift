@@ -13,10 +13,10 @@ public enum QMPDisconnection: Hashable, Sendable, CustomStringConvertible {
 
     public var description: String {
         switch self {
-        case .closedByClient: "the connection was closed on this side"
+        case .closedByClient: "the connection was closed by Apus"
         case .closedByQEMU: "QEMU closed the connection"
         case .failed(let text): "the connection failed: \(text)"
-        case .protocolViolation(let text): "QEMU broke the protocol: \(text)"
+        case .protocolViolation(let text): "QEMU violated the protocol: \(text)"
         }
     }
 }
@@ -66,25 +66,25 @@ public enum QMPError: Error, Hashable, Sendable, CustomStringConvertible {
     public var description: String {
         switch self {
         case .refused("CommandNotFound", let text, let command):
-            "QEMU does not know \(command): \(text). Apus needs QEMU 7.2 or newer."
+            "QEMU does not support \(command): \(text). Apus requires QEMU 7.2 or newer."
         case .refused(let kind, let text, let command):
-            "QEMU refused \(command): \(text) (\(kind))."
+            "QEMU rejected \(command): \(text) (\(kind))."
         case .timeout(let command, let deadline):
-            "QEMU did not answer \(command) within \(deadline). It may be stopped or overloaded, and may still carry the command out; "
-                + "look at the process and query its state before you repeat it."
+            "QEMU did not respond to \(command) within \(deadline). It may be stopped or overloaded, and may still run the command. Check "
+                + "the process and query its state before you retry."
         case .disconnected(let reason, let command):
-            "The monitor connection ended before \(command) was answered: \(reason). Whether it was carried out is unknown; "
-                + "see the log of this QEMU."
+            "The monitor connection was closed before QEMU responded to \(command): \(reason). The command may or may not have run. Check "
+                + "the QEMU log of the VM."
         case .protocolViolation(let text, let command):
-            "The reply of QEMU to \(command) is not what its documentation says: \(text). Check the version of QEMU."
+            "QEMU sent an unexpected reply to \(command): \(text). Check the QEMU version."
         case .tooManyUnanswered(let count, let command):
-            "\(command) was not sent: QEMU owes replies to \(count) commands. It is probably stopped; look at its process."
+            "\(command) was not sent: QEMU has not replied to \(count) earlier commands. It is probably stopped. Check the QEMU process."
         case .unencodable(let text, let command):
-            "\(command) cannot be written as JSON: \(text)."
+            "\(command) cannot be encoded as JSON: \(text)."
         case .cannotConnect(let path, let failure):
-            "Cannot connect to the monitor at \(path): \(failure)"
+            "Cannot connect to the QEMU monitor at \(path): \(failure)"
         case .cancelled(let command):
-            "\(command) was given up because its task was cancelled; QEMU may still carry it out."
+            "\(command) was abandoned because its task was canceled. QEMU may still run the command."
         }
     }
 }
@@ -93,19 +93,21 @@ extension QMPError.ConnectFailure: CustomStringConvertible {
     public var description: String {
         switch self {
         case .noListener(let deadline, EAGAIN):
-            "its queue stayed full for \(deadline). QEMU serves one client at a time: end the other clients of this monitor."
+            "the connection queue stayed full for \(deadline). QEMU serves one client at a time. Disconnect the other clients of this "
+                + "monitor."
         case .noListener(let deadline, let code):
-            "nobody listened within \(deadline) (\(String(cString: strerror(code)))). "
-                + "Check that this QEMU runs, and its log for why it did not start."
+            "no process was listening within \(deadline) (\(String(cString: strerror(code)))). Check that QEMU is running, and check its "
+                + "log for startup errors."
         case .noGreeting(let deadline):
-            "it accepted, but did not greet within \(deadline). QEMU serves one client at a time: another one is probably connected. "
-                + "End it, or use the machine's second monitor. If there is none, QEMU hangs."
+            "QEMU accepted the connection but sent no greeting within \(deadline). QEMU serves one client at a time, and another client "
+                + "is probably connected. Disconnect it, or use the VM's second monitor. If no other client is connected, QEMU is "
+                + "unresponsive."
         case .system(ENAMETOOLONG):
-            "the path is empty or longer than the 107 bytes that a Unix socket may have. Use a shorter directory."
+            "the path is empty or exceeds the limit of 107 bytes for a Unix socket. Use a shorter directory."
         case .system(let code):
             "\(String(cString: strerror(code))). Check the path and its permissions."
         case .ended(let reason):
-            "\(reason) before its greeting. Check what listens there, and the log of this QEMU."
+            "\(reason) before the QMP greeting. Check which process listens on the socket, and check the QEMU log of the VM."
         }
     }
 }

@@ -140,7 +140,7 @@ extension QMPEvent: Decodable {
         if time.seconds == -1, time.microseconds == -1 { return nil }
         let (micros, overflow) = time.seconds.multipliedReportingOverflow(by: 1_000_000)
         guard !overflow, time.seconds >= 0, (0..<1_000_000).contains(time.microseconds), micros <= .max - 1_000_000 else {
-            throw DecodingError.dataCorruptedError(forKey: .timestamp, in: members, debugDescription: "no time of day")
+            throw DecodingError.dataCorruptedError(forKey: .timestamp, in: members, debugDescription: "invalid timestamp")
         }
         return micros + time.microseconds
     }

@@ -42,7 +42,7 @@ final class QMPChannelHandler: ChannelInboundHandler {
         switch message {
         case .event(let event):
             guard early.count < EventSubscriber.limit else {
-                throw QMPMessage.Invalid(reason: "\(early.count) events came before the greeting")
+                throw QMPMessage.Invalid(reason: "\(early.count) events arrived before the greeting")
             }
             early.append(event)
         case .greeting(let greeting):
@@ -53,7 +53,7 @@ final class QMPChannelHandler: ChannelInboundHandler {
             greeted?.succeed(client)
             greeted = nil
         case .success, .failure:
-            throw QMPMessage.Invalid(reason: "a reply came before the greeting")
+            throw QMPMessage.Invalid(reason: "a reply arrived before the greeting")
         }
     }
 

@@ -31,7 +31,7 @@ public final class PiecedDisk: ImageBytes {
         let times = try await mount.read { folder in
             PieceTime.list([UInt8](try Data(contentsOf: URL(filePath: folder + "/" + PieceFolder.timesName(of: name)))))
         }
-        guard isWhole, times.count == count else { throw ImageProblem(name, "is not as large as the machine's definition says.") }
+        guard isWhole, times.count == count else { throw ImageProblem(name, "does not have the size that the VM definition specifies.") }
         let zeros = PieceTime.zeros(PieceLayout.pieceByteCount)
         isZero = times.map { $0 == zeros }
     }
@@ -89,5 +89,5 @@ public final class PiecedDisk: ImageBytes {
     public func write(_ bytes: [UInt8], at offset: UInt64) async throws { throw readOnly }
     public func zero(at offset: UInt64, count: UInt64) async throws { throw readOnly }
     public func synchronize() async throws {}
-    private var readOnly: ImageProblem { ImageProblem(name, "is only read, and was to be written.") }
+    private var readOnly: ImageProblem { ImageProblem(name, "is read-only and cannot be written.") }
 }

@@ -28,7 +28,7 @@ package struct ByteReader {
     /// The bytes from `offset` on, `length` of them.
     package func slice(at offset: Int, count length: Int) throws(MalformedData) -> ArraySlice<UInt8> {
         guard offset >= 0, length >= 0, offset <= count, length <= count - offset else {
-            throw malformed("it ends after \(count) bytes; \(length) are needed at \(offset)")
+            throw malformed("it ends after \(count) bytes, but \(length) bytes are needed at offset \(offset)")
         }
         let start = bytes.startIndex + offset
         return bytes[start..<start + length]

@@ -18,7 +18,7 @@ public struct CachingModePage: Hashable, Sendable {
         let descriptors: UInt16 = try reader.integer(at: 6)
         let start = 8 + Int(descriptors)
         let code = try reader.byte(at: start) & 0x3f
-        guard code == 0x08 else { throw reader.malformed("page \(hexadecimal([code]))h came in place of 08h") }
+        guard code == 0x08 else { throw reader.malformed("page \(hexadecimal([code]))h was returned instead of 08h") }
         hasWriteCache = try reader.byte(at: start + 2) & 0x04 != 0
     }
 }

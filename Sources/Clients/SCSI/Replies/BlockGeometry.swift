@@ -13,8 +13,8 @@ public struct ReadCapacity: Hashable, Sendable {
         let last: UInt64 = try reader.integer(at: 0)
         let size: UInt32 = try reader.integer(at: 8)
         let provisioning = try reader.byte(at: 14)
-        guard size == 512 || size == 4_096 else { throw reader.malformed("a block size of \(size); 512 and 4096 are supported") }
-        guard last < UInt64(Int64.max) / UInt64(size) else { throw reader.malformed("a last block of \(last)") }
+        guard size == 512 || size == 4_096 else { throw reader.malformed("the block size is \(size), but only 512 and 4096 are supported") }
+        guard last < UInt64(Int64.max) / UInt64(size) else { throw reader.malformed("the last block address \(last) is too large") }
         blockCount = last + 1
         blockByteCount = Int(size)
         isThin = provisioning & 0x80 != 0

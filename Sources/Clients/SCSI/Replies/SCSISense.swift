@@ -27,7 +27,7 @@ public struct SCSISense: Hashable, Sendable, CustomStringConvertible {
         switch responseCode {
         case 0x70, 0x71: fixed = true
         case 0x72, 0x73: fixed = false
-        default: throw reader.malformed("response code \(hexadecimal([responseCode]))h is none of 70h to 73h")
+        default: throw reader.malformed("response code \(hexadecimal([responseCode]))h is not in the range 70h to 73h")
         }
         let keyBits = try reader.byte(at: fixed ? 2 : 1) & 0x0f
         // Four bits, and every one of the sixteen values is a case.

@@ -54,7 +54,7 @@ public actor PersistentReservations {
             throw .unsupported(disk: disk, what: "persistent reservations")
         }
         let found = try parse(ReservationCapabilities.init, reply)
-        guard found.types?.contains(Self.type) ?? true else { throw .unsupported(disk: disk, what: "the type \(Self.type)") }
+        guard found.types?.contains(Self.type) ?? true else { throw .unsupported(disk: disk, what: "the reservation type \(Self.type)") }
         return found
     }
 
@@ -185,7 +185,7 @@ public actor PersistentReservations {
             let reply: SCSIReply
             do throws(SCSITransportError) { reply = try await transport.execute(command, on: lun, within: left) } catch {
                 guard error.cause == .reset else { throw .transport(error) }
-                guard isRead else { throw .interrupted(disk: disk, command: command.name, last: "a reset of this node's own") }
+                guard isRead else { throw .interrupted(disk: disk, command: command.name, last: "a reset issued by this node") }
                 last = "reset"
                 continue
             }
@@ -213,7 +213,7 @@ public actor PersistentReservations {
                 throw .transport(
                     SCSITransportError(
                         cause: .cancelled, outcome: .notSent,
-                        description: "\(command.name) on \(disk) was cancelled while the disk was busy."))
+                        description: "\(command.name) on \(disk) was canceled while the disk was busy."))
             }
             pause = min(pause * 2, .milliseconds(100))
         }

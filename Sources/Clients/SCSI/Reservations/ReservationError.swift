@@ -19,14 +19,14 @@ public enum ReservationError: Error, Hashable, CustomStringConvertible {
         switch self {
         case .transport(let error): error.description
         case .conflict(let disk, let command):
-            "\(command) on \(disk) was refused: this node is not registered, or another node holds the reservation."
+            "\(command) on \(disk) was rejected: this node is not registered, or another node holds the reservation."
         case .preempted(let disk, let command):
-            "This node was fenced on \(disk): another node removed its registration (seen at \(command)). "
-                + "It may register again when it is a member of a quorate cluster."
+            "This node was fenced on \(disk): another node removed its registration (detected during \(command)). "
+                + "It can register again when it is a member of a cluster that has quorum."
         case .interrupted(let disk, let command, let last):
-            "\(command) on \(disk) was interrupted (\(last)); whether it was done has to be read from the disk."
+            "\(command) on \(disk) was interrupted (\(last)). The outcome is unknown until the reservation state is read from the disk."
         case .notReady(let disk, let command, let last):
-            "\(disk) was not ready for \(command) in time; its last answer was \(last). Check the storage array."
+            "\(disk) was not ready for \(command) in time. Its last response was \(last). Check the storage array."
         case .refused(let disk, let command, _, let sense?) where sense.isRegistrationTableFull:
             "\(command) on \(disk) failed: the array's registration table is full (\(sense)). Each path of each node needs one entry. "
                 + "Reduce the number of paths, or raise the limit on the array."
@@ -34,7 +34,8 @@ public enum ReservationError: Error, Hashable, CustomStringConvertible {
             "\(command) on \(disk) failed: \(status)\(sense.map { " (\($0))" } ?? ""). Check the storage array's log."
         case .malformed(let disk, let error): "\(disk): \(error)"
         case .unsupported(let disk, let what):
-            "\(disk) cannot be a cluster disk: its storage array does not offer \(what). Turn on SCSI-3 persistent reservations there."
+            "\(disk) cannot be used as a shared disk: its storage array does not support \(what). Enable SCSI-3 persistent reservations "
+                + "on the array."
         }
     }
 }

@@ -14,7 +14,8 @@ extension ReservationKey: Codable {
         let container = try decoder.singleValueContainer()
         let text = try container.decode(String.self)
         guard let value = UInt64(text.dropFirst(2), radix: 16), Self(rawValue: value).description == text else {
-            throw DecodingError.dataCorruptedError(in: container, debugDescription: "a key is 0x and sixteen hexadecimal digits")
+            throw DecodingError.dataCorruptedError(
+                in: container, debugDescription: "a key must be 0x followed by sixteen hexadecimal digits")
         }
         self.init(rawValue: value)
     }

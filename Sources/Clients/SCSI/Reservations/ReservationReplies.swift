@@ -54,7 +54,7 @@ public struct CurrentReservation: Hashable, Sendable {
         // Cut short is not "free": a reservation that cannot be read must not look like none.
         let key: UInt64 = try reader.integer(at: 8)
         let typeBits = try reader.byte(at: 21) & 0x0f
-        guard let type = ReservationType(rawValue: typeBits) else { throw reader.malformed("reservation type \(typeBits)") }
+        guard let type = ReservationType(rawValue: typeBits) else { throw reader.malformed("unknown reservation type \(typeBits)") }
         holder = Holder(key: ReservationKey(rawValue: key), type: type)
     }
 }
@@ -74,7 +74,7 @@ public struct ReservationCapabilities: Hashable, Sendable {
     public init(parsing bytes: [UInt8]) throws(MalformedData) {
         let reader = ByteReader(bytes, subject: "REPORT CAPABILITIES data")
         let length: UInt16 = try reader.integer(at: 0)
-        guard length >= 8 else { throw reader.malformed("a length of \(length), less than 8") }
+        guard length >= 8 else { throw reader.malformed("the length is \(length), less than the minimum of 8") }
         let first = try reader.byte(at: 2)
         let second = try reader.byte(at: 3)
         let mask = try reader.slice(at: 4, count: 2)

@@ -67,7 +67,7 @@ struct DiskInspection: Sendable {
         }
         var defects = copies.defects + slots.defects
         if !head.starts(with: table.protectiveMBR()) { defects.append("the protective MBR is missing") }
-        if header.state == .preparing { defects.append("initialising it was interrupted") }
+        if header.state == .preparing { defects.append("formatting was interrupted") }
         return DiskInspection(
             content: .clusterSharedVolume(id: header.id, label: header.label), table: table, header: header, defects: defects)
     }
@@ -97,7 +97,7 @@ struct DiskInspection: Sendable {
         if case .damaged(let why)? = copies?.backup { return .foreign("damaged backup of a GPT partition table (\(why))") }
         for (bytes, start) in [(head, 0), (tail, disk.byteCount - UInt64(tail.count))] {
             if let index = bytes.firstIndex(where: { $0 != 0 }) {
-                return .foreign("data of an unknown kind (first seen at byte \(start + UInt64(index)))")
+                return .foreign("data of an unknown type (first found at byte \(start + UInt64(index)))")
             }
         }
         return .empty
@@ -125,7 +125,7 @@ extension DiskContent {
             if what.hasPrefix("data") { return what }
             let spokenWithVowel = ["ext", "exFAT", "ISO", "LVM2", "MBR", "NTFS", "OCFS2", "XFS"].contains { what.hasPrefix($0) }
             return (spokenWithVowel ? "an " : "a ") + what
-        case .damaged(let what): return "a Cluster Shared Volume whose metadata cannot be trusted (\(what))"
+        case .damaged(let what): return "a Cluster Shared Volume with damaged metadata (\(what))"
         }
     }
 }

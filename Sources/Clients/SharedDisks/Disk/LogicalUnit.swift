@@ -73,7 +73,7 @@ struct LogicalUnit: Sendable {
         do { try await Task.sleep(for: pause) } catch {
             throw .transport(
                 SCSITransportError(
-                    cause: .cancelled, outcome: .notSent, description: "\(command.name) on \(name) was cancelled while the disk was busy."))
+                    cause: .cancelled, outcome: .notSent, description: "\(command.name) on \(name) was canceled while the disk was busy."))
         }
     }
 

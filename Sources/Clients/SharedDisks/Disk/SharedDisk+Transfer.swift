@@ -27,7 +27,7 @@ extension SharedDisk {
             guard reply.data.count == size else {
                 throw .malformed(
                     disk: id.description,
-                    MalformedData(subject: "READ(16) data", problem: "\(reply.data.count) bytes came instead of \(size)"))
+                    MalformedData(subject: "READ(16) data", problem: "\(reply.data.count) bytes were returned instead of \(size)"))
             }
             if size == count { return reply.data }
             bytes += reply.data

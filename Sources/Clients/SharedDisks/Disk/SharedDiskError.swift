@@ -25,17 +25,17 @@ public enum SharedDiskError: Error, Hashable, CustomStringConvertible {
         case .refused(let disk, let command, let status, let sense):
             "\(command) on \(disk) failed: \(status)\(sense.map { " (\($0))" } ?? ""). Check the storage array's log."
         case .reservationConflict(let disk, let command):
-            "\(command) on \(disk) was refused: another node holds a reservation that excludes this one."
+            "\(command) on \(disk) was rejected: another node holds a reservation that excludes this node."
         case .reservationPreempted(let disk):
-            "This node was fenced on \(disk): another node removed its registration. It gets access again when it rejoins the cluster."
+            "This node was fenced on \(disk): another node removed its registration. It regains access when it rejoins the cluster."
         case .notReady(let disk, let command, let last):
-            "\(disk) was not ready for \(command) in time; its last answer was \(last). Check the storage array."
+            "\(disk) was not ready for \(command) in time. Its last response was \(last). Check the storage array."
         case .malformed(let disk, let error): "\(disk): \(error)"
         case .outOfRange(let disk, let offset, let count):
-            "\(count) bytes at \(offset) of \(disk) lie outside of it or do not fall on its blocks."
-        case .notADisk(let name, let type): "\(name) is no disk (SCSI device type \(type))."
+            "\(count) bytes at offset \(offset) of \(disk) are outside the disk or not aligned to its blocks."
+        case .notADisk(let name, let type): "\(name) is not a disk (SCSI device type \(type))."
         case .noIdentity(let name):
-            "\(name) has neither a unique designator nor a serial number (VPD pages 83h, 80h). Give it one on the storage array."
+            "\(name) has neither a unique designator nor a serial number (VPD pages 83h, 80h). Assign one on the storage array."
         }
     }
 

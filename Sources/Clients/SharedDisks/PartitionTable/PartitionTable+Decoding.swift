@@ -24,7 +24,7 @@ struct PartitionTableHeader: Hashable, Sendable {
         let reader = ByteReader(bytes, subject: "The GPT header in block \(block)")
         guard bytes.starts(with: "EFI PART".utf8) else { return nil }
         let size = Int(try reader.littleEndian(at: 12, as: UInt32.self))
-        guard (92...bytes.count).contains(size) else { throw reader.malformed("it claims \(size) bytes") }
+        guard (92...bytes.count).contains(size) else { throw reader.malformed("its size of \(size) bytes is invalid") }
         let stored: UInt32 = try reader.littleEndian(at: 16)
         var covered = [UInt8](try reader.slice(at: 0, count: size))
         covered.replaceSubrange(16..<20, with: [0, 0, 0, 0])
@@ -40,9 +40,9 @@ struct PartitionTableHeader: Hashable, Sendable {
         entryChecksum = try reader.littleEndian(at: 88)
         guard entrySize >= 128, entrySize % 8 == 0, entrySize <= 4_096, count > 0,
             UInt64(count) * UInt64(entrySize) <= UInt64(Self.mostEntryBytes)
-        else { throw reader.malformed("\(count) entries of \(entrySize) bytes") }
+        else { throw reader.malformed("invalid entry array (\(count) entries of \(entrySize) bytes)") }
         guard firstUsableBlock <= lastUsableBlock, lastUsableBlock < blockCount else {
-            throw reader.malformed("usable blocks \(firstUsableBlock) to \(lastUsableBlock) of \(blockCount)")
+            throw reader.malformed("invalid usable range (blocks \(firstUsableBlock) to \(lastUsableBlock) of \(blockCount))")
         }
         entryCount = Int(count)
         entryByteCount = Int(entrySize)
@@ -67,7 +67,7 @@ extension PartitionTable {
             let first: UInt64 = try reader.littleEndian(at: at + 32)
             let last: UInt64 = try reader.littleEndian(at: at + 40)
             guard first <= last, first >= header.firstUsableBlock, last <= header.lastUsableBlock else {
-                throw reader.malformed("entry \(slot) covers blocks \(first) to \(last)")
+                throw reader.malformed("entry \(slot) covers the invalid block range \(first) to \(last)")
             }
             var units: [UInt16] = []
             for index in 0..<Self.nameLimit {

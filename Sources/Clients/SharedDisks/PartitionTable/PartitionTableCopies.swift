@@ -63,7 +63,7 @@ extension SharedDisk {
             let count = (header.entriesByteCount + blockByteCount - 1) / blockByteCount * blockByteCount
             let block = UInt64(blockByteCount)
             guard header.entriesBlock < capacity.blockCount, UInt64(count) / block <= capacity.blockCount - header.entriesBlock else {
-                return .damaged("its entries lie outside of the disk")
+                return .damaged("its entries are outside the disk")
             }
             let entries = try await read(byteOffset: header.entriesBlock * block, count: count)
             return .valid(

@@ -161,12 +161,13 @@ extension ClusterSharedVolume {
 
     private static func check(_ name: String) throws(VolumeError) {
         let units = name.utf16.count
-        guard units > 0 else { throw .invalidExtentName(name, reason: "a name is needed, such as MACHINE/DISK") }
+        guard units > 0 else { throw .invalidExtentName(name, reason: "a name is required, such as VM/DISK") }
         guard units <= PartitionTable.nameLimit else {
             throw .invalidExtentName(
                 name,
-                reason: "it has \(units) characters and a partition's name has room for \(PartitionTable.nameLimit); "
-                    + "use a shorter machine or disk name")
+                reason:
+                    "it has \(units) characters, but the limit for a partition name is \(PartitionTable.nameLimit). Use a shorter VM or "
+                    + "disk name")
         }
         guard name.unicodeScalars.allSatisfy({ $0.value >= 0x20 && $0.value != 0x7f }), name != VolumeLayout.metadataName else {
             throw .invalidExtentName(name, reason: "control characters and \(VolumeLayout.metadataName) are not allowed")

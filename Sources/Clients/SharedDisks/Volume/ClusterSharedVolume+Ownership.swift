@@ -112,9 +112,9 @@ extension ClusterSharedVolume {
         guard case .owned(let current) = copies.meaning else {
             throw .notWritten(VolumeError.notOwned(slot).description)
         }
-        guard current.vmID == record.vmID else { throw .notWritten("the slot belongs to machine \(current.vmID).") }
+        guard current.vmID == record.vmID else { throw .notWritten("the slot belongs to VM \(current.vmID).") }
         guard record.epoch > current.epoch else {
-            throw .notWritten("the disk has epoch \(current.epoch) of \(current.owner) already, not lower than \(record.epoch).")
+            throw .notWritten("the disk already has epoch \(current.epoch) of \(current.owner), which is not lower than \(record.epoch).")
         }
         try await write(.owned(record), copies: copies, in: slot, within: deadline - .now)
     }
@@ -159,7 +159,7 @@ extension ClusterSharedVolume {
 
     // MARK: Slots
 
-    private static let stillUnknown = "the outcome of an earlier write is still unknown; it has to be resolved first."
+    private static let stillUnknown = "the outcome of an earlier write is still unknown and must be resolved first."
 
     func put(
         _ copy: OwnershipCopy, copies: OwnershipCopies, in slot: OwnershipSlot, within limit: Duration
@@ -174,7 +174,7 @@ extension ClusterSharedVolume {
         _ copy: OwnershipCopy, copies: OwnershipCopies, in slot: OwnershipSlot, within limit: Duration
     ) async throws(OwnershipWriteError) {
         guard !unresolved.contains(slot.index) else { throw .notWritten(Self.stillUnknown) }
-        guard slotsBeingWritten.insert(slot.index).inserted else { throw .notWritten("another write of this record is under way.") }
+        guard slotsBeingWritten.insert(slot.index).inserted else { throw .notWritten("another write of this record is in progress.") }
         defer { slotsBeingWritten.remove(slot.index) }
         let offset = VolumeLayout.ownershipOffset(slot: slot.index, copy: copies.next)
         do throws(SharedDiskError) {

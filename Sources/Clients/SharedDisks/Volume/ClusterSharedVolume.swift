@@ -121,7 +121,7 @@ public actor ClusterSharedVolume {
     func volume() async throws(VolumeError) -> Found {
         let found = try await Self.read(disk)
         guard found.header.id == id else {
-            throw .damaged(disk.id, "another volume, \(found.header.label), was made on it in place of \(label)")
+            throw .damaged(disk.id, "the volume \(label) was replaced by another volume, \(found.header.label)")
         }
         return found
     }

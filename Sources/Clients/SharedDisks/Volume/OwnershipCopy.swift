@@ -52,10 +52,10 @@ enum OwnershipCopy: Hashable, Sendable {
         switch state {
         case 1:
             let name = try reader.text(at: 64, limit: nameLimit)
-            guard let owner = try? NodeName(name) else { throw reader.malformed("\"\(name)\" is no node name") }
+            guard let owner = try? NodeName(name) else { throw reader.malformed("\"\(name)\" is not a valid node name") }
             return .owned(OwnershipRecord(vmID: UUID(bytes: try reader.slice(at: 40, count: 16)), owner: owner, epoch: epoch))
         case 2: return .released(epoch: epoch)
-        default: throw reader.malformed("state \(state)")
+        default: throw reader.malformed("unknown state \(state)")
         }
     }
 
@@ -107,7 +107,7 @@ struct OwnershipCopies: Hashable, Sendable {
         switch copies[current] {
         case .owned(let record): return .owned(record)
         case .released(let epoch): return .free(lastEpoch: epoch)
-        case .blank, .unreadable: return .unreadable("no copy counts")
+        case .blank, .unreadable: return .unreadable("no copy is valid")
         }
     }
 

@@ -32,14 +32,14 @@ extension ByteReader {
         guard CRC32.checksum(try slice(at: 0, count: covered)) == stored else { throw malformed("its checksum is wrong") }
         let version: UInt32 = try integer(at: 8)
         guard version == known else {
-            throw malformed("it has version \(version) and this Apus knows \(known); use the newer one")
+            throw malformed("it has format version \(version), but this version of Apus supports \(known). Use the newer version of Apus")
         }
     }
 
     func text(at offset: Int, limit: Int) throws(MalformedData) -> String {
         let length: UInt32 = try integer(at: offset)
         guard length <= UInt32(limit), let text = String(validating: try slice(at: offset + 4, count: Int(length)), as: UTF8.self) else {
-            throw malformed("a text of \(length) bytes")
+            throw malformed("it has an invalid text field of \(length) bytes")
         }
         return text
     }

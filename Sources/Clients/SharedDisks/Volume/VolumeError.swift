@@ -28,28 +28,29 @@ public enum VolumeError: Error, Hashable, CustomStringConvertible {
         switch self {
         case .disk(let error): error.description
         case .wouldDestroy(let id, let content):
-            "\(id) carries \(content). Nothing was written. If it can go, say so with --force: everything on the disk will be lost."
-        case .notAVolume(let id, let content): "\(id) is no Cluster Shared Volume: it carries \(content)."
-        case .damaged(let id, let what): "The metadata of \(id) cannot be trusted: \(what). Nothing was changed."
+            "\(id) contains \(content). Nothing was written. To overwrite it, use --force. All data on the disk will be lost."
+        case .notAVolume(let id, let content): "\(id) is not a Cluster Shared Volume: it contains \(content)."
+        case .damaged(let id, let what): "The metadata of \(id) is damaged: \(what). Nothing was changed."
         case .tooSmall(let id, let count, let needed):
-            "\(id) has \(size(count)); a Cluster Shared Volume needs at least \(size(needed))."
+            "\(id) is too small (\(size(count))). A Cluster Shared Volume requires at least \(size(needed))."
         case .invalidLabel(let text):
-            "\"\(text)\" is no volume label: use 1 to 63 lower-case letters, digits and hyphens, "
+            "\"\(text)\" is not a valid volume label. Use 1 to 63 lowercase letters, digits and hyphens, "
                 + "starting and ending with a letter or digit."
-        case .invalidClusterName(let text): "\"\(text)\" is no cluster name: use 1 to 127 bytes without control characters."
-        case .invalidExtentName(let name, let reason): "An extent cannot be called \"\(name)\": \(reason)."
-        case .duplicateExtent(let name, let volume): "\(volume) has an extent \(name) already."
+        case .invalidClusterName(let text): "\"\(text)\" is not a valid cluster name. Use 1 to 127 bytes without control characters."
+        case .invalidExtentName(let name, let reason): "Invalid extent name \"\(name)\": \(reason)."
+        case .duplicateExtent(let name, let volume): "\(volume) already has an extent named \(name)."
         case .noRoom(let volume, let asked, let largest, let free):
-            "\(volume) has no room for \(size(asked)): the largest free run is \(size(largest)), \(size(free)) are free in all."
+            "\(volume) does not have enough free space for \(size(asked)): the largest contiguous free range is \(size(largest)), and the "
+                + "total free space is \(size(free))."
         case .tooManyExtents(let volume): "The extent table of volume \(volume) is full. Move disks to another volume: apus vm move-disks"
         case .wrongDisk(let slot, let volume): "Ownership slot \(slot.index) belongs to \(slot.disk), not to \(volume)."
         case .noSuchSlot(let slot): "\(slot.disk) has no ownership slot \(slot.index)."
-        case .noFreeSlot(let volume): "\(volume) has no free ownership slot: all \(VolumeLayout.ownershipSlotCount) are taken."
-        case .alreadyOwned(let vm, let slot): "Machine \(vm) has ownership slot \(slot.index) of \(slot.disk) already."
-        case .notOwned(let slot): "Ownership slot \(slot.index) of \(slot.disk) names no owner."
+        case .noFreeSlot(let volume): "\(volume) has no free ownership slot: all \(VolumeLayout.ownershipSlotCount) are in use."
+        case .alreadyOwned(let vm, let slot): "VM \(vm) already has ownership slot \(slot.index) of \(slot.disk)."
+        case .notOwned(let slot): "Ownership slot \(slot.index) of \(slot.disk) has no owner."
         case .recordUnreadable(let slot, let why):
-            "Ownership slot \(slot.index) of \(slot.disk) cannot be read: \(why). Its machine is not started anywhere until an "
-                + "operator has made sure that it runs nowhere and clears the record."
+            "Ownership slot \(slot.index) of \(slot.disk) cannot be read: \(why). Its VM will not start on any node until you verify that "
+                + "the VM is not running and clear the record."
         case .writeFailed(let slot, let error): "Ownership slot \(slot.index) of \(slot.disk): \(error)"
         }
     }
@@ -69,8 +70,8 @@ public enum OwnershipWriteError: Error, Hashable, CustomStringConvertible {
 
     public var description: String {
         switch self {
-        case .notWritten(let reason): "The change of ownership was not written: \(reason)"
-        case .unknown(let reason): "Whether the change of ownership was written is not known: \(reason)"
+        case .notWritten(let reason): "The ownership change was not written: \(reason)"
+        case .unknown(let reason): "The ownership change may or may not have been written: \(reason)"
         }
     }
 }

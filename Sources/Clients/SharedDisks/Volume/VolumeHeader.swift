@@ -41,7 +41,7 @@ struct VolumeHeader: Hashable, Sendable {
         guard bytes.contains(where: { $0 != 0 }) else { return nil }
         try reader.checkStructure(magic: Self.magic, version: Self.version)
         let stateNumber: UInt32 = try reader.integer(at: 12)
-        guard let state = State(rawValue: stateNumber) else { throw reader.malformed("state \(stateNumber)") }
+        guard let state = State(rawValue: stateNumber) else { throw reader.malformed("unknown state \(stateNumber)") }
         self.state = state
         sequence = try reader.integer(at: 16)
         id = UUID(bytes: try reader.slice(at: 24, count: 16))

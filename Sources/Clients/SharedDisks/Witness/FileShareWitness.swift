@@ -80,11 +80,11 @@ public final class FileShareWitness: WitnessStore {
         let work = SerialWork.of(path)
         let header = try await work.run(within: limit) { () throws(WitnessError) in
             guard let bytes = try ShareFolder(path: path).read("witness") else {
-                throw .notAWitness(path, content: "no file called witness")
+                throw .notAWitness(path, content: "no file named \"witness\"")
             }
             do throws(MalformedData) {
                 return try WitnessHeader(parsing: bytes[...], diskByteCount: .max)
-            } catch { throw .damaged(path, "its header: \(error.problem)") }
+            } catch { throw .damaged(path, "invalid header: \(error.problem)") }
         }
         guard header.cluster == cluster else {
             throw .otherCluster(path, found: header.cluster, name: header.clusterName, expected: cluster)
@@ -113,7 +113,8 @@ public final class FileShareWitness: WitnessStore {
     /// there, nor the lock be taken for free.
     private func folder() throws(WitnessError) -> ShareFolder {
         guard access(path + "/witness", F_OK) == 0 else {
-            throw .share(path: path, "the witness is not there (\(String(cString: strerror(errno)))); check that it is mounted")
+            throw .share(
+                path: path, "the witness file is not accessible (\(String(cString: strerror(errno)))). Check that the share is mounted")
         }
         return ShareFolder(path: path)
     }
@@ -144,7 +145,7 @@ public final class FileShareWitness: WitnessStore {
                 throw .unreadable(self.path, slots.defects.joined(separator: "; "))
             }
             try slots.check(content.position, on: self.path)
-            guard slots.highestSequence < .max else { throw .damaged(self.path, "its sequence numbers are used up") }
+            guard slots.highestSequence < .max else { throw .damaged(self.path, "its sequence numbers are exhausted") }
             let folder = try self.folder()
             let present = Set(try folder.names())
             let missing = (0..<2).first { !present.contains(Self.file(term: term, slot: $0)) }
@@ -261,7 +262,7 @@ public final class FileShareWitness: WitnessStore {
             // Above all files too: a lock that was lost or damaged must not bring back a term that was used.
             let top = try self.slots().term
             let highest = max(found.term, top)
-            guard highest < .max else { throw .damaged(self.path, "its terms are used up") }
+            guard highest < .max else { throw .damaged(self.path, "its terms are exhausted") }
             let next = ShareHolder(key: new, term: highest + 1)
             try lock.write(next.encoded(cluster: self.cluster))
             self.term.withLock { $0 = new == nil ? nil : next.term }
@@ -308,7 +309,7 @@ private final class SerialWork: Sendable {
             }
             let seconds = Double(limit.components.seconds) + Double(limit.components.attoseconds) / 1e18
             DispatchQueue.global().asyncAfter(deadline: .now() + seconds) { [path] in
-                once.give(.failure(.share(path: path, "it did not answer within \(limit); check the file server and the network")))
+                once.give(.failure(.share(path: path, "it did not respond within \(limit). Check the file server and the network")))
             }
         }
         return try result.get()

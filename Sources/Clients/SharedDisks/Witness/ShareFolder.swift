@@ -9,7 +9,7 @@ struct ShareFolder: Sendable {
 
     func names() throws(WitnessError) -> [String] {
         do { return try FileManager.default.contentsOfDirectory(atPath: path).sorted() } catch {
-            throw .share(path: path, "its files cannot be listed (\(error.localizedDescription)); check that it is mounted")
+            throw .share(path: path, "its files cannot be listed (\(error.localizedDescription)). Check that the share is mounted")
         }
     }
 
@@ -30,7 +30,7 @@ struct ShareFolder: Sendable {
                 throw failure("\(name) cannot be read")
             }
             guard count > 0 else { return bytes }
-            guard bytes.count + count <= Self.largestFile else { throw .share(path: path, "\(name) is larger than it can be") }
+            guard bytes.count + count <= Self.largestFile else { throw .share(path: path, "\(name) exceeds the maximum size") }
             bytes += buffer[..<count]
         }
     }
@@ -44,10 +44,10 @@ struct ShareFolder: Sendable {
                 switch error.step {
                 case .create: "\(name) cannot be created"
                 case .write, .close, .changeMode, .changeGroup: "\(name) cannot be written"
-                case .synchronize: "\(name) cannot be made durable"
+                case .synchronize: "\(name) cannot be synced to disk"
                 case .rename: "\(name) cannot be replaced"
-                case .openFolder: "the folder cannot be opened"
-                case .synchronizeFolder: "the folder cannot be made durable"
+                case .openFolder: "the directory cannot be opened"
+                case .synchronizeFolder: "the directory cannot be synced to disk"
                 }
             throw .share(path: path, "\(what): \(error.reason)")
         }

@@ -59,8 +59,8 @@ struct ShareLock: ~Copyable {
                 throw .share(
                     path: path,
                     isTaken
-                        ? "another node keeps it locked; if it hangs, the file server has to let go of its lock"
-                        : "it cannot be locked: \(String(cString: strerror(number))); the share needs working locks")
+                        ? "another node holds the lock. If that node is unresponsive, release its lock on the file server"
+                        : "it cannot be locked: \(String(cString: strerror(number))). The share must support file locking")
             }
             // Others hold it for milliseconds.
             usleep(5_000)

@@ -46,7 +46,7 @@ struct WitnessHeader: Hashable, Sendable {
         let reader = ByteReader(slot.prefix(VolumeLayout.structureByteCount), subject: "The witness header")
         try reader.checkStructure(magic: Self.magic, version: Self.version)
         let stateNumber: UInt32 = try reader.integer(at: 12)
-        guard let state = State(rawValue: stateNumber) else { throw reader.malformed("state \(stateNumber)") }
+        guard let state = State(rawValue: stateNumber) else { throw reader.malformed("unknown state \(stateNumber)") }
         self.state = state
         sequence = try reader.integer(at: 16)
         cluster = UUID(bytes: try reader.slice(at: 24, count: 16))
@@ -55,7 +55,7 @@ struct WitnessHeader: Hashable, Sendable {
         clusterName = try reader.text(at: 56, limit: VolumeHeader.clusterLimit)
         guard (WitnessLayout.smallestSlot...WitnessLayout.largestSlot).contains(slotByteCount),
             slotByteCount % WitnessLayout.mebibyte == 0, WitnessLayout.slotOffset + 2 * slotByteCount <= diskByteCount
-        else { throw reader.malformed("slots of \(slotByteCount) bytes") }
+        else { throw reader.malformed("invalid slot size of \(slotByteCount) bytes") }
     }
 }
 

@@ -68,15 +68,16 @@ public enum WitnessSealError: Error, Hashable, CustomStringConvertible {
 
     public var description: String {
         switch self {
-        case .noKey: "This node has no key for the witness. Its /etc/corosync/authkey is missing or cannot be read."
+        case .noKey: "This node has no key for the witness. The file /etc/corosync/authkey is missing or cannot be read."
         case .unknownKey:
-            "The configuration on the witness is encrypted with a key that this node does not have: it was away when a node was evicted. Start "
-                + "another node that took part since; it brings the key."
+            "The configuration on the witness is encrypted with a key that this node does not have, because this node was offline when "
+                + "another node was evicted. Start a node that has been active in the cluster since then. That node provides the key."
         case .forged:
-            "The configuration on the witness was not written by a member of this cluster, or not there. Find out who else writes to the witness."
+            "The configuration on the witness was not written by a member of this cluster, or was copied from another location. Check "
+                + "which other systems can write to the witness."
         case .clear:
-            "The configuration on the witness is not encrypted and has changes that this node does not know, so that it may be somebody else's. "
-                + "Start another node that took part last."
+            "The configuration on the witness is not encrypted and contains changes that this node does not know, so it may not come from "
+                + "this cluster. Start another node that was among the last active in the cluster."
         }
     }
 }

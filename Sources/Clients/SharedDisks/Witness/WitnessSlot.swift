@@ -174,7 +174,7 @@ struct WitnessSlots: Sendable {
         slots.enumerated().compactMap { index, slot in
             switch slot {
             case .whole: nil
-            case .torn(let header): "configuration slot \(index): its payload does not fit its header (sequence \(header.sequence))"
+            case .torn(let header): "configuration slot \(index): its payload does not match its header (sequence \(header.sequence))"
             case .unreadable(let why): "configuration slot \(index): \(why)"
             }
         }

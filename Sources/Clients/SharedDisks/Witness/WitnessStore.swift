@@ -53,29 +53,30 @@ public enum WitnessError: Error, Hashable, CustomStringConvertible {
     public var description: String {
         switch self {
         case .disk(let error): error.description
-        case .share(let path, let problem): "The witness share \(path): \(problem)."
+        case .share(let path, let problem): "Cannot use the witness share \(path): \(problem)."
         case .shareTaken(let path): "The witness share \(path) was taken over by another node."
         case .wouldDestroy(let name, let content):
-            "\(name) carries \(content). Nothing was written. If it can go, say so with --force: everything there will be lost."
+            "\(name) contains \(content). Nothing was written. To overwrite it, use --force. All data on it will be lost."
         case .notAWitness(let name, let content):
-            "\(name) is no witness: it carries \(content). Initialise it before the cluster is formed."
+            "\(name) is not a witness: it contains \(content). Initialize it before you create the cluster."
         case .otherCluster(let name, let found, let clusterName, let expected):
-            "\(name) is the witness of the cluster \(clusterName) (\(found)), not of this one (\(expected)). "
+            "\(name) is the witness of the cluster \(clusterName) (\(found)), not of this cluster (\(expected)). "
                 + "Choose another disk, or destroy that cluster first."
-        case .damaged(let name, let what): "The metadata of the witness \(name) cannot be trusted: \(what). Replace the witness."
+        case .damaged(let name, let what): "The metadata of the witness \(name) is damaged: \(what). Replace the witness."
         case .unreadable(let name, let what):
-            "Neither copy of the configuration on the witness \(name) can be trusted: \(what). The nodes' own copies are not affected; "
-                + "with a majority of them present, replace the witness."
-        case .tooSmall(let name, let count, let needed): "\(name) has \(count >> 20) MiB; a witness needs at least \(needed >> 20) MiB."
+            "Both copies of the configuration on the witness \(name) are unusable: \(what). The copies on the nodes are not affected. "
+                + "Replace the witness while a majority of the nodes is online."
+        case .tooSmall(let name, let count, let needed):
+            "\(name) is too small (\(count >> 20) MiB). A witness requires at least \(needed >> 20) MiB."
         case .tooLarge(let name, let count, let limit):
-            "The configuration has \(count) bytes and the witness \(name) has room for \(limit). Use a larger witness disk."
-        case .invalidClusterName(let text): "\"\(text)\" is no cluster name: use 1 to 127 bytes without control characters."
+            "The cluster configuration has \(count) bytes, but the witness \(name) can store only \(limit). Use a larger witness disk."
+        case .invalidClusterName(let text): "\"\(text)\" is not a valid cluster name. Use 1 to 127 bytes without control characters."
         case .sealed(let name, let error): "Nothing was written to the witness \(name). \(error)"
         case .noHeartbeatSector(let node):
-            "The witness has sectors for node ids up to \(WitnessLayout.heartbeatCount); node \(node) needs a lower one."
+            "The witness supports node IDs up to \(WitnessLayout.heartbeatCount). Node \(node) needs a lower ID."
         case .wouldGoBack(let name, let has, let new):
-            "The witness \(name) has the configuration up to entry \(has.lastIndex) of epoch \(has.adopted) and is not overwritten with "
-                + "entry \(new.lastIndex) of epoch \(new.adopted). It is read again."
+            "The witness \(name) has the configuration up to entry \(has.lastIndex) of epoch \(has.adopted), so it was not overwritten "
+                + "with the older entry \(new.lastIndex) of epoch \(new.adopted). Apus reads the witness again."
         }
     }
 

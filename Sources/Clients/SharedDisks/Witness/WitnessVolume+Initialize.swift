@@ -63,9 +63,9 @@ extension WitnessVolume {
         let inspection: DiskInspection
         do throws(SharedDiskError) { inspection = try await DiskInspection.inspect(disk) } catch { throw .disk(error) }
         guard let witness = inspection.witness else { throw .notAWitness(disk.id.description, content: inspection.content.phrase) }
-        guard let header = witness.header else { throw .damaged(disk.id.description, "its header: \(witness.problem)") }
+        guard let header = witness.header else { throw .damaged(disk.id.description, "invalid header: \(witness.problem)") }
         guard header.state == .complete else {
-            throw .notAWitness(disk.id.description, content: "a witness whose initialising was interrupted; initialise it with --force")
+            throw .notAWitness(disk.id.description, content: "an incompletely initialized witness (initialize it with --force)")
         }
         guard header.cluster == cluster else {
             throw .otherCluster(disk.id.description, found: header.cluster, name: header.clusterName, expected: cluster)

@@ -52,7 +52,7 @@ public actor WitnessVolume: WitnessStore {
             }
             try slots.check(content.position, on: self.name)
             let sequence = slots.highestSequence
-            guard sequence < .max else { throw .damaged(self.name, "its sequence numbers are used up") }
+            guard sequence < .max else { throw .damaged(self.name, "its sequence numbers are exhausted") }
             let slot = slots.older
             var header = WitnessSlotHeader(content, cluster: self.cluster, sequence: sequence + 1)
             header.slotName = Self.name(of: slot)
