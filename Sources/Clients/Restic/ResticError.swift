@@ -31,7 +31,7 @@ public struct ResticError: Error, Hashable, CustomStringConvertible {
         let lines = errors.split(whereSeparator: \.isNewline).map(String.init).filter { !$0.allSatisfy(\.isWhitespace) }
         let words =
             lines.first { $0.hasPrefix("Fatal: ") }.map { String($0.dropFirst(7)) } ?? lines.last
-            ?? "restic failed without an error message (\(status))"
+            ?? "no error message (\(status))"
         let backend = RepositoryLocation(location).kind
         let badLogins = ["401 Unauthorized", "(401)", "Access Key Id you provided", "request signature we calculated"]
         if status == .exited(127) {
