@@ -16,7 +16,9 @@ struct SignsOfLifeTests {
 
     @Test(
         "Without a sign it is said what was looked at, and what could not be",
-        arguments: [(.stands, "stood still"), (.noWitness, "no witness"), (.unreadable("no path to the disk"), "not known: no path")]
+        arguments: [
+            (.stands, "had stopped"), (.noWitness, "no witness"), (.unreadable("no path to the disk"), "could not be read: no path"),
+        ]
             as [(SignsOfLife.Heartbeat, String)])
     func silence(heartbeat: SignsOfLife.Heartbeat, words: String) {
         let signs = SignsOfLife(isInRing: false, answersOnLink: false, heartbeat: heartbeat, seconds: 3)

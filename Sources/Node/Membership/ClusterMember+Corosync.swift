@@ -60,7 +60,7 @@ extension ClusterMember {
                 }
                 complaint = nil
             } catch {
-                if complaint != "\(error)" { logger.error("Corosync's configuration does not follow", metadata: ["reason": "\(error)"]) }
+                if complaint != "\(error)" { logger.error("failed to update the Corosync configuration", metadata: ["reason": "\(error)"]) }
                 complaint = "\(error)"
             }
         }
@@ -98,14 +98,14 @@ extension ClusterMember {
         if !missing.isEmpty {
             guard ContinuousClock.now - began > Self.patience else { return }
             logger.warning(
-                "Corosync is reloaded although the file of some nodes may be old",
+                "reloading Corosync although corosync.conf may be outdated on some nodes",
                 metadata: ["nodes": "\(missing.map(names).joined(separator: ", "))"])
         }
         let isForOthers = try await runningVersion() >= wanted.version
         let late = corosyncVersions.behind(wanted.version, among: standing.ring)
         try await control.reload()
         logger.notice(
-            "Corosync reads its configuration anew",
+            "reloading the Corosync configuration",
             metadata: ["version": "\(wanted.version)", "older on": "\(late.map(names).joined(separator: ", "))"])
         reload = Reload(nextForOthers: .now + (isForOthers ? Self.followLimit.again : Self.followLimit.first))
         await countAnew(wanted)
@@ -125,7 +125,7 @@ extension ClusterMember {
         guard CorosyncConfiguration(of: configuration)?.version == wanted.version else { return }
         do throws(CorosyncError) { try await votequorum?.setExpectedVotes(UInt32(clamping: wanted.expectedVotes)) } catch {
             // How they count is looked at again, and they are to read the file once more then.
-            logger.debug("Corosync keeps the expected votes that it has", metadata: ["reason": "\(error)"])
+            logger.debug("failed to set the expected votes in Corosync", metadata: ["reason": "\(error)"])
         }
     }
 
@@ -146,7 +146,7 @@ extension ClusterMember {
         let since = reload.miscountingSince ?? .now
         reload.miscountingSince = since
         guard ContinuousClock.now - since >= Self.countLimit else { return false }
-        logger.warning("Corosync does not count as its configuration says, and is to read it again", metadata: ["what": "\(difference)"])
+        logger.warning("Corosync's vote count differs from corosync.conf; reloading", metadata: ["what": "\(difference)"])
         return true
     }
 
@@ -162,7 +162,7 @@ extension ClusterMember {
             let info = try await votequorum.info(of: node.id)
             if info.votes != node.votes { return "\(node.name) has \(info.votes) of \(node.votes) votes" }
             if info.expectedVotes != wanted.expectedVotes {
-                return "\(node.name) expects \(info.expectedVotes) votes in the place of \(wanted.expectedVotes)"
+                return "\(node.name) expects \(info.expectedVotes) votes instead of \(wanted.expectedVotes)"
             }
         }
         return nil

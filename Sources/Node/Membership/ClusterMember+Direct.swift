@@ -37,7 +37,7 @@ extension ClusterMember {
             let reason = "\(error)"
             if directProblem?.reason != reason {
                 logger.warning(
-                    "no direct way to the other members; everything goes through Corosync, which takes longer",
+                    "no direct connection to the other nodes; sending all messages through Corosync, which is slower",
                     metadata: ["reason": "\(reason)"])
             }
             directProblem = (reason, .now + .seconds(5))
@@ -94,7 +94,7 @@ extension ClusterMember {
         for _ in 0..<64 {
             guard let bytes = direct.socket.receive() else { return }
             guard let (from, message) = direct.seal.open(bytes) else {
-                logger.debug("a datagram that no member of this cluster sealed is ignored")
+                logger.debug("ignoring a datagram that failed authentication")
                 continue
             }
             feed(.receivedDirect(from: from, message))

@@ -37,7 +37,7 @@ extension ClusterMember {
                 }
                 for command in commands {
                     do throws(MembershipError) { try await propose(command) } catch {
-                        logger.info("a change of the cluster's own did not happen", metadata: ["reason": "\(error)"])
+                        logger.info("an automatic configuration change failed", metadata: ["reason": "\(error)"])
                         break
                     }
                 }
@@ -59,7 +59,7 @@ extension ClusterMember {
     /// Whoever had paused it before its host went off wants it to stay paused.
     private var endOfPause: ClusterCommand {
         configuration.nodes[settings.node]?.staysPaused == true
-            ? .pauseNode(node: settings.node, drain: false, reason: "It was paused before its host went off.")
+            ? .pauseNode(node: settings.node, drain: false, reason: "The node was already paused before its host shut down.")
             : .resumeNode(node: settings.node)
     }
 
@@ -69,7 +69,7 @@ extension ClusterMember {
         isNewcomer = false
         guard let file = settings.bootMark else { return }
         do { try DurableFile.replace(file, with: []) } catch {
-            logger.warning("it is not kept that this node was part of the cluster since it booted", metadata: ["reason": "\(error)"])
+            logger.warning("failed to write the boot marker file", metadata: ["reason": "\(error)"])
         }
     }
 
@@ -100,7 +100,8 @@ func duties(
     commands += state.absences(ring: ring, newcomers: newcomers, hasWaited: hasWaited, hadLostQuorum: hadLostQuorum)
     // Whoever replaced the witness is gone: the one that is there may vote again.
     for operation in state.operations.values where operation.kind == .replaceWitness && !ring.contains(operation.driver) {
-        commands.append(.endOperation(id: operation.id, problem: "\(state.name(of: operation.driver)) was lost meanwhile."))
+        commands.append(
+            .endOperation(id: operation.id, problem: "\(state.name(of: operation.driver)) became unreachable during the operation."))
     }
     // An older version says nothing, and neither does a node that is away: then no new command is ordered.
     if commands.isEmpty, let level = state.nodes.keys.map({ levels[$0] ?? 1 }).min(), !state.hasLevel(level) {

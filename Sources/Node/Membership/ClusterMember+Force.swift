@@ -21,7 +21,7 @@ extension ClusterMember {
     public func forceQuorum(reason: String, requestedBy: String) async throws(MembershipError) {
         guard !standing.log.isOpen else { throw .refused(.notNeeded) }
         let facts: Logger.Metadata = ["by": "\(requestedBy)", "reason": "\(reason)"]
-        logger.warning("an operator forces quorum on this partition", metadata: facts)
+        logger.warning("a user is forcing quorum on this partition", metadata: facts)
         if await !takeWitness() {
             let nodes = standing.members.sorted()
             let command = ClusterCommand.recordForcedQuorum(
@@ -36,8 +36,8 @@ extension ClusterMember {
         }
         logger.warning("quorum was forced by taking over the witness", metadata: facts)
         let sentence =
-            "Quorum was forced on \(settings.name), which was to take over the witness from whoever held it. It has the majority with it: "
-            + "nothing that was acknowledged is lost."
+            "Quorum was forced on \(settings.name) by taking over the witness. The partition now has a majority, "
+            + "so no acknowledged change was lost."
         _ = try await propose(
             .noteEvent(note: EventNote(node: settings.node, severity: .warning, cause: reason, sentence: sentence)),
             requestedBy: requestedBy)
@@ -74,7 +74,7 @@ extension ClusterMember {
             let command = (try? ClusterCoding.proposal(from: entry.payload))?.command.phrase ?? "an unreadable change"
             words.append(command)
             logger.warning(
-                "a change that this node had stored is dropped: the cluster went on without it",
+                "discarding a locally stored change because the cluster continued without it",
                 metadata: [
                     "index": "\(entry.index)", "epoch": "\(entry.epoch)", "change": "\(command)", "acknowledged": "\(acknowledged > 0)",
                 ])
@@ -84,10 +84,10 @@ extension ClusterMember {
         let listed = words.prefix(8).joined(separator: ", ") + (words.count > 8 ? ", and \(words.count - 8) more" : "")
         notes.append(
             EventNote(
-                node: settings.node, severity: .error, cause: "Quorum was forced on the other side.",
+                node: settings.node, severity: .error, cause: "Quorum was forced on another partition.",
                 sentence:
-                    "\(settings.name) gave way and dropped \(entries.count == 1 ? "a change" : "\(entries.count) changes") that it had made "
-                    + "without the others, \(acknowledged) of them acknowledged: \(listed)."))
+                    "\(settings.name) discarded \(entries.count == 1 ? "1 change" : "\(entries.count) changes") that it had made "
+                    + "without the other nodes (\(acknowledged) acknowledged): \(listed)."))
     }
 }
 

@@ -23,7 +23,7 @@ extension ClusterMember {
                 corosync(problem: nil)
                 await takePart(in: group)
             } catch {
-                if error != complaint { logger.warning("Corosync cannot be reached", metadata: ["reason": "\(error)"]) }
+                if error != complaint { logger.warning("cannot connect to Corosync", metadata: ["reason": "\(error)"]) }
                 complaint = error
                 corosync(problem: "\(error)")
             }
@@ -56,7 +56,7 @@ extension ClusterMember {
     private func awaitStall(of group: ProcessGroup) async {
         while !Task.isCancelled {
             if standing.isRingDecided, let since = group.stalledSince, ContinuousClock.now - since > .seconds(10) {
-                logger.warning("Corosync takes no messages; joining anew")
+                logger.warning("Corosync does not accept messages; rejoining the process group")
                 return
             }
             await pause(about: .seconds(1))
@@ -71,7 +71,7 @@ extension ClusterMember {
         case .membership(let members, _, _): groupChanged(members.compactMap(Self.member))
         case .ring: break
         case .lost(let error):
-            logger.warning("the connection to Corosync is lost", metadata: ["reason": "\(error)"])
+            logger.warning("lost the connection to Corosync", metadata: ["reason": "\(error)"])
             return false
         }
         return true
@@ -93,11 +93,11 @@ extension ClusterMember {
                 noteNews()
             case .newcomer: newcomers.insert(from.node)
             case .echo(let number): heardEcho(number, from: from)
-            case nil: logger.debug("a message of a kind that this version does not know", metadata: ["node": "\(sender.node)"])
+            case nil: logger.debug("ignoring a message of an unknown type", metadata: ["node": "\(sender.node)"])
             }
         } catch {
             // From a version that speaks otherwise: to this node it is as if that one said nothing.
-            logger.warning("a message cannot be read and is ignored", metadata: ["node": "\(sender.node)", "reason": "\(error)"])
+            logger.warning("ignoring an unreadable message", metadata: ["node": "\(sender.node)", "reason": "\(error)"])
         }
     }
 

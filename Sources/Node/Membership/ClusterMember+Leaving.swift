@@ -49,7 +49,7 @@ extension ClusterMember {
             if standing.mayAct, case .order(let command) = step {
                 do throws(MembershipError) { _ = try await propose(command) } catch {
                     // The leader looks after the votes too, and may have been first.
-                    logger.debug("a step of leaving was not taken", metadata: ["reason": "\(error)"])
+                    logger.debug("a step of leaving the cluster failed", metadata: ["reason": "\(error)"])
                 }
             }
             // Ends early when cancelled, and the limits end the loop.

@@ -45,10 +45,10 @@ extension ClusterMember {
             .filter { standing.ring.contains($0.node) }
         guard broken != standing.brokenLinks else { return }
         for link in broken where !standing.brokenLinks.contains(link) {
-            logger.warning("a link of Corosync is down", metadata: ["to": "\(names(link.node))", "link": "\(link.link)"])
+            logger.warning("a Corosync link is down", metadata: ["to": "\(names(link.node))", "link": "\(link.link)"])
         }
         for link in standing.brokenLinks where !broken.contains(link) && standing.ring.contains(link.node) {
-            logger.notice("a link of Corosync is up again", metadata: ["to": "\(names(link.node))", "link": "\(link.link)"])
+            logger.notice("a Corosync link is up again", metadata: ["to": "\(names(link.node))", "link": "\(link.link)"])
         }
         standing.brokenLinks = broken
         publish()

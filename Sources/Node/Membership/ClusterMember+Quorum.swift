@@ -22,7 +22,7 @@ extension ClusterMember {
                 self.votequorum = nil
                 votequorum.close()
             } catch {
-                logger.debug("votequorum cannot be reached", metadata: ["reason": "\(error)"])
+                logger.debug("cannot connect to votequorum", metadata: ["reason": "\(error)"])
                 corosync(problem: "\(error)")
             }
             ringLost()
@@ -118,7 +118,7 @@ extension ClusterMember {
                 // The next ring is on its way.
                 continue
             } catch {
-                logger.warning("the witness's vote could not be cast", metadata: ["reason": "\(error)"])
+                logger.warning("failed to cast the witness vote", metadata: ["reason": "\(error)"])
                 return
             }
         }

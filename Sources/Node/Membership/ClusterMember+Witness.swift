@@ -23,7 +23,7 @@ extension ClusterMember {
 
     private func report(problem: String?) {
         guard standing.witnessProblem != problem else { return }
-        if let problem { logger.warning("the witness cannot be opened; trying again", metadata: ["reason": "\(problem)"]) }
+        if let problem { logger.warning("cannot open the witness; retrying", metadata: ["reason": "\(problem)"]) }
         standing.witnessProblem = problem
         publish()
     }
@@ -174,7 +174,7 @@ extension ClusterMember {
             try await witnessPort?.follow(key)
             return KeptKey(key: key)
         } catch {
-            if last?.problem == nil { logger.error("the key of the witness is not kept; trying again", metadata: ["reason": "\(error)"]) }
+            if last?.problem == nil { logger.error("failed to store the witness key; retrying", metadata: ["reason": "\(error)"]) }
             return KeptKey(key: key, problem: "\(error)")
         }
     }

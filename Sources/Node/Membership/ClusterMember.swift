@@ -137,22 +137,26 @@ public actor ClusterMember {
             guard case .damaged = error else { throw error }
             let aside = try ConfigurationStore.quarantine(folder: settings.storeFolder)
             logger.error(
-                "the replica of the configuration is damaged; it is put aside, and fetched from the others",
+                "the local copy of the cluster configuration is damaged; moving it aside and fetching it from the other nodes",
                 metadata: ["reason": "\(error)", "aside": "\(aside ?? "nothing")"])
-            tell("The copy of the configuration on \(settings.name) was damaged. It was put aside and fetched anew.", because: "\(error)")
+            tell(
+                "The copy of the cluster configuration on \(settings.name) was damaged. It was moved aside and fetched again.",
+                because: "\(error)")
             store = try await attempt()
         }
         switch try await store.memory {
         case .lost:
             if notes.isEmpty {
-                logger.error("the replica of the configuration is gone; it is fetched from the others", metadata: ["path": "\(store.path)"])
-                tell("The copy of the configuration on \(settings.name) was gone and was fetched anew.", because: nil)
+                logger.error(
+                    "the local copy of the cluster configuration is missing; fetching it from the other nodes",
+                    metadata: ["path": "\(store.path)"])
+                tell("The copy of the cluster configuration on \(settings.name) was missing and was fetched again.", because: nil)
             }
             return (store, nil, notes)
         case .fresh:
             guard let seed else {
                 // A node that has just been added, or one whose folder was removed with every trace in it.
-                logger.notice("there is no replica of the configuration yet; it is fetched from the others")
+                logger.notice("no local copy of the cluster configuration exists yet; fetching it from the other nodes")
                 return (store, nil, notes)
             }
             try await store.make([.promise(epoch: seed.position.promised), .adopt(seed)])
@@ -174,7 +178,7 @@ public actor ClusterMember {
             group.addTask { await self.doDuties() }
             await group.waitForAll()
         }
-        do { try await store.close() } catch { logger.error("the replica was not closed in order", metadata: ["reason": "\(error)"]) }
+        do { try await store.close() } catch { logger.error("failed to close the configuration store", metadata: ["reason": "\(error)"]) }
     }
 
     // MARK: Reading
@@ -333,7 +337,7 @@ public actor ClusterMember {
             reportDropped(entries, acknowledged)
         case .status(let status):
             if status.isOpen != standing.log.isOpen || status.phase != standing.log.phase {
-                logger.notice("the configuration", metadata: ["is": "\(status.sentence(names: names))"])
+                logger.notice("configuration log status changed", metadata: ["is": "\(status.sentence(names: names))"])
             }
             standing.log = status
             if case .turnedAway(let version) = status.phase { turnedAwayAt = max(turnedAwayAt ?? 0, version) }
@@ -376,7 +380,7 @@ public actor ClusterMember {
     private func stopApplying(_ reason: String) {
         guard isApplying else { return }
         standing.logProblem = reason
-        logger.critical("the configuration cannot be followed any more", metadata: ["reason": "\(reason)"])
+        logger.critical("cannot apply the configuration log any longer", metadata: ["reason": "\(reason)"])
     }
 
     private func takeSnapshot() {
@@ -384,7 +388,7 @@ public actor ClusterMember {
         do throws(ClusterCodingError) {
             let state = configuration
             feed(.snapshotReady(state: try ClusterCoding.bytes(of: state), index: state.appliedIndex))
-        } catch { logger.error("no snapshot of the configuration", metadata: ["reason": "\(error)"]) }
+        } catch { logger.error("failed to create a configuration snapshot", metadata: ["reason": "\(error)"]) }
     }
 
     /// The names of the nodes, for sentences.
@@ -443,7 +447,7 @@ public actor ClusterMember {
         switch result {
         case .success: feed(.persisted(token: token))
         case .failure(let error):
-            logger.error("the replica cannot be written", metadata: ["reason": "\(error)"])
+            logger.error("failed to write the local copy of the cluster configuration", metadata: ["reason": "\(error)"])
             feed(.persistFailed(token: token, reason: "\(error)"))
         }
     }

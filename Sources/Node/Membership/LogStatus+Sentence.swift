@@ -9,22 +9,27 @@ extension LogStatus {
         func list(_ nodes: [NodeID]) -> String { nodes.sorted().map(names).joined(separator: ", ") }
         var text =
             switch phase {
-            case .apart: "Corosync does not run here, or is starting."
+            case .apart: "Corosync is not running on this node, or is still starting."
             case .gathering(let missing):
-                missing.isEmpty ? "The nodes are comparing what they know." : "Waiting for an answer of \(list(missing))."
-            case .leftOut: "This node answered too late and was left out by the others; it asks to be let in again."
+                missing.isEmpty ? "The nodes are comparing their configuration logs." : "Waiting for a response from \(list(missing))."
+            case .leftOut: "This node responded too late, so the other nodes excluded it. It is trying to rejoin."
             case .waitingForMajority(let present, let needed, let all, let missing, let witnessMissing):
                 "\(present) of \(all) votes are present, \(needed) are needed. "
                     + lacking(missing.sorted().map(names), isWitnessMissing: witnessMissing)
             case .forcedElsewhere:
-                "Quorum was forced on nodes that are not here, and theirs is the configuration now: bring one of them back, or force it here again."
-            case .empty: "No node that is present has a configuration."
-            case .opening: "The nodes are bringing their copies of the configuration to the same state."
-            case .open(_, _, let behind): behind ? "It is open; this node is catching up." : "It is open: changes are accepted."
-            case .turnedAway: "This node is no member of the cluster any more."
-            case .epochsExhausted: "The numbers of epochs are used up, so a copy must be damaged. Report this."
+                "Quorum was forced on nodes that are now unreachable, and they have the current configuration. "
+                    + "Bring one of them back, or force quorum again on this node."
+            case .empty: "No reachable node has a copy of the cluster configuration."
+            case .opening: "The nodes are synchronizing their copies of the cluster configuration."
+            case .open(_, _, let behind):
+                behind ? "The cluster has quorum. This node is catching up." : "The cluster has quorum and accepts changes."
+            case .turnedAway: "This node is no longer a member of the cluster."
+            case .epochsExhausted:
+                "The epoch counter is exhausted, so a copy of the cluster configuration must be damaged. Report this as a bug."
             }
-        if let storageFailure { text += " This node's copy cannot be written and does not count: \(storageFailure)" }
+        if let storageFailure {
+            text += " This node cannot write its copy of the configuration, so its vote does not count: \(storageFailure)"
+        }
         if let witnessFailure { text += " The witness cannot be used: \(witnessFailure)" }
         return text
     }
@@ -34,7 +39,7 @@ extension LogStatus {
         guard lacksWitness, !nodes.isEmpty else {
             return "Missing: " + (nodes + (isWitnessMissing ? ["the witness"] : [])).joined(separator: ", ") + "."
         }
-        return "Missing: " + nodes.joined(separator: ", ") + ". The witness is there, but its copy of the configuration is damaged, not "
-            + "written yet, or encrypted with a newer key than this node has: it counts when enough nodes are back to write it."
+        return "Missing: " + nodes.joined(separator: ", ") + ". The witness is reachable, but its copy of the configuration is damaged, "
+            + "not written yet, or encrypted with a newer key than this node has. Its vote counts when enough nodes are back to rewrite it."
     }
 }

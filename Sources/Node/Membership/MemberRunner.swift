@@ -31,13 +31,15 @@ public actor MemberRunner {
         guard member == nil else {
             guard corosync.isStopped else { return }
             try await corosync.start(record)
-            return logger.warning("Corosync had ended and was started again")
+            return logger.warning("Corosync had exited and was restarted")
         }
         // Whoever comes while it is being started waits for the same start: two engines must not open one database.
         let task = starting ?? Task { try await self.begin(record) }
         starting = task
         defer { if starting == task { starting = nil } }
-        do { try await task.value } catch { throw Self.translated(error, "\(record.node) cannot take part in cluster \(record.cluster)") }
+        do { try await task.value } catch {
+            throw Self.translated(error, "\(record.node) cannot start as a member of cluster \(record.cluster)")
+        }
     }
 
     private func begin(_ record: MemberRecord) async throws(APIError) {
@@ -54,7 +56,7 @@ public actor MemberRunner {
             if seed != nil { try folder.spendInitialImage() }
             self.member = member
             running = Task { await member.run() }
-        } catch { throw Self.translated(error, "\(record.node) cannot take part in cluster \(record.cluster)") }
+        } catch { throw Self.translated(error, "\(record.node) cannot start as a member of cluster \(record.cluster)") }
     }
 
     /// What the engine knows; nil while it does not run.
@@ -62,13 +64,13 @@ public actor MemberRunner {
 
     /// Goes on with the nodes that are present, without a majority, as an operator orders.
     public func force(reason: String, requestedBy: String) async throws(APIError) {
-        guard let member else { throw APIError(.refused, "The cluster's engine does not run on this node.") }
+        guard let member else { throw APIError(.refused, "The cluster engine is not running on this node.") }
         do { try await member.forceQuorum(reason: reason, requestedBy: requestedBy) } catch { throw APIError(.refused, "\(error)") }
     }
 
     /// How far this node is, for those who wait for it: ``JoinState/Phase/open`` when it holds everything in an open epoch.
     public func state() async -> JoinState {
-        guard let view = member?.now else { return JoinState(phase: .starting, note: "The engine does not run.") }
+        guard let view = member?.now else { return JoinState(phase: .starting, note: "The cluster engine is not running.") }
         let note = view.standing.sentence { view.state.name(of: $0) }
         guard view.standing.mayAct, case .open(_, _, false) = view.standing.log.phase else {
             return JoinState(phase: .starting, note: note)
@@ -87,13 +89,15 @@ public actor MemberRunner {
 
     /// The corosync.conf that a configuration asks for.
     public nonisolated func corosyncConfiguration(of state: ClusterState) throws(APIError) -> String {
-        guard let configuration = CorosyncConfiguration(of: state) else { throw APIError(.failed, "The configuration names no cluster.") }
+        guard let configuration = CorosyncConfiguration(of: state) else {
+            throw APIError(.failed, "The configuration does not define a cluster.")
+        }
         do { return try configuration.text() } catch { throw APIError(.refused, "\(error)") }
     }
 
     /// Orders a change, and tells what is certain of it.
     public func order(_ command: ClusterCommand, requestedBy: String?, within limit: Duration = .seconds(10)) async -> OrderOutcome {
-        guard let member else { return .notTaken("The cluster's engine does not run on this node.") }
+        guard let member else { return .notTaken("The cluster engine is not running on this node.") }
         do throws(MembershipError) {
             try await member.propose(command, requestedBy: requestedBy, within: limit)
             return .applied
@@ -108,7 +112,7 @@ public actor MemberRunner {
 
     /// Orders a change; returns once it is committed and applied here.
     public func propose(_ command: ClusterCommand, requestedBy: String?) async throws(APIError) {
-        guard let member else { throw APIError(.refused, "The cluster's engine does not run on this node.") }
+        guard let member else { throw APIError(.refused, "The cluster engine is not running on this node.") }
         do { try await member.propose(command, requestedBy: requestedBy) } catch {
             let code: APIError.Code =
                 switch error {
@@ -141,12 +145,12 @@ public actor MemberRunner {
     /// Stops the engine, then Corosync, so that the others see this node leave. Fine when nothing runs.
     public func stop() async throws(APIError) {
         await detach()
-        do { try await corosync.stop() } catch { throw Self.translated(error, "Corosync does not stop") }
+        do { try await corosync.stop() } catch { throw Self.translated(error, "Cannot stop Corosync") }
     }
 
     /// Takes Corosync's files away again; it is stopped.
     public func uninstall() async throws(APIError) {
-        do { try corosync.uninstall() } catch { throw Self.translated(error, "Corosync's files cannot be taken away") }
+        do { try corosync.uninstall() } catch { throw Self.translated(error, "Cannot remove the Corosync files") }
     }
 
     /// Ends the engine alone: Corosync goes on, because a restart of the node service must not change the cluster.

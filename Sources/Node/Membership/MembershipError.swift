@@ -34,11 +34,11 @@ public enum MembershipError: Error, Hashable, CustomStringConvertible {
         case .refused(let refusal): "\(refusal)"
         case .rejected(let rejection): "\(rejection)"
         case .unanswered(let node, let seconds):
-            "\(node) got no answer from a majority within \(seconds) s. The change may still happen: look before you repeat it."
+            "\(node) got no response from a majority within \(seconds) s. The change may still be applied. Check before you retry."
         case .outcomeUnknown(let node):
-            "\(node) lost touch with the cluster while the change was ordered. It may have happened: look before you repeat it."
+            "\(node) lost contact with the cluster during the request. The change may have been applied. Check before you retry."
         case .coding(let error): "\(error)"
-        case .ended(let node): "The cluster's engine on \(node) is being stopped. The change may have happened."
+        case .ended(let node): "The cluster engine on \(node) is stopping. The change may have been applied."
         }
     }
 }

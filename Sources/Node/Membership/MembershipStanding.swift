@@ -87,10 +87,10 @@ public struct MembershipStanding: Hashable, Sendable {
     public func sentence(names: (NodeID) -> String) -> String {
         if let problem { return problem }
         if isCorosyncSilent {
-            return "Corosync on this node delivers nothing: it hangs, or the node is overloaded. Nothing starts until it does."
+            return "Corosync on this node delivers no messages: it hangs, or the node is overloaded. No VM can start until it recovers."
         }
-        if log.isOpen, !isRingDecided { return "A new ring of Corosync formed, and quorum is not decided yet: nothing starts." }
-        if log.isOpen, !hasQuorum { return "Corosync says that this partition has no quorum." }
+        if log.isOpen, !isRingDecided { return "The Corosync membership changed. No VM can start until quorum is decided." }
+        if log.isOpen, !hasQuorum { return "Corosync reports that this partition has no quorum." }
         return log.sentence(names: names)
     }
 }

@@ -33,19 +33,19 @@ public struct SignsOfLife: Hashable, Sendable {
 
     /// By what it is certain that the node is not off; nil when nothing shows it.
     public var proof: String? {
-        if isInRing { return "its Corosync is in the ring with the other nodes" }
-        if answersOnLink { return "its Corosync answers on the cluster network" }
+        if isInRing { return "it is still a member of the Corosync ring" }
+        if answersOnLink { return "its Corosync service responds on the cluster network" }
         if heartbeat == .moves { return "it still writes its heartbeat to the witness" }
         return nil
     }
 
     /// For the history: what was looked at in vain, and what could not be looked at.
     public var silence: String {
-        let start = "Its service did not answer, and for \(seconds) s its Corosync was not heard"
+        let start = "The node service did not respond, and Corosync on the node was unreachable for \(seconds) s"
         return switch heartbeat {
-        case .noWitness: "\(start); there is no witness to look at."
-        case .unreadable(let reason): "\(start); whether it writes to the witness is not known: \(reason)"
-        case .stands, .moves: "\(start) and its heartbeat on the witness stood still."
+        case .noWitness: "\(start). The cluster has no witness on which to check for a heartbeat."
+        case .unreadable(let reason): "\(start). The node's heartbeat on the witness could not be read: \(reason)"
+        case .stands, .moves: "\(start). The node's heartbeat on the witness had stopped."
         }
     }
 }

@@ -59,7 +59,7 @@ struct CreationTests {
         try await TestNodes.with(["n1", "n2", "n3"]) { nodes in
             let founder = PlayedFounder()
             let sentence = try await Self.creation(nodes, founder: founder, names: ["n1", "n2", "n3"]).run()
-            #expect(sentence == "Cluster prod runs with n1, n2, n3.")
+            #expect(sentence == "Cluster prod is running with n1, n2, n3.")
             let seed = try #require(founder.seen.withLock { $0.seeds.first })
             #expect(seed.members.map(\.id.rawValue) == [1, 2, 3])
             #expect(seed.corosyncKey.count == 256)
@@ -78,7 +78,7 @@ struct CreationTests {
             await client.close()
             // And nobody without one is let in any more, token or not.
             let error = await #expect(throws: APIError.self) { try await nodes[1].token() }
-            #expect(error?.message.contains("member of cluster prod already") == true)
+            #expect(error?.message.contains("already a member of cluster prod") == true)
         }
     }
 
@@ -96,8 +96,8 @@ struct CreationTests {
             let creation = try await Self.creation(
                 nodes, founder: founder, witness: .disk(DiskID("a")), opening: atStart ? .seconds(20) : .milliseconds(500))
             let error = await #expect(throws: APIError.self) { try await creation.run() }
-            #expect(error?.message.contains(atStart ? "Corosync did not start" : "Not up after") == true, "\(String(describing: error))")
-            #expect(error?.message.contains("may not be as it was") == false, "\(String(describing: error))")
+            #expect(error?.message.contains(atStart ? "Corosync did not start" : "Timed out after") == true, "\(String(describing: error))")
+            #expect(error?.message.contains("may not have been rolled back") == false, "\(String(describing: error))")
             #expect(nodes.map(\.files) == before)
             #expect(founder.seen.withLock { $0.initialized } == 1)
             #expect(founder.seen.withLock { $0.cleared } == 1)
@@ -129,9 +129,10 @@ struct CreationTests {
             let token = try await nodes[1].token()
             let own = try await nodes[0].token()
             let cases: [(names: [String], tokens: [String], says: String)] = [
-                (["n1", "n2"], [], "no token of n2"), (["n1"], [token], "token of n2, which --nodes does not name"),
-                (["n2"], [token], "does not name n1"), (["n1", "n1"], [], "names a node twice"), ([], [token, token], "Two of the tokens"),
-                ([], [own], "is of n1, the node that is asked"), ([], [String(token.dropLast())], "mistyped"),
+                (["n1", "n2"], [], "join token for n2 is missing"), (["n1"], [token], "token for n2, but --nodes does not list"),
+                (["n2"], [token], "must include n1"), (["n1", "n1"], [], "lists a node twice"),
+                ([], [token, token], "Two of the join tokens"),
+                ([], [own], "belongs to n1, which creates the cluster"), ([], [String(token.dropLast())], "mistyped"),
             ]
             for each in cases {
                 let error = await #expect(throws: APIError.self) {
@@ -193,7 +194,7 @@ struct CreationTests {
             await #expect(throws: APIError.self) { try await candidate.deliver(bundle, session: session) }
             #expect(nodes[0].files == before)
             let early = await #expect(throws: APIError.self) { try await candidate.activate(session: session) }
-            #expect(early?.message.contains("joining is prepared") == true, "\(String(describing: early))")
+            #expect(early?.message.contains("the join is in phase prepared") == true, "\(String(describing: early))")
             try await candidate.abort(session: session)
             await candidate.close()
         }

@@ -55,7 +55,7 @@ struct FormationRulesTests {
     @Test(
         "Each reason against is a sentence with its cure",
         arguments: [
-            Case(name: "name", second: answer(2) { $0.node = NodeName(unchecked: "n1") }, says: "Two nodes are called n1"),
+            Case(name: "name", second: answer(2) { $0.node = NodeName(unchecked: "n1") }, says: "Two nodes are named n1"),
             Case(name: "address", second: answer(2) { $0.addresses.rings = ["10.71.0.1"] }, says: "both have the address 10.71.0.1"),
             Case(name: "across networks", second: answer(2) { $0.addresses.migration = "10.71.0.1" }, says: "both have the address"),
             Case(name: "corosync", second: answer(2) { $0.corosyncVersion = nil }, says: "apt-get install corosync"),
@@ -66,15 +66,15 @@ struct FormationRulesTests {
             Case(name: "absurd clock", second: answer(2, clockAhead: .infinity), says: "ahead of"),
             Case(name: "rings", second: answer(2) { $0.addresses.rings.append("10.74.0.2") }, says: "second cluster network"),
             Case(name: "port", second: answer(2) { $0.apiPort = 7_061 }, says: "port 7060, n2 on 7061"),
-            Case(name: "no disk", second: answer(2) { $0.disks = [] }, choice: .auto, says: "no shared disk that all of them see"),
+            Case(name: "no disk", second: answer(2) { $0.disks = [] }, choice: .auto, says: "no shared disk is visible to all of them"),
             Case(
                 name: "no disk, why",
                 second: answer(2) {
                     $0.disks = []
                     $0.diskProblem = "The SAN is silent."
                 }, choice: .auto, says: "n2: The SAN is silent."),
-            Case(name: "unseen", second: answer(2) { $0.disks = [] }, choice: .disk(DiskID("a")), says: "not seen by n2"),
-            Case(name: "unknown", second: answer(2), choice: .disk(DiskID("zzz")), says: "not seen by n1, n2"),
+            Case(name: "unseen", second: answer(2) { $0.disks = [] }, choice: .disk(DiskID("a")), says: "not visible to n2"),
+            Case(name: "unknown", second: answer(2), choice: .disk(DiskID("zzz")), says: "not visible to n1, n2"),
         ])
     func refusals(of each: Case) throws {
         let error = #expect(throws: FormationRules.Refused.self) {

@@ -27,7 +27,7 @@ struct JoinTests {
             #expect(offer.node == nodes[0].name)
             #expect(offer.session.count == 32)
             let second = await #expect(throws: APIError.self) { try await candidate.prepare(for: Self.prod) }
-            #expect(second?.message.contains("used already") == true, "\(String(describing: second))")
+            #expect(second?.message.contains("already used") == true, "\(String(describing: second))")
             try await candidate.abort(session: offer.session)
             #expect(nodes[0].files == before)
             // Taken back in an orderly way: the administrator need not fetch another.
@@ -49,7 +49,7 @@ struct JoinTests {
             let (candidate, _) = try Self.candidate(try token.text())
             let error = await #expect(throws: APIError.self) { try await candidate.prepare(for: Self.prod) }
             #expect(error?.code == .forbidden)
-            #expect(error?.message.contains("another certificate than its token says") == true, "\(String(describing: error))")
+            #expect(error?.message.contains("a certificate that does not match its join token") == true, "\(String(describing: error))")
             #expect(await nodes[1].asked.isEmpty)
             await candidate.close()
         }

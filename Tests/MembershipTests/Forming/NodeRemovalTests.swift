@@ -26,9 +26,9 @@ struct NodeRemovalTests {
         let removal = NodeRemoval(node: id, name: name, engine: engine, requestedBy: "anna", wasForced: wasForced)
         let step = removal.nextStep(state)
         if wasForced {
-            #expect(step == .confirmNodeOff(node: id, reason: "It does not answer; anna says that it is off."))
+            #expect(step == .confirmNodeOff(node: id, reason: "The node does not respond. anna confirmed that it is off."))
         } else {
-            #expect(step == .nodeDown(node: id, presence: .fenced, reason: "It was stopped, to be evicted."))
+            #expect(step == .nodeDown(node: id, presence: .fenced, reason: "The node was stopped for eviction."))
         }
     }
 }

@@ -87,7 +87,7 @@ struct ResumptionTests {
         try await TestNodes.with(["n1", "n2", "n3"]) { nodes in
             let founding = try #require(try await broken(nodes, activated: activated).founding)
             let founder = PlayedFounder()
-            #expect(try await resume(founding, nodes[0], founder) == "Cluster prod is formed.")
+            #expect(try await resume(founding, nodes[0], founder) == "Cluster prod was created.")
             for node in nodes { #expect(try node.folder.member()?.clusterID == founding.clusterID && !node.folder.hasPending) }
             #expect(nodes[0].folder.founding() == nil)
             #expect(founder.seen.withLock { $0.cleared } == 0)
@@ -104,7 +104,7 @@ struct ResumptionTests {
             try await nodes[2].start()
             let founder = PlayedFounder()
             let error = await #expect(throws: APIError.self) { try await resume(founding, nodes[0], founder) }
-            #expect(error?.message.contains("knows nothing of this join") == true, "\(String(describing: error))")
+            #expect(error?.message.contains("has no record of this join") == true, "\(String(describing: error))")
             for node in nodes { #expect(try node.folder.member() == nil) }
             #expect(nodes[0].files == before[0] && nodes[1].files == before[1])
             #expect(founder.seen.withLock { $0.cleared } == 1)
@@ -124,7 +124,7 @@ struct ResumptionTests {
             await joinHandler.lookAfter()
             #expect(try nodes[2].folder.member()?.clusterID == founding.clusterID)
             // The one that comes back finds all of them there.
-            #expect(try await resume(founding, nodes[0], PlayedFounder()) == "Cluster prod is formed.")
+            #expect(try await resume(founding, nodes[0], PlayedFounder()) == "Cluster prod was created.")
         }
     }
 }

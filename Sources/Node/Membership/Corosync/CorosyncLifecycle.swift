@@ -21,7 +21,7 @@ struct CorosyncLifecycle: Sendable {
         do {
             try await install(member)
             try await process.start()
-        } catch { throw APIError(.failed, "Corosync cannot be started on \(member.node): \(error)", node: member.node) }
+        } catch { throw APIError(.failed, "Cannot start Corosync on \(member.node): \(error)", node: member.node) }
     }
 
     /// The configuration that was delivered, unless one of the same cluster is there: that is as new or newer.

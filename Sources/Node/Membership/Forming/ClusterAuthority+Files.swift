@@ -20,8 +20,8 @@ extension ClusterAuthority {
         let keys = Self.blocks(privateKeyPEM.exposed)
         guard certificates.count == 2, keys.count == 2 else {
             throw .malformed(
-                path: "the cluster's configuration", expected: "the certificates and keys of two authorities",
-                reason: "there are \(certificates.count) certificates and \(keys.count) keys")
+                path: "the cluster configuration", expected: "the certificates and keys of two CAs",
+                reason: "certificates found: \(certificates.count), keys found: \(keys.count)")
         }
         return AuthorityFiles(
             clusterCertificate: certificates[0], clusterKey: keys[0], streamCertificate: certificates[1], streamKey: keys[1],
@@ -32,8 +32,8 @@ extension ClusterAuthority {
         let blocks = blocks(text)
         guard blocks.count == 2 || blocks.count == 4 else {
             throw .malformed(
-                path: "the cluster's configuration", expected: "the certificates of a former authority",
-                reason: "there are \(blocks.count) certificates")
+                path: "the cluster configuration", expected: "the certificates of a previous CA",
+                reason: "certificates found: \(blocks.count)")
         }
         return FormerAuthority(
             clusterLink: blocks[blocks.count - 2], streamLink: blocks[blocks.count - 1],

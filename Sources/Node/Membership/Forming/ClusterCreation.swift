@@ -57,34 +57,37 @@ public struct ClusterCreation: Sendable {
     private static func others(
         _ request: CreateClusterRequest, node: NodeName, identity: String
     ) throws(APIError) -> [RemoteCandidate] {
-        guard request.tokens.count < mostNodes else { throw APIError(.invalid, "A cluster has at most \(mostNodes) nodes.") }
+        guard request.tokens.count < mostNodes else { throw APIError(.invalid, "A cluster can have at most \(mostNodes) nodes.") }
         var found: [NodeName: RemoteCandidate] = [:]
         for text in request.tokens {
             let candidate = try RemoteCandidate(text: text, founder: node, identity: identity)
             guard candidate.node != node else {
                 throw APIError(
                     .invalid,
-                    "One of the tokens is of \(node), the node that is asked; it needs none. If another node bears this name too, "
-                        + "rename it in its node.yaml.")
+                    """
+                    One of the join tokens belongs to \(node), which creates the cluster and needs no token. If another node has the same \
+                    name, rename it in its node.yaml.
+                    """)
             }
             guard found.updateValue(candidate, forKey: candidate.node) == nil else {
-                throw APIError(.invalid, "Two of the tokens are of \(candidate.node). Give one of each node.")
+                throw APIError(.invalid, "Two of the join tokens belong to \(candidate.node). Specify one token per node.")
             }
         }
         guard !request.nodes.isEmpty else { return found.values.sorted { $0.node < $1.node } }
-        guard Set(request.nodes).count == request.nodes.count else { throw APIError(.invalid, "--nodes names a node twice.") }
+        guard Set(request.nodes).count == request.nodes.count else { throw APIError(.invalid, "--nodes lists a node twice.") }
         guard request.nodes.contains(node) else {
-            throw APIError(.invalid, "--nodes does not name \(node), the node that is asked. It becomes a member too.")
+            throw APIError(.invalid, "--nodes must include \(node), because the node that creates the cluster becomes a member.")
         }
         var ordered: [RemoteCandidate] = []
         for name in request.nodes where name != node {
             guard let candidate = found.removeValue(forKey: name) else {
-                throw APIError(.invalid, "There is no token of \(name). Run `apus node token` on \(name) and give its word with --token.")
+                throw APIError(
+                    .invalid, "The join token for \(name) is missing. Run `apus node token` on \(name) and pass the token with --token.")
             }
             ordered.append(candidate)
         }
         guard let extra = found.keys.min() else { return ordered }
-        throw APIError(.invalid, "There is a token of \(extra), which --nodes does not name.")
+        throw APIError(.invalid, "You specified a join token for \(extra), but --nodes does not list that node.")
     }
 
     /// - Returns: A sentence about the new cluster.
@@ -118,7 +121,7 @@ public struct ClusterCreation: Sendable {
         do { choice = try FormationRules.witness(for: answers, choice: request.witness, force: request.force) } catch {
             throw APIError(.refused, error.description)
         }
-        await report("\(answers.count) nodes fit together; \(choice)")
+        await report("\(answers.count) \(answers.count == 1 ? "node" : "nodes") passed the compatibility check; \(choice)")
 
         let (seed, credentials) = try found(answers.map(\.offer), witness: choice)
         let image = try founder.initialImage(of: seed)
@@ -126,25 +129,25 @@ public struct ClusterCreation: Sendable {
         if choice != .none {
             try await founder.initializeWitness(of: seed, force: request.force)
             (progress.witness, progress.cluster) = (choice, seed.id)
-            await report("the witness is initialised")
+            await report("witness initialized")
         }
         for (member, credentials) in zip(seed.members, credentials) {
             guard let candidate = candidates.first(where: { $0.node == member.name }), let session = progress.sessions[member.name] else {
-                throw APIError(.failed, "\(member.name) is missing among the nodes that were prepared.")
+                throw APIError(.failed, "\(member.name) is not one of the prepared nodes.")
             }
             let bundle = MembershipBundle(
                 clusterID: seed.id, cluster: seed.name, node: member.name, nodeID: member.id, nodes: seed.members.map(\.address),
                 api: .init(credentials.api), stream: .init(credentials.stream), corosyncKey: seed.corosyncKey,
                 corosyncConfiguration: configuration, image: image)
             try await candidate.deliver(bundle, session: session)
-            await report("\(member.name): ready to become a member")
+            await report("\(member.name): ready to join")
         }
         // Whatever ends this service from here on, the next one goes on with it: it takes effect with this node's own activation.
         try folder.keepPending(founding(of: seed, progress.sessions))
         try await activate(progress.sessions)
         try await waitUntilOpen(progress.sessions)
         try folder.endFounding()
-        return "Cluster \(seed.name) runs with \(seed.members.map(\.name.rawValue).joined(separator: ", "))."
+        return "Cluster \(seed.name) is running with \(seed.members.map(\.name.rawValue).joined(separator: ", "))."
     }
 
     private func founding(of seed: ClusterSeed, _ sessions: [NodeName: Data]) -> Founding {
@@ -168,9 +171,11 @@ public struct ClusterCreation: Sendable {
             progress.sessions[candidate.node] = offer.session
             answers.append(answer)
             guard offer.node == candidate.node else {
-                throw APIError(.refused, "The node with the token of \(candidate.node) calls itself \(offer.node). Make a new token there.")
+                throw APIError(
+                    .refused,
+                    "The join token is for \(candidate.node), but the node is now named \(offer.node). Create a new token on that node.")
             }
-            await report("\(offer.node): answers at \(offer.addresses.rings.first ?? "?")")
+            await report("\(offer.node): reachable at \(offer.addresses.rings.first ?? "?")")
         }
         return answers
     }
@@ -199,7 +204,7 @@ public struct ClusterCreation: Sendable {
                 witnessID: witness == .none ? 0 : .random(in: 1 ... .max), authority: ClusterAuthority(try authority.files()),
                 corosyncKey: founder.newCorosyncKey())
             return (seed, credentials)
-        } catch { throw APIError(.failed, "The keys of cluster \(request.name) cannot be made: \(error)") }
+        } catch { throw APIError(.failed, "Cannot create the keys of cluster \(request.name): \(error)") }
     }
 
     /// The asking node first: with its certificate it can go on speaking to the others once they show the cluster's.
@@ -207,7 +212,7 @@ public struct ClusterCreation: Sendable {
         guard let own = candidates.first else { return }
         if let session = sessions[own.node] {
             try await own.activate(session: session)
-            await report("\(own.node): is a member, starting")
+            await report("\(own.node): joined, starting")
         }
         try await withThrowingTaskGroup(of: NodeName.self) { group in
             for candidate in candidates.dropFirst() {
@@ -217,7 +222,7 @@ public struct ClusterCreation: Sendable {
                     return candidate.node
                 }
             }
-            for try await node in group { await report("\(node): is a member, starting") }
+            for try await node in group { await report("\(node): joined, starting") }
         }
     }
 
@@ -236,11 +241,11 @@ public struct ClusterCreation: Sendable {
             }
             if waiting.isEmpty { return }
             guard ContinuousClock.now < end else {
-                let who = waiting.map { "\($0) (\(last[$0] ?? "no answer"))" }.joined(separator: ", ")
+                let who = waiting.map { "\($0) (\(last[$0] ?? "no response"))" }.joined(separator: ", ")
                 throw APIError(
                     .timeout,
-                    "Not up after \(limits.opening.components.seconds) s: \(who). Check that the cluster network lets UDP port 5405 and TCP "
-                        + "port 7060 through between the nodes.")
+                    "Timed out after \(limits.opening.components.seconds) s waiting for \(who). Check that the cluster network allows "
+                        + "UDP port 5405 and TCP port 7060 between the nodes.")
             }
             try await Task.sleep(for: limits.poll)
         }
@@ -263,12 +268,12 @@ public struct ClusterCreation: Sendable {
             if let leftover = await candidate.takeBack(session: session) {
                 leftovers.append(leftover)
             } else {
-                await report("\(candidate.node): as before")
+                await report("\(candidate.node): rolled back")
             }
         }
         guard witness != .none else { return leftovers }
         do throws(APIError) { try await founder.clearWitness(witness, of: cluster) } catch {
-            leftovers.append("The \(witness) was initialised and could not be cleared: \(error.message)")
+            leftovers.append("The \(witness) was initialized and could not be cleared: \(error.message)")
         }
         return leftovers
     }

@@ -72,7 +72,7 @@ public struct ClusterFolder: Hashable, Sendable {
 
     /// Makes what is pending hold.
     func activate() throws(FolderError) {
-        guard !FolderStep.exists(path) else { throw FolderError(path: path, reason: "exists already") }
+        guard !FolderStep.exists(path) else { throw FolderError(path: path, reason: "already exists") }
         try FolderStep.rename(pending, to: path)
     }
 

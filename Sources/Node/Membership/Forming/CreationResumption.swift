@@ -39,7 +39,7 @@ public struct CreationResumption: Sendable {
     /// - Returns: A sentence about the cluster.
     /// - Throws: ``APIError`` when all was taken back, with the reason.
     public func run(_ report: @escaping @Sendable (String) async -> Void) async throws -> String {
-        await report("the creation of \(founding.cluster) is gone on with after a restart of the node service")
+        await report("resuming the creation of cluster \(founding.cluster) after a restart of the node service")
         let end = ContinuousClock.now + patience
         while true {
             let replies = await ask()
@@ -49,11 +49,11 @@ public struct CreationResumption: Sendable {
                 try folder.endFounding()
                 await close()
                 let missing = Self.problems(replies)
-                return (["Cluster \(founding.cluster) is formed."] + missing).joined(separator: "\n")
+                return (["Cluster \(founding.cluster) was created."] + missing).joined(separator: "\n")
             case .back:
                 let leftovers = await Task { await takeBack(report) }.value
                 await close()
-                let why = "The node service of \(own.node) ended while cluster \(founding.cluster) was created."
+                let why = "The node service on \(own.node) stopped while cluster \(founding.cluster) was being created."
                 throw APIError(.failed, ([why] + Self.problems(replies) + leftovers).joined(separator: "\n"))
             }
         }

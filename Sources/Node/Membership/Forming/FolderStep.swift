@@ -49,5 +49,5 @@ public struct FolderError: Error, Hashable, CustomStringConvertible {
     /// With what the kernel just said (errno).
     init(_ path: String) { self.init(path: path, code: errno) }
 
-    public var description: String { "\(path): \(reason). Check that the disk has room and is not read-only." }
+    public var description: String { "\(path): \(reason). Check that the disk has free space and is not read-only." }
 }

@@ -69,7 +69,7 @@ public enum FormationRules {
                 }
             }
             if offer.corosyncVersion == nil {
-                reasons.append("corosync is not installed on \(offer.node). Install it there: apt-get install corosync")
+                reasons.append("Corosync is not installed on \(offer.node). Install it with: apt-get install corosync")
             }
             guard let first = answers.first?.offer, index > 0 else { continue }
             reasons += differences(first, offer)
@@ -77,7 +77,7 @@ public enum FormationRules {
                 let gap = ClockGap.text(answer.clockAhead)
                 reasons.append(
                     "The clock of \(offer.node) is \(gap) \(answer.clockAhead > 0 ? "ahead of" : "behind") that of \(first.node). "
-                        + "Let both follow the same time servers, for instance with chrony.")
+                        + "Synchronize both nodes with the same time servers, for example with chrony.")
             }
         }
         return reasons
@@ -97,22 +97,29 @@ public enum FormationRules {
             let (with, without) =
                 first.addresses.rings.count < offer.addresses.rings.count ? (offer.node, first.node) : (first.node, offer.node)
             reasons.append(
-                "\(with) has a second cluster network, \(without) has none. Give each node addresses.cluster2 in its node.yaml, or none.")
+                """
+                \(with) has a second cluster network, but \(without) does not. Set addresses.cluster2 in node.yaml on all nodes or on \
+                none.
+                """
+            )
         }
         if first.apiPort != offer.apiPort {
             reasons.append(
-                "\(first.node) listens on port \(first.apiPort), \(offer.node) on \(offer.apiPort). Use the same apiPort in both node.yaml."
+                """
+                \(first.node) listens on port \(first.apiPort), \(offer.node) on \(offer.apiPort). Set the same apiPort in node.yaml on \
+                both.
+                """
             )
         }
         return reasons
     }
 
     private static func sameName(_ name: NodeName) -> String {
-        "Two nodes are called \(name). Rename one in its node.yaml and restart apusd there."
+        "Two nodes are named \(name). Rename one in its node.yaml and restart apusd on that node."
     }
 
     private static func sameAddress(_ address: String, _ first: NodeName, _ second: NodeName) -> String {
-        "\(first) and \(second) both have the address \(address). Correct addresses in the node.yaml of one of them."
+        "\(first) and \(second) both have the address \(address). Correct the addresses in node.yaml on one of them."
     }
 
     /// `3.1` of `3.1.7`: what may be mixed while a cluster is upgraded node by node.
@@ -159,9 +166,11 @@ public enum FormationRules {
             guard let common = shared.first else {
                 let problems = offers.compactMap { offer in offer.problem.map { "\(offer.node): \($0)" } }
                 throw Refused([
-                    "\(offers.count) nodes need a witness to break a tie, and there is no shared disk that all of them see. "
-                        + "Give them a LUN of 64 MiB or more, name a file share with --witness share:/PATH, or accept with --witness none that "
-                        + "the loss of \(offers.count / 2) nodes stops the cluster."
+                    """
+                    \(offers.count) nodes need a witness to break a tie, but no shared disk is visible to all of them. Provide a LUN of \
+                    at least 64 MiB, or specify a file share with --witness share:/PATH. With --witness none, the failure of \
+                    \(offers.count / 2) of the \(offers.count) nodes stops the cluster.
+                    """
                         + (problems.isEmpty ? "" : " " + problems.joined(separator: " "))
                 ])
             }
@@ -183,8 +192,10 @@ public enum FormationRules {
         let blind = offers.filter { offer in !offer.disks.contains { $0.id == id } }.map(\.node.rawValue)
         guard blind.isEmpty, let disk = offers.first?.disks.first(where: { $0.id == id }) else {
             throw Refused([
-                "The witness \(id) is not seen by \(blind.joined(separator: ", ")). Compare `apus disk list` on the nodes and correct the "
-                    + "SAN's access list."
+                """
+                The witness \(id) is not visible to \(blind.joined(separator: ", ")). Compare `apus disk list` on the nodes and correct \
+                the SAN's access list.
+                """
             ])
         }
         return disk
@@ -195,20 +206,25 @@ public enum FormationRules {
         let carries: String
         switch disk.content {
         case .empty: return
-        case .foreign(let what): carries = "carries \(what)"
+        case .foreign(let what): carries = "is not empty (found: \(what))"
         case .damaged(let what): carries = "is damaged: \(what)"
         case .clusterSharedVolume(_, let label):
             guard isNamed, force else {
                 throw Refused([
-                    "The first shared disk, LUN \(disk.lun) (\(disk.id)), is the volume \(label). Name another one with --witness disk:ID; "
-                        + "to destroy the volume, name it together with --force."
+                    """
+                    The first shared disk, LUN \(disk.lun) (\(disk.id)), is the volume \(label). Specify another disk with --witness \
+                    disk:ID. To destroy the volume instead, specify its disk and add --force.
+                    """
                 ])
             }
             return
         }
         guard force else {
             throw Refused([
-                "LUN \(disk.lun) (\(disk.id)) \(carries). Name another disk with --witness disk:ID, or destroy what it carries with --force."
+                """
+                LUN \(disk.lun) (\(disk.id)) \(carries). Specify another disk with --witness disk:ID, or use --force to destroy its \
+                contents.
+                """
             ])
         }
     }

@@ -53,8 +53,8 @@ extension JoinCandidate {
                 // It is just becoming a member, and can be made a free node once it is one.
                 if error.code == .busy, ContinuousClock.now < end, await pause(for: .milliseconds(300)) { continue }
                 return
-                    "\(node) may not be as it was before: \(error.message) If `apus cluster status` there still shows a cluster in a minute, "
-                    + "run `apus cluster destroy --local --force` on it."
+                    "\(node) may not have been rolled back: \(error.message) If `apus cluster status` on that node still shows a cluster "
+                    + "after a minute, run `apus cluster destroy --local --force` on it."
             }
         }
     }

@@ -99,10 +99,10 @@ public actor JoinHandler {
         }
         // The order may have come meanwhile, or the end.
         guard isFollowed, let session, session.secret == waiting.secret, session.phase == .pending, !session.isBusy else { return }
-        logger.notice("other nodes became members, so this one does", metadata: ["cluster": "\(record.cluster)"])
+        logger.notice("joining the cluster because the other nodes have joined", metadata: ["cluster": "\(record.cluster)"])
         self.session?.isBusy = true
         do throws(APIError) { try await activate() } catch {
-            logger.error("this node cannot become a member", metadata: ["reason": "\(error)"])
+            logger.error("failed to join the cluster", metadata: ["reason": "\(error)"])
         }
     }
 
@@ -112,11 +112,11 @@ public actor JoinHandler {
         switch session.phase {
         case .prepared, .pending:
             guard silence > Self.patience else { return }
-            logger.notice("joining was not gone on with and is dropped", metadata: ["cluster": "\(session.cluster)"])
+            logger.notice("the join timed out and was canceled", metadata: ["cluster": "\(session.cluster)"])
             drop()
         case .starting, .open, .failed:
             guard silence > Self.regret else { return }
-            do { try folder.endSession() } catch { logger.warning("a session cannot be ended", metadata: ["reason": "\(error)"]) }
+            do { try folder.endSession() } catch { logger.warning("failed to close the join session", metadata: ["reason": "\(error)"]) }
             tokens.removeAll()
             self.session = nil
         }
@@ -130,11 +130,11 @@ public actor JoinHandler {
             record = try folder.member()
         } catch {
             leave()
-            throw self.error(.failed, "\(node) cannot become a member: \(error)")
+            throw self.error(.failed, "\(node) cannot join the cluster: \(error)")
         }
         guard let record else {
             leave(.failed)
-            throw error(.failed, "The cluster folder of \(node) vanished while it became a member.")
+            throw error(.failed, "The cluster directory on \(node) disappeared while the node was joining.")
         }
         do throws(APIError) {
             try await host.becomeMember(record)
@@ -146,7 +146,9 @@ public actor JoinHandler {
     }
 
     private func drop() {
-        do { try folder.dropPending() } catch { logger.warning("a bundle cannot be dropped", metadata: ["reason": "\(error)"]) }
+        do { try folder.dropPending() } catch {
+            logger.warning("failed to remove the pending membership data", metadata: ["reason": "\(error)"])
+        }
         session = nil
     }
 
@@ -156,7 +158,7 @@ public actor JoinHandler {
         guard let record else { return }
         throw error(
             .refused,
-            "\(node) is a member of cluster \(record.cluster) already. Evict it there first, or run `apus cluster destroy --local` on it.")
+            "\(node) is already a member of cluster \(record.cluster). Evict it first, or run `apus cluster destroy --local` on it.")
     }
 
     private func error(_ code: APIError.Code, _ message: String) -> APIError { APIError(code, message, node: node) }
@@ -175,14 +177,14 @@ public actor JoinHandler {
         if let session, ![.prepared, .pending].contains(session.phase), !session.isBusy { self.session = nil }
         // The same founder again, with a good token: what it began before has ended without telling.
         if let session, session.founder == founder, session.cluster == cluster, !session.isBusy {
-            logger.notice("the same join is begun again", metadata: ["cluster": "\(cluster)", "founder": "\(founder)"])
+            logger.notice("restarting the same join", metadata: ["cluster": "\(cluster)", "founder": "\(founder)"])
             drop()
         }
         if let session {
             throw error(
                 .busy,
-                "\(node) is just being taken into cluster \(session.cluster) by \(session.founder). Try again when that has ended; "
-                    + "if \(session.founder) went away, in \(Self.patience.components.seconds) s.")
+                "\(session.founder) is already adding \(node) to cluster \(session.cluster). Try again when that has finished, "
+                    + "or in \(Self.patience.components.seconds) s if \(session.founder) has failed.")
         }
         let secret = JoinSecret.random(byteCount: 32)
         session = Session(
@@ -192,7 +194,7 @@ public actor JoinHandler {
             offer.session = Data(secret)
             session?.isBusy = false
             session?.lastHeard = .now
-            logger.notice("offered to a cluster", metadata: ["cluster": "\(cluster)", "founder": "\(founder)"])
+            logger.notice("preparing to join a cluster", metadata: ["cluster": "\(cluster)", "founder": "\(founder)"])
             return offer
         } catch {
             session = nil
@@ -204,12 +206,12 @@ public actor JoinHandler {
     private func enter(_ secret: Data, in phases: Set<JoinState.Phase>, to doing: String) throws(APIError) -> Session {
         guard let session, session.secret.matches(secret) else {
             throw error(
-                .refused, "\(node) knows nothing of this join: it took too long, or the node service was restarted. Begin again.")
+                .refused, "\(node) has no record of this join. The join timed out, or the node service was restarted. Try again.")
         }
         guard phases.contains(session.phase) else {
-            throw error(.refused, "\(node) cannot \(doing): joining is \(session.phase.rawValue).")
+            throw error(.refused, "\(node) cannot \(doing): the join is in phase \(session.phase.rawValue).")
         }
-        guard !session.isBusy else { throw error(.busy, "\(node) is at work on another call of the same join.") }
+        guard !session.isBusy else { throw error(.busy, "\(node) is busy with another request of the same join.") }
         self.session?.isBusy = true
         self.session?.lastHeard = .now
         return session
@@ -234,14 +236,14 @@ extension JoinHandler {
     private func refusal(_ refusal: TokenBook.Refusal, of caller: String) -> APIError {
         switch refusal {
         case .unknown:
-            logger.warning("somebody came with a token that is not ours", metadata: ["caller": "\(caller)"])
+            logger.warning("rejected an unknown join token", metadata: ["caller": "\(caller)"])
             return error(
                 .forbidden,
-                "\(node) does not know this token: it was made before its node service was last started. Make a new one on "
+                "\(node) does not recognize this join token. Tokens become invalid when the node service restarts. Create a new one on "
                     + "\(node) with `apus node token`.")
-        case .tooMany: return error(.busy, "Too many wrong tokens were tried on \(node). Wait a minute.")
-        case .expired: return error(.forbidden, "This token has expired. Make a new one on \(node) with `apus node token`.")
-        case .spent: return error(.forbidden, "This token was used already. Make a new one on \(node) with `apus node token`.")
+        case .tooMany: return error(.busy, "Too many invalid join tokens were tried on \(node). Wait a minute.")
+        case .expired: return error(.forbidden, "This join token has expired. Create a new one on \(node) with `apus node token`.")
+        case .spent: return error(.forbidden, "This join token was already used. Create a new one on \(node) with `apus node token`.")
         }
     }
 }
@@ -262,11 +264,12 @@ extension JoinHandler: JoinOperations {
     }
 
     public func deliverMembership(_ request: MembershipDelivery) async throws(APIError) {
-        let session = try enter(request.session, in: [.prepared, .pending], to: "take what makes it a member")
+        let session = try enter(request.session, in: [.prepared, .pending], to: "accept the membership data")
         let bundle = request.bundle
         guard bundle.node == node, bundle.cluster == session.cluster else {
             leave()
-            throw error(.invalid, "This bundle is for \(bundle.node) in cluster \(bundle.cluster), not for \(node) in \(session.cluster).")
+            throw error(
+                .invalid, "The membership data is for \(bundle.node) in cluster \(bundle.cluster), not for \(node) in \(session.cluster).")
         }
         do {
             try folder.keepPending(
@@ -274,22 +277,24 @@ extension JoinHandler: JoinOperations {
                 now: Date())
             leave(.pending)
         } catch {
-            do { try folder.dropPending() } catch { logger.warning("a bundle cannot be dropped", metadata: ["reason": "\(error)"]) }
+            do { try folder.dropPending() } catch {
+                logger.warning("failed to remove the pending membership data", metadata: ["reason": "\(error)"])
+            }
             leave(.prepared)
-            throw self.error(.failed, "\(node) cannot keep what makes it a member: \(error)")
+            throw self.error(.failed, "\(node) cannot store the membership data: \(error)")
         }
     }
 
     public func activateMembership(_ request: JoinOrder) async throws(APIError) {
         // A second order is an answer that was lost: say again that it is done.
         if let session, session.secret.matches(request.session), [.starting, .open].contains(session.phase) { return }
-        _ = try enter(request.session, in: [.pending], to: "become a member")
+        _ = try enter(request.session, in: [.pending], to: "join the cluster")
         try await activate()
     }
 
     public func joinState(_ request: JoinOrder) async throws(APIError) -> JoinState {
         guard let session, session.secret.matches(request.session) else {
-            throw error(.refused, "\(node) knows nothing of this join. Begin again.")
+            throw error(.refused, "\(node) has no record of this join. Try again.")
         }
         self.session?.lastHeard = .now
         guard [.starting, .open].contains(session.phase) else { return JoinState(phase: session.phase) }
@@ -298,8 +303,8 @@ extension JoinHandler: JoinOperations {
 
     public func abortJoin(_ request: JoinOrder) async throws(APIError) {
         let session = try enter(
-            request.session, in: [.prepared, .pending, .starting, .open, .failed], to: "take back joining")
-        logger.notice("joining is taken back", metadata: ["cluster": "\(session.cluster)", "founder": "\(session.founder)"])
+            request.session, in: [.prepared, .pending, .starting, .open, .failed], to: "roll back the join")
+        logger.notice("rolling back the join", metadata: ["cluster": "\(session.cluster)", "founder": "\(session.founder)"])
         do {
             if ![.prepared, .pending].contains(session.phase) {
                 try await host.becomeFree()
@@ -310,7 +315,7 @@ extension JoinHandler: JoinOperations {
             leave(.failed)
             throw self.error(
                 .failed,
-                "\(node) could not be made a free node again: \(error) Run `apus cluster destroy --local --force` on it.")
+                "\(node) could not be reset to a standalone node: \(error) Run `apus cluster destroy --local --force` on it.")
         }
         if let token = session.token { tokens.giveBack(token) }
         self.session = nil

@@ -24,7 +24,7 @@ public struct NewCluster: ClusterFounder {
             certificates: seed.members.map {
                 IssuedCertificate(facts: $0.certificate, subject: $0.name.rawValue, node: $0.id, issuedAt: time)
             })
-        guard let founder = seed.members.first else { throw APIError(.invalid, "A cluster has at least one node.") }
+        guard let founder = seed.members.first else { throw APIError(.invalid, "A cluster needs at least one node.") }
         do {
             let proposal = CommandProposal(time: time, requestedBy: seed.requestedBy, command: .createCluster(founding: founding))
             let image = ReplicaImage.founding(by: founder.id, payload: try ClusterCoding.bytes(of: proposal), votes: votes)
@@ -38,7 +38,7 @@ public struct NewCluster: ClusterFounder {
             encoder.outputFormatting = [.sortedKeys]
             return try encoder.encode(image)
         } catch {
-            throw error as? APIError ?? APIError(.failed, "The first configuration of cluster \(seed.name) cannot be made: \(error)")
+            throw error as? APIError ?? APIError(.failed, "Cannot create the initial configuration of cluster \(seed.name): \(error)")
         }
     }
 
@@ -54,7 +54,7 @@ public struct NewCluster: ClusterFounder {
             for entry in image.entries { _ = try apply(entry, to: &state) }
             // The same text that the members' engines write later on, timeouts included: the arbitration of the witness counts on them.
             guard let configuration = CorosyncConfiguration(of: state) else {
-                throw APIError(.failed, "The first configuration of cluster \(seed.name) names no cluster.")
+                throw APIError(.failed, "The initial configuration of cluster \(seed.name) does not define a cluster.")
             }
             return try configuration.text()
         } catch { throw error as? APIError ?? APIError(.refused, "\(error)") }

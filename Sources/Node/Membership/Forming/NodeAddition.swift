@@ -65,7 +65,7 @@ public struct NodeAddition: Sendable {
         let answer = try await candidate.answer(for: member.cluster)
         let offer = answer.offer
         session = offer.session
-        await report("\(offer.node): answers at \(offer.addresses.rings.first ?? "?")")
+        await report("\(offer.node): reachable at \(offer.addresses.rings.first ?? "?")")
         let state = try await configuration()
         let reasons = FormationRules.refusals(
             of: answer,
@@ -73,7 +73,7 @@ public struct NodeAddition: Sendable {
         guard reasons.isEmpty else { throw APIError(.refused, FormationRules.Refused(reasons).description) }
 
         guard let authority = state.authority, state.highestNodeID < UInt16.max, let id = NodeID(rawValue: state.highestNodeID + 1) else {
-            throw APIError(.failed, "The configuration holds no certificate authority, or the numbers of nodes are used up.")
+            throw APIError(.failed, "The cluster configuration has no certificate authority, or no node IDs are left.")
         }
         let now = Date()
         let credentials = try CertificateAuthority(try authority.files(), now: now)
@@ -87,12 +87,12 @@ public struct NodeAddition: Sendable {
             requestedBy: requestedBy)
         // While this operation is open nobody else adds a node; but somebody may have before.
         guard try await configuration().highestNodeID == state.highestNodeID else {
-            throw APIError(.busy, "Another node was added at the same time. Order it again, with a new token.")
+            throw APIError(.busy, "Another node was added at the same time. Try again with a new join token.")
         }
         // Whether it was taken is not always known; taking back a node that is not there does nothing.
         added = id
         try await engine.propose(.addNode(node: newcomer), requestedBy: requestedBy)
-        await report("\(offer.node): is in the configuration, without a vote yet")
+        await report("\(offer.node): added to the cluster configuration, no vote yet")
 
         try await waitUntilSettled()
         let after = try await configuration()
@@ -103,12 +103,12 @@ public struct NodeAddition: Sendable {
             corosyncKey: try corosyncKey(after), corosyncConfiguration: try engine.corosyncConfiguration(of: after), image: Data())
         try await candidate.deliver(bundle, session: offer.session)
         try await candidate.activate(session: offer.session)
-        await report("\(offer.node): is a member, catching up")
+        await report("\(offer.node): joined, catching up")
         try await waitUntilUp(id, session: offer.session, report)
     }
 
     private func configuration() async throws(APIError) -> ClusterState {
-        guard let state = await engine.configuration() else { throw APIError(.failed, "The configuration is not known any more.") }
+        guard let state = await engine.configuration() else { throw APIError(.failed, "The cluster configuration is no longer available.") }
         return state
     }
 
@@ -120,8 +120,8 @@ public struct NodeAddition: Sendable {
             guard ContinuousClock.now < end else {
                 throw APIError(
                     .timeout,
-                    "Corosync on the members did not take over the new list of nodes within \(Self.settling.components.seconds) s. The logs "
-                        + "of their node services say why.")
+                    "Corosync on the existing nodes did not load the new node list within \(Self.settling.components.seconds) s. Check the "
+                        + "node service logs on those nodes.")
             }
             try await Task.sleep(for: .milliseconds(300))
         }
@@ -131,7 +131,7 @@ public struct NodeAddition: Sendable {
         if let key = state.corosyncKey, let bytes = Data(base64Encoded: key.exposed) { return bytes }
         // It is still the one that all members got when they joined.
         do { return try Data(contentsOf: URL(filePath: candidate.clusterFolder + "/corosync-key")) } catch {
-            throw APIError(.failed, "The key of Corosync cannot be read: \(error.localizedDescription)")
+            throw APIError(.failed, "Cannot read the Corosync key: \(error.localizedDescription)")
         }
     }
 
@@ -139,20 +139,20 @@ public struct NodeAddition: Sendable {
         _ id: NodeID, session: Data, _ report: @escaping @Sendable (String) async -> Void
     ) async throws {
         let end = ContinuousClock.now + Self.patience
-        var last = "no answer yet"
+        var last = "No response yet."
         while ContinuousClock.now < end {
             let found = try await candidate.progress(session: session)
             last = found.note
             if found.isOpen, await engine.configuration()?.nodes[id]?.presence == .up {
-                await report("\(node): up, and holds the configuration")
+                await report("\(node): up, configuration synchronized")
                 return
             }
             try await Task.sleep(for: .milliseconds(300))
         }
         throw APIError(
             .timeout,
-            "\(node) is not up after \(Self.patience.components.seconds) s: \(last) Check that the cluster network lets UDP port 5405 and TCP "
-                + "port 7060 through.")
+            "\(node) is not up after \(Self.patience.components.seconds) s: \(last) Check that the cluster network allows "
+                + "UDP port 5405 and TCP port 7060.")
     }
 
     /// Where that fails the operation stays open, and the node service, which has forgotten it by then, says so to the others.
@@ -163,7 +163,7 @@ public struct NodeAddition: Sendable {
         do throws(APIError) {
             try await engine.propose(.endOperation(id: operation, problem: problem), requestedBy: requestedBy)
             return nil
-        } catch { return "The addition is closed as soon as the configuration can be changed (\(error.message))." }
+        } catch { return "The operation will be closed as soon as the configuration can be changed (\(error.message))." }
     }
 
     private func takeBack(_ session: Data?, _ added: NodeID?) async -> [String] {
@@ -206,7 +206,7 @@ public struct NodeRemoval: Sendable {
         let end = ContinuousClock.now + Self.patience
         while true {
             guard let state = await engine.configuration() else {
-                throw APIError(.failed, "The configuration is not known any more. Whether \(name) was removed is not known either.")
+                throw APIError(.failed, "The cluster configuration is no longer available. \(name) may or may not have been removed.")
             }
             guard let command = nextStep(state) else { return }
             do throws(APIError) {
@@ -217,7 +217,7 @@ public struct NodeRemoval: Sendable {
                 try await Task.sleep(for: .milliseconds(300))
             }
             guard ContinuousClock.now < end else {
-                throw APIError(.timeout, "\(name) was not removed within \(Self.patience.components.seconds) s. Order it again.")
+                throw APIError(.timeout, "\(name) was not removed within \(Self.patience.components.seconds) s. Try again.")
             }
         }
     }
@@ -225,7 +225,7 @@ public struct NodeRemoval: Sendable {
     /// What is to be said next; nil when the node is gone.
     func nextStep(_ state: ClusterState) -> ClusterCommand? {
         guard let found = state.nodes[node], found.name == name else { return nil }
-        let why = wasForced ? "It does not answer; \(requestedBy) says that it is off." : "It was stopped, to be evicted."
+        let why = wasForced ? "The node does not respond. \(requestedBy) confirmed that it is off." : "The node was stopped for eviction."
         switch found.presence {
         case .up: return .nodeDown(node: node, presence: wasForced ? .lost : .stopped, reason: why)
         case .lost:

@@ -46,11 +46,11 @@ public struct WitnessReplacement: Sendable {
     public func run(_ report: @escaping @Sendable (String) async -> Void) async throws -> String {
         let before = try await configuration()
         let old = before.witness.witness
-        guard wanted != old else { throw APIError(.refused, "\(Self.subject(wanted)) is what the cluster has already.") }
+        guard wanted != old else { throw APIError(.refused, "The cluster already has \(Self.subject(wanted)).") }
         let number: UInt64 = wanted == .none ? 0 : .random(in: 1 ... .max)
         if wanted != .none {
             try await preparation.initialize(wanted, cluster: member.clusterID, name: member.cluster, number: number, force: force)
-            await report("the \(wanted) is initialised")
+            await report("\(wanted) initialized")
         }
         do {
             try await exchange(number, before, report)
@@ -70,46 +70,46 @@ public struct WitnessReplacement: Sendable {
             .beginOperation(
                 operation: PendingOperation(
                     id: operation, kind: .replaceWitness, subject: nil, driver: member.nodeID, beganAt: WallTime(Date()),
-                    step: "taking the vote of the old witness")), requestedBy: requestedBy)
+                    step: "removing the vote of the old witness")), requestedBy: requestedBy)
         let end = ContinuousClock.now + limits.release
         while try await configuration().votes.witness > 0 {
             guard ContinuousClock.now < end else {
                 throw APIError(
                     .refused,
-                    "The nodes that are here have no majority without the \(before.witness.witness), so it cannot be taken away. "
-                        + "Start the others first.")
+                    "Cannot remove the \(before.witness.witness): the nodes that are up have no majority without it. "
+                        + "Start the other nodes first.")
             }
             try await Task.sleep(for: limits.poll)
         }
-        if before.witness.witness != .none { await report("the \(before.witness.witness) has no vote any more") }
+        if before.witness.witness != .none { await report("the \(before.witness.witness) no longer has a vote") }
         if case .disk(let id) = wanted, before.disks[id] == nil {
             let disk = ClusterDisk(id: id, use: .witness, addedAt: WallTime(Date()))
             try await engine.propose(.addDisk(disk: disk), requestedBy: requestedBy)
         }
         try await engine.propose(.setWitness(witness: wanted, number: number), requestedBy: requestedBy)
         try await engine.propose(.endOperation(id: operation, problem: nil), requestedBy: requestedBy)
-        await report("the configuration names \(wanted == .none ? "no witness" : "the \(wanted)")")
+        await report("the cluster now uses \(wanted == .none ? "no witness" : "the \(wanted)")")
     }
 
     /// - Returns: What could not be taken back, in sentences.
     private func takeBack(_ number: UInt64, _ reason: String) async -> [String] {
-        guard let state = await engine.configuration() else { return ["Whether the witness was replaced is not known."] }
+        guard let state = await engine.configuration() else { return ["The witness may or may not have been replaced."] }
         var leftovers: [String] = []
         if state.operations[operation.uuidString] != nil {
             do throws(APIError) {
                 try await engine.propose(.endOperation(id: operation, problem: reason), requestedBy: requestedBy)
-            } catch { leftovers.append("The replacement is ended as soon as the configuration can be changed (\(error.message)).") }
+            } catch { leftovers.append("The operation will be closed as soon as the configuration can be changed (\(error.message)).") }
         }
         guard wanted != .none else { return leftovers }
         guard state.witness.number != number else {
-            return leftovers + ["The configuration names the new witness already; it stays. See: apus cluster quorum"]
+            return leftovers + ["The cluster already uses the new witness and keeps it. See: apus cluster quorum"]
         }
         do throws(APIError) {
             try await preparation.clear(wanted, cluster: member.clusterID)
             if case .disk(let id) = wanted, state.disks[id]?.use == .witness {
                 try await engine.propose(.removeDisk(disk: id), requestedBy: requestedBy)
             }
-        } catch { leftovers.append("The \(wanted) was initialised and could not be cleared: \(error.message)") }
+        } catch { leftovers.append("The \(wanted) was initialized and could not be cleared: \(error.message)") }
         return leftovers
     }
 
@@ -120,7 +120,7 @@ public struct WitnessReplacement: Sendable {
         do {
             try await Task.sleep(for: limits.letGo)
             try await preparation.clear(old, cluster: member.clusterID)
-        } catch { left.append("The former \(old) was not cleared: \(error)") }
+        } catch { left.append("The previous \(old) was not cleared: \(error)") }
         if case .disk(let id) = old {
             do throws(APIError) { try await engine.propose(.removeDisk(disk: id), requestedBy: requestedBy) } catch {
                 left.append("The configuration still lists the disk \(id): \(error.message)")
@@ -135,23 +135,23 @@ public struct WitnessReplacement: Sendable {
         let end = ContinuousClock.now + limits.count
         while ContinuousClock.now < end {
             let state = try await configuration()
-            guard state.witness.number == number else { return "Another witness has been set meanwhile." }
+            guard state.witness.number == number else { return "Another witness was set in the meantime." }
             if state.votes.witnessID == number, state.votes.witness > 0 { return "The \(wanted) has a vote." }
             let voters = state.votes.nodes.values.filter { $0 > 0 }.count
             if state.votes.witnessID == number, !voters.isMultiple(of: 2) || state.quorum.model == .nodeMajority,
                 state.nodes.values.filter({ $0.presence == .up }).count == voters
             {
-                return "The \(wanted) is ready. It has no vote while the nodes that are up are an odd number."
+                return "The \(wanted) is ready. It has no vote while an odd number of nodes is up."
             }
             try await Task.sleep(for: limits.poll)
         }
-        return "The \(wanted) is set, but has no vote yet: no node has taken it and written it. See: apus cluster quorum"
+        return "The \(wanted) is set, but has no vote yet: no node has acquired it and written to it. See: apus cluster quorum"
     }
 
     private func configuration() async throws(APIError) -> ClusterState {
-        guard let state = await engine.configuration() else { throw APIError(.failed, "The configuration is not known any more.") }
+        guard let state = await engine.configuration() else { throw APIError(.failed, "The cluster configuration is no longer available.") }
         return state
     }
 
-    private static func subject(_ witness: Witness) -> String { witness == .none ? "No witness" : "The \(witness)" }
+    private static func subject(_ witness: Witness) -> String { witness == .none ? "no witness" : "the \(witness)" }
 }

@@ -127,7 +127,7 @@ public actor WitnessArbiter {
 
     /// Reads the newest configuration without holding the witness: a hint, since it may be written at any time.
     public func peekConfiguration() async throws(WitnessDiskError) -> WitnessReading {
-        guard let store = medium?.store else { throw .notHolder(disk: label, holder: "nobody") }
+        guard let store = medium?.store else { throw .notHolder(disk: label, holder: "none") }
         do throws(WitnessError) { return try await store.readNewest() } catch { throw .witness(error) }
     }
 
@@ -164,7 +164,7 @@ public actor WitnessArbiter {
 
     private func heldMedium() throws(WitnessDiskError) -> any WitnessMedium {
         guard isHolder, let medium else {
-            let holder = machine.holder.map { $0 == node ? "nobody for certain" : "node \($0)" } ?? "nobody"
+            let holder = machine.holder.map { $0 == node ? "unconfirmed" : "node \($0)" } ?? "none"
             throw .notHolder(disk: medium?.store.name ?? label, holder: holder)
         }
         return medium

@@ -34,7 +34,7 @@ public enum MediumError: Error, Hashable, CustomStringConvertible {
     case conflict(name: String)
     public var description: String {
         switch self {
-        case .conflict(let name): "\(name) has changed hands meanwhile."
+        case .conflict(let name): "\(name) was taken over by another node."
         }
     }
 }

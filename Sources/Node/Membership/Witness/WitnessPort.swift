@@ -56,14 +56,14 @@ public final class WitnessPort: Sendable {
         // it does not count until nodes that are a majority without it have written it again.
         guard !reading.mayBeStale else {
             logger.warning(
-                "the witness may have lost its newest copy of the configuration; it does not count until it is written again",
+                "the witness may have lost its newest copy of the configuration; its vote does not count until the copy is rewritten",
                 metadata: ["defects": "\(reading.defects.joined(separator: "; "))"])
             return nil
         }
         guard !reading.content.payload.isEmpty else { return nil }
         do { return try keyring.image(in: reading, known: known) } catch let error as WitnessSealError {
             // As above. The other nodes may well be able to go on.
-            logger.error("the witness does not count until it is written again", metadata: ["reason": "\(error)"])
+            logger.error("the witness vote does not count until the witness is rewritten", metadata: ["reason": "\(error)"])
             return nil
         }
     }

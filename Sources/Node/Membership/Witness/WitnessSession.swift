@@ -35,11 +35,12 @@ public enum WitnessDiskError: Error, Hashable, CustomStringConvertible {
 
     public var description: String {
         switch self {
-        case .notHolder(let disk, let holder): "This node does not hold the witness \(disk); \(holder) does. Ask there."
+        case .notHolder(let disk, let holder):
+            "This node does not hold the witness \(disk) (holder: \(holder)). Send the request to the holder."
         case .lostWhileWriting(let disk):
-            "This node lost the witness \(disk) while it wrote the configuration there; whether the new holder goes on with it is open."
+            "This node lost the witness \(disk) while writing the configuration to it. The new holder may not have the change."
         case .witness(let error): error.description
-        case .notOpen(let disk, let problem): "This node does not reach the witness \(disk). \(problem ?? "It is trying.")"
+        case .notOpen(let disk, let problem): "This node cannot reach the witness \(disk). \(problem ?? "The node keeps retrying.")"
         case .held(let disk, let node): "Node \(node) still holds the witness \(disk)."
         }
     }
