@@ -12,6 +12,6 @@ struct PlanNotesTests {
         #expect(planNotes(for: machine().definition, movingTo: destination).isEmpty)
         destination.bridgeDelays = ["br0": 30, "br1": 4]
         let notes = planNotes(for: machine().definition, movingTo: destination)
-        #expect(notes.count == 1 && notes[0].contains("br0 of n2 has spanning tree on") && notes[0].contains("30 s"), "\(notes)")
+        #expect(notes.count == 1 && notes[0].contains("br0 on n2 has spanning tree enabled") && notes[0].contains("30 s"), "\(notes)")
     }
 }

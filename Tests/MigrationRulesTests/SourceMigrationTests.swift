@@ -332,7 +332,7 @@ struct PreflightTests {
 
     @Test("Each thing that is missing is a sentence that names it")
     func refused() {
-        #expect(look(destination: facts(n1)).first?.contains("on n1 already") == true)
+        #expect(look(destination: facts(n1)).first?.contains("already on n1") == true)
         #expect(look(state: .stopped).first?.contains("not running") == true)
         #expect(look(state: .ioError).isEmpty, "it takes what its disk refused along")
         #expect(look(destination: facts(n2, types: [])).first?.contains("pc-q35-7.2") == true)
@@ -352,7 +352,7 @@ struct PreflightTests {
             ).first?.contains("unprivileged_userfaultfd") == true)
         #expect(look(there: [web]).first?.contains("already") == true)
         #expect(look(layout: .basic).isEmpty, "a node of an older version says nothing of layouts")
-        #expect(look(layout: .watched).first?.hasPrefix("n2 does not know all devices that web was started with") == true)
+        #expect(look(layout: .watched).first?.hasPrefix("n2 does not support all devices that web was started with") == true)
         #expect(look(migrating: true).first?.contains("--cancel") == true)
         #expect(look(destination: facts(n2, types: [], cpus: [], available: 0, bridges: [], disks: [])).count == 5)
     }
@@ -376,9 +376,9 @@ struct ArrivalTests {
         #expect(look().isEmpty)
         #expect(look(owner: n2).first?.contains("n2 owns") == true)
         #expect(look(epoch: 5).first?.contains("epoch 5") == true)
-        #expect(look(holdsAnother: true) == ["n2 holds a machine called web already."])
+        #expect(look(holdsAnother: true) == ["n2 already has a VM named web."])
         #expect(look(available: 1).first?.contains("1 MiB of memory free") == true)
-        #expect(look(knowsLayout: false).first?.hasPrefix("n2 does not know all devices that web was started with") == true)
+        #expect(look(knowsLayout: false).first?.hasPrefix("n2 does not support all devices that web was started with") == true)
         #expect(look(missing: ["/boot/vmlinuz"]).first?.hasPrefix("n2 has no file /boot/vmlinuz, which web boots from.") == true)
     }
 }

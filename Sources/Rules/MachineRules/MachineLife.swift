@@ -78,13 +78,13 @@ public struct MachineLife: Hashable, Sendable {
         // Another node may own a VM that is leaving or arriving, and the lease says nothing about that.
         case .isolated: return isHeldForQuorum && qemu == .paused && !isLeaving && !isArriving ? .resume : .wait
         case .lost: return runs ? .pause : .wait
-        case .givenUp(let seconds): return qemu == nil ? .wait : .end("This node has been without quorum for \(seconds) s.")
+        case .givenUp(let seconds): return qemu == nil ? .wait : .end("This node has had no quorum for \(seconds) s.")
         case .open: break
         }
         if isHeldForQuorum { return afterQuorum }
         switch claim {
         case .disputed(let step, _): return step
-        case .nobodys: return qemu == nil ? .forget : .discard("The cluster has no such machine any more: it was deleted.")
+        case .nobodys: return qemu == nil ? .forget : .discard("The VM was deleted from the cluster.")
         case .anothers: return asStranger
         case .ours: return asOwner
         }
@@ -110,7 +110,7 @@ public struct MachineLife: Hashable, Sendable {
         // While it is not known whether another node became its owner, the rules of migrations decide.
         if isLeaving { return .wait }
         guard let log, let epoch, log.machine?.belongs(to: log.node, since: epoch) == true else {
-            return .end("It is no longer this node's to run: that changed while the node had no quorum.")
+            return .end("This node lost ownership of the VM while it had no quorum.")
         }
         return qemu == .paused ? .resume : .care
     }
@@ -120,7 +120,7 @@ public struct MachineLife: Hashable, Sendable {
         let isStartedAgain = shouldRun && crashPolicy == .restart
         if isFirstLook, !isWanted, !isArriving, !isLeaving, qemu != nil { return .rest }
         if hasStoodStill, isOutdated {
-            return .end("It stood still here while another node owned it, so its memory is older than its disk.")
+            return .end("The VM was paused on this node while another node owned it, so its memory is older than its disk.")
         }
         switch qemu {
         case .running: return .care
@@ -156,8 +156,8 @@ public struct MachineLife: Hashable, Sendable {
     }
 
     private var strangeness: String {
-        guard let machine = log?.machine else { return "Another node owns it." }
-        return "Node \(machine.owner) owns it since epoch \(machine.epoch)."
+        guard let machine = log?.machine else { return "Another node owns the VM." }
+        return "Node \(machine.owner) has owned the VM since epoch \(machine.epoch)."
     }
 
     // MARK: Who may run it
@@ -185,14 +185,20 @@ public struct MachineLife: Hashable, Sendable {
             // A QEMU that runs was started under a record that was read. Nothing is set going blindly.
             let isSetGoing = isWanted && (qemu == nil || qemu == .paused)
             return isSetGoing
-                ? .disputed(.wait, "Its ownership record cannot be read, so it is not started. See `apus disk list`.") : .ours
+                ? .disputed(.wait, "The VM cannot start because its ownership record is unreadable. See `apus disk list`.") : .ours
         case .empty: return .ours
         case .here(let epoch):
             guard epoch > machine.epoch else { return .ours }
-            return .disputed(.claim, "The shared disk has epoch \(epoch), the log \(machine.epoch), both for this node.")
+            return .disputed(
+                .claim,
+                "This node owns the VM at epoch \(epoch) in the ownership record, but at epoch \(machine.epoch) in the configuration log.")
         case .elsewhere(let epoch, let isHarmless):
             guard epoch >= machine.epoch else { return .ours }
-            let what = "The log names this node under epoch \(machine.epoch), the shared disk another one under \(epoch)."
+            let what =
+                """
+                The configuration log assigns the VM to this node (epoch \(machine.epoch)), but the ownership record assigns it to \
+                another node (epoch \(epoch)).
+                """
             if runs { return .disputed(.pause, what) }
             // A record is written only over a lower epoch.
             return .disputed(isHarmless ? .claim : .wait, what)
@@ -205,7 +211,11 @@ public struct MachineLife: Hashable, Sendable {
         else { return .anothers }
         return .disputed(
             runs ? .pause : .claim,
-            "The shared disk gives it to this node under epoch \(epoch), the log to node \(machine.owner) under \(machine.epoch).")
+            """
+            The ownership record assigns the VM to this node (epoch \(epoch)), but the configuration log assigns it to node \
+            \(machine.owner) (epoch \(machine.epoch)).
+            """
+        )
     }
 
     // MARK: Its memory

@@ -19,5 +19,9 @@ public func ownership(log: OwnershipRecord, disk: OwnershipRecord, on node: Node
     if log.epoch > disk.epoch { return log.owner == node ? .writeForward(log) : .agreed(log) }
     if log == disk { return .agreed(log) }
     return .contradiction(
-        "The configuration names \(log.owner) under epoch \(log.epoch), the shared disk \(disk.owner) under \(disk.epoch).")
+        """
+        The cluster configuration assigns the VM to \(log.owner) (epoch \(log.epoch)), but the ownership record assigns it to \
+        \(disk.owner) (epoch \(disk.epoch)).
+        """
+    )
 }

@@ -32,14 +32,14 @@ public enum Breakdown: String, Hashable, Sendable, CaseIterable {
     /// What happened: a sentence.
     public var sentence: String {
         switch self {
-        case .internalError: "QEMU cannot go on with its guest (\(rawValue))."
-        case .guestPanicked: "Its guest's kernel panicked (\(rawValue))."
-        case .watchdog: "Its guest hangs: nobody fed the watchdog in time (\(rawValue))."
+        case .internalError: "QEMU cannot continue to run the guest (\(rawValue))."
+        case .guestPanicked: "The guest kernel panicked (\(rawValue))."
+        case .watchdog: "The guest hangs: its watchdog timer expired (\(rawValue))."
         }
     }
 
     /// The same, and what the operator can do.
-    public func sentence(of vm: VMName) -> String { "\(sentence) Start it anew with: apus vm start \(vm)" }
+    public func sentence(of vm: VMName) -> String { "\(sentence) Restart the VM with: apus vm start \(vm)" }
 }
 
 extension QEMUCondition {

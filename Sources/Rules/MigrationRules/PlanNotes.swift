@@ -8,8 +8,8 @@ public func planNotes(for definition: VMDefinition, movingTo destination: NodeFa
     }
     return Set(bridges).sorted().compactMap { bridge in
         delays[bridge].map {
-            "\(bridge) of \(destination.node) has spanning tree on: the guest may be cut off from the network for up to \($0) s after it moved. "
-                + "`apus validate --tests network/bridges` says what to do."
+            "\(bridge) on \(destination.node) has spanning tree enabled, so the VM may lose network connectivity for up to \($0) s "
+                + "after the migration. For a remediation, run `apus validate --tests network/bridges`."
         }
     }
 }

@@ -27,12 +27,12 @@ public func predictMigration(
 ) -> MigrationPrediction {
     let link = max(Double(linkBytesPerSecond), 1)
     let firstPass = time(toSend: Double(memoryBytes), at: link)
-    let speed = "the link carries \(mebibytes(linkBytesPerSecond)) MiB/s"
+    let speed = "the link transfers \(mebibytes(linkBytesPerSecond)) MiB/s"
     if order.kind == .quick {
         let blackout = firstPass + switchoverOverhead
         return MigrationPrediction(
             willConverge: true, passes: 1, total: blackout, blackout: blackout,
-            explanation: "Quick migration sends \(mebibytes(memoryBytes)) MiB while \(order.vm) is paused; \(speed).")
+            explanation: "Quick migration sends \(mebibytes(memoryBytes)) MiB while \(order.vm) is paused, and \(speed).")
     }
 
     let allowed = Duration.milliseconds(order.maxBlackoutMilliseconds)
@@ -49,8 +49,8 @@ public func predictMigration(
         if blackout <= allowed {
             return MigrationPrediction(
                 willConverge: true, passes: passes, total: elapsed + blackout, blackout: blackout,
-                explanation: "\(order.vm) changes \(mebibytes(dirtyBytesPerSecond)) MiB/s, \(speed): "
-                    + "it converges after \(passes) \(passes == 1 ? "pass" : "passes").")
+                explanation: "\(order.vm) changes its memory at \(mebibytes(dirtyBytesPerSecond)) MiB/s and \(speed). "
+                    + "The migration converges after \(passes) \(passes == 1 ? "pass" : "passes").")
         }
         // A pass that leaves as much as it sent repeats itself for ever.
         if left >= toSend * 0.95 {
@@ -63,8 +63,8 @@ public func predictMigration(
     return MigrationPrediction(
         willConverge: false, passes: passes, total: elapsed + blackout, blackout: blackout,
         explanation:
-            "\(order.vm) will not converge: it changes \(mebibytes(dirtyBytesPerSecond)) MiB/s and \(speed), so a switchover would "
-            + "pause it for \(Int(blackout.milliseconds)) ms, more than the allowed \(order.maxBlackoutMilliseconds) ms. "
+            "The migration will not converge: \(order.vm) changes its memory at \(mebibytes(dirtyBytesPerSecond)) MiB/s and \(speed). "
+            + "The downtime would be \(Int(blackout.milliseconds)) ms, more than the allowed \(order.maxBlackoutMilliseconds) ms. "
             + advice(for: order))
 }
 
@@ -75,10 +75,10 @@ private func time(toSend bytes: Double, at bytesPerSecond: Double) -> Duration {
 
 private func advice(for order: MigrationOrder) -> String {
     var ways: [String] = []
-    if order.bandwidthBitsPerSecond != nil { ways.append("raise the bandwidth cap") }
-    ways.append("allow a longer pause with --max-blackout")
-    if order.compression != true { ways.append("use --compression, which helps where the guest changes little in each page") }
-    if order.autoConverge { ways.append("let auto-converge slow the guest down, which the migration tries by itself") }
+    if order.bandwidthBitsPerSecond != nil { ways.append("raise the bandwidth limit") }
+    ways.append("allow more downtime with --max-downtime")
+    if order.compression != true { ways.append("use --compression (helps if the guest changes only a small part of each page)") }
+    if order.autoConverge { ways.append("let auto-converge throttle the guest (tried automatically)") }
     if !order.postCopy { ways.append("allow --post-copy") }
     ways.append("use --quick")
     return "You can " + ways.joined(separator: ", or ") + "."

@@ -41,75 +41,80 @@ public func refusals(of order: MigrationOrder, given facts: PreflightFacts) -> [
     let vm = order.vm
     let destination = order.destination
     if facts.source.node == destination {
-        reasons.append("\(vm) is on \(destination) already; name another node with --to.")
+        reasons.append("\(vm) is already on \(destination). Specify another node with --to.")
         return reasons
     }
     if facts.isMigrating {
-        reasons.append("\(vm) is being migrated already; wait for it or cancel it with: apus vm migrate \(vm) --cancel")
+        reasons.append("\(vm) is already being migrated. Wait for the migration, or cancel it with: apus vm migrate \(vm) --cancel")
     }
     switch facts.state {
     // One that waits for its disk takes the refused requests along; the destination must see the disk, as always.
     case .running, .paused, .migrating, .ioError: break
-    default: reasons.append("\(vm) is not running (\(facts.state.rawValue)); start it with: apus vm start \(vm)")
+    default: reasons.append("\(vm) is not running (\(facts.state.rawValue)). Start it with: apus vm start \(vm)")
     }
     let definition = facts.machine.definition
     if !facts.destination.machineTypes.contains(definition.machineType) {
         reasons.append(
-            "\(destination) cannot build a \(definition.machineType) machine: its QEMU \(facts.destination.qemuVersion) does not know that type. "
-                + "Install the same or a newer QEMU there.")
+            "QEMU \(facts.destination.qemuVersion) on \(destination) does not support machine type \(definition.machineType). "
+                + "Install the same QEMU version as on the source node, or a newer one.")
     }
     if let layout = facts.layout, !(facts.destination.layouts ?? [1]).contains(layout.rawValue) {
         reasons.append(unknownDevices(of: vm, on: destination))
     }
     if let obstacle = facts.destination.cpuObstacle(for: definition) {
         let remedy =
-            facts.destination.accelerationProblem == nil ? " Choose another node, or a CPU that every node offers (cpu=best)." : ""
+            facts.destination.accelerationProblem == nil ? " Choose another node, or a CPU model that every node supports (cpu=best)." : ""
         reasons.append("\(destination) \(obstacle).\(remedy)")
     }
     if facts.acceleration == .kvm, facts.destination.acceleration == .kvm, let from = facts.source.cpuVendor,
         let to = facts.destination.cpuVendor, from != to
     {
         reasons.append(
-            "\(facts.source.node) has processors of \(from), \(destination) of \(to); a running guest cannot change between them. "
-                + "Stop it and start it there.")
+            "\(facts.source.node) has \(from) CPUs and \(destination) has \(to) CPUs. A running VM cannot change its CPU vendor. "
+                + "Stop the VM and start it on \(destination).")
     }
     if facts.destination.accelerationProblem == nil,
         !(facts.destination.accelerations ?? [facts.destination.acceleration]).contains(facts.acceleration)
     {
         reasons.append(
             "\(vm) runs with \(facts.acceleration.rawValue), and \(destination) runs VMs with \(facts.destination.acceleration.rawValue). "
-                + "A running VM cannot change its accelerator. Stop it and start it there.")
+                + "A running VM cannot change its accelerator. Stop the VM and start it on \(destination).")
     }
     if order.postCopy {
         for node in [facts.source, facts.destination] where !node.acceptsPostCopy {
             reasons.append(
-                "\(node.node) does not allow post-copy. Allow it there with: sysctl vm.unprivileged_userfaultfd=1, or migrate without --post-copy."
+                """
+                \(node.node) does not allow post-copy. Run `sysctl vm.unprivileged_userfaultfd=1` on that node, or migrate without \
+                --post-copy.
+                """
             )
         }
     }
     let needed = definition.memoryMiB + memoryReserveMiB
     if facts.destination.memoryAvailableMiB < needed {
         reasons.append(
-            "\(destination) has \(facts.destination.memoryAvailableMiB) MiB of memory free, \(vm) needs \(definition.memoryMiB) MiB and "
-                + "\(memoryReserveMiB) MiB stay reserved for the host.")
+            "\(destination) has \(facts.destination.memoryAvailableMiB) MiB of memory free, but \(vm) needs \(definition.memoryMiB) MiB "
+                + "and \(memoryReserveMiB) MiB are reserved for the host.")
     }
     reasons += Set(
         definition.interfaces.compactMap { adapter in
-            let cure = adapter.network.map { "see why with: apus network show \($0)" } ?? "create it there, plugged into the same network."
-            return facts.destination.lack(for: adapter).map { "\(destination) \($0); \(cure)" }
+            let cure =
+                adapter.network.map { "For details, run: apus network show \($0)" }
+                ?? "Create the bridge and connect it to the same network."
+            return facts.destination.lack(for: adapter).map { "\(destination) \($0). \(cure)" }
         }
     ).sorted()
     for disk in facts.machine.neededDisks where !facts.destination.disks.contains(disk) {
-        reasons.append("\(destination) does not see shared disk \(disk); check its path to the SAN with: apus disk list")
+        reasons.append("\(destination) cannot access shared disk \(disk). Check its path to the SAN with: apus disk list")
     }
     if facts.machinesOnDestination.contains(vm) {
-        reasons.append("\(destination) holds a machine called \(vm) already.")
+        reasons.append("\(destination) already has a VM named \(vm).")
     }
     return reasons
 }
 
 private func unknownDevices(of vm: VMName, on node: NodeName) -> String {
-    "\(node) does not know all devices that \(vm) was started with: its version of Apus is older. Update Apus there."
+    "\(node) does not support all devices that \(vm) was started with, because it runs an older version of Apus. Update Apus on \(node)."
 }
 
 /// What a destination looks at before it receives a machine.
@@ -149,15 +154,16 @@ public func objections(
     var reasons: [String] = []
     if record.owner != source || record.epoch != epoch {
         reasons.append(
-            "The shared disk says that \(record.owner) owns \(vm) under epoch \(record.epoch), not \(source) under \(epoch).")
+            "The ownership record shows that \(record.owner) owns \(vm) at epoch \(record.epoch), not \(source) at epoch \(epoch).")
     }
-    if facts.holdsAnother { reasons.append("\(node) holds a machine called \(vm) already.") }
+    if facts.holdsAnother { reasons.append("\(node) already has a VM named \(vm).") }
     if facts.memoryAvailableMiB < machine.definition.memoryMiB {
-        reasons.append("\(node) has \(facts.memoryAvailableMiB) MiB of memory free, \(vm) needs \(machine.definition.memoryMiB) MiB.")
+        reasons.append("\(node) has \(facts.memoryAvailableMiB) MiB of memory free, but \(vm) needs \(machine.definition.memoryMiB) MiB.")
     }
     if !facts.knowsLayout { reasons.append(unknownDevices(of: vm, on: node)) }
     for file in facts.missingFiles {
-        reasons.append("\(node) has no file \(file), which \(vm) boots from. Put it there too, or install the package that brings it.")
+        reasons.append(
+            "\(node) has no file \(file), which \(vm) boots from. Copy the file to \(node), or install the package that provides it.")
     }
     return reasons
 }

@@ -39,16 +39,16 @@ public func decideResume(
     guard isCommitted || isBeingCommitted else {
         if record.owner == node, copy == .running { return .alreadyRuns }
         return .refuse(
-            "The shared disk says that \(record.owner) owns the machine under epoch \(record.epoch); the order is for epoch \(epoch).")
+            "The ownership record shows that \(record.owner) owns the VM at epoch \(record.epoch), but the request is for epoch \(epoch).")
     }
     if copy == .running { return .alreadyRuns }
     guard let receivedUnder else {
         // What the source has is older than the disk by now.
-        return copy == .received ? .alreadyRuns : .refuse("The machine has run on \(node) since, and ended there.")
+        return copy == .received ? .alreadyRuns : .refuse("The VM has already run on \(node) since the migration, and has stopped.")
     }
     // Neither what is here nor what the source has may run after another node owned the machine.
     guard receivedUnder &+ 1 == epoch else {
-        return .refuse("Others have owned the machine since it was sent to \(node), so it starts from its disk.")
+        return .refuse("Another node has owned the VM since its memory was sent to \(node), so the VM must boot from its disk.")
     }
     guard copy == .received else { return .handBack(OwnershipRecord(vmID: record.vmID, owner: source, epoch: epoch &+ 1)) }
     return isCommitted ? .run : .writeThenRun(OwnershipRecord(vmID: record.vmID, owner: node, epoch: epoch))

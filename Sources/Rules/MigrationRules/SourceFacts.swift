@@ -111,24 +111,24 @@ public enum SourceFailure: Error, Hashable, Sendable, CustomStringConvertible {
     public var description: String {
         switch self {
         case .cancelled:
-            "The migration was cancelled."
+            "The migration was canceled."
         case .destination(let node, let reason):
-            "\(node) could not take the machine: \(reason)"
+            "\(node) could not receive the VM: \(reason)"
         case .transfer(let reason):
             "The transfer failed: \(reason)" + (reason.hasSuffix(".") ? "" : ".")
         case .linkStalled(let vm, let node):
             "The migration of \(vm) timed out: no more memory reached \(node). Check the migration network and the load of both nodes."
         case .cannotConverge(let vm, let dirty, let link, let allowed):
-            "\(vm) changes \(mebibytes(dirty)) MiB/s, the link carries \(mebibytes(link)) MiB/s: it cannot switch over within \(allowed) ms. "
-                + "Raise --bandwidth or --max-blackout, allow --post-copy, or use --quick."
+            "\(vm) changes its memory at \(mebibytes(dirty)) MiB/s and the link transfers \(mebibytes(link)) MiB/s, so it "
+                + "cannot switch over within \(allowed) ms. Raise --bandwidth or --max-downtime, allow --post-copy, or use --quick."
         case .ownership(let reason):
-            "Ownership could not be written on the shared disk: \(reason)"
+            "The ownership record could not be written to the shared disk: \(reason)"
         case .deadline(let reason):
             reason
         case .guestShutDown(let vm):
-            "\(vm) shut itself down while it was moved."
+            "\(vm) shut down during the migration."
         case .guestCrashed(let vm, let why):
-            "\(vm) crashed while it was moved. \(why.sentence)"
+            "\(vm) crashed during the migration. \(why.sentence)"
         }
     }
 }

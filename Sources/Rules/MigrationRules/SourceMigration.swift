@@ -150,7 +150,7 @@ public struct SourceMigration: Hashable, Sendable {
             (.transferFailed(let reason), .deviceState):
             return fail(givenUp ?? .transfer(reason), at: now)
         case (.transferCancelled, .transferring), (.transferCancelled, .preSwitchover), (.transferCancelled, .deviceState):
-            return fail(givenUp ?? .transfer("QEMU ended the transfer."), at: now)
+            return fail(givenUp ?? .transfer("QEMU canceled the transfer."), at: now)
         case (.sourceDied(let reason), .queued), (.sourceDied(let reason), .preparing), (.sourceDied(let reason), .transferring),
             (.sourceDied(let reason), .preSwitchover), (.sourceDied(let reason), .deviceState):
             enter(.failed, at: now)
@@ -173,7 +173,7 @@ public struct SourceMigration: Hashable, Sendable {
         case (.ownershipNotWritten(let reason), .committing):
             if postCopyBegun {
                 enter(.failed, at: now)
-                return [.discardDestination, .finish(.lost("Ownership could not be written on the shared disk: \(reason)"))]
+                return [.discardDestination, .finish(.lost("The ownership record could not be written to the shared disk: \(reason)"))]
             }
             return fail(.ownership(reason), at: now)
         case (.destinationRuns, .committing), (.destinationRuns, .resuming):
@@ -299,13 +299,13 @@ extension SourceMigration {
         switch phase {
         case .queued where inPhase > Deadline.queue:
             enter(.failed, at: now)
-            return [.finish(.kept(.deadline("It waited an hour for other migrations to end.")))]
+            return [.finish(.kept(.deadline("The migration timed out after waiting an hour for other migrations to finish.")))]
         case .preparing where hasTimedOut(timeouts.preparing, since: enteredPhase):
-            return fail(.destination(order.destination, "It was not ready within \(Int(inPhase.seconds)) s."), at: now)
+            return fail(.destination(order.destination, "The node was not ready within \(Int(inPhase.seconds)) s."), at: now)
         case .transferring where hasTimedOut(timeouts.stalled, since: max(lastMovement, enteredPhase)):
             return giveUp(.linkStalled(order.vm, order.destination), at: now)
         case .preSwitchover where hasTimedOut(timeouts.command, since: enteredPhase):
-            return giveUp(.deadline("QEMU on \(source) did not go on at the switchover."), at: now)
+            return giveUp(.deadline("QEMU on \(source) stopped responding during the switchover."), at: now)
         case .deviceState where hasTimedOut(timeouts.deviceState(order), since: enteredPhase):
             // The destination may have everything by now. It does not run it without ownership, so cancelling is safe.
             return giveUp(.linkStalled(order.vm, order.destination), at: now)
@@ -313,7 +313,7 @@ extension SourceMigration {
             enter(.failed, at: now)
             return [
                 .endSource, .discardDestination,
-                .finish(.lost("The migration link carried nothing for \(Int(Deadline.postCopyStalled.seconds)) s during post-copy.")),
+                .finish(.lost("The migration link transferred no data for \(Int(Deadline.postCopyStalled.seconds)) s during post-copy.")),
             ]
         default:
             return []
