@@ -147,7 +147,7 @@ struct HTMLReportTests {
         #expect(brief.count == 1 && brief[0].lines.count == 1 && brief[0].lines[0].alike.count == 10)
         #expect(report.complaints(of: run.results[0]).count == 11)
         let text = report.actions.text
-        #expect(text.contains("n1 has no watchdog. Likewise: ") && text.contains("n2, n3, n4, n5 and 6 more"))
+        #expect(text.contains("n1 has no watchdog. Also affects: ") && text.contains("n2, n3, n4, n5 and 6 more"))
         #expect(!text.contains("n1</bdi>: n1 has"), "The node is named twice")
         #expect(HTMLReport.replacing("n1", with: "X", in: "n1 n10 n1-a n1. (n1)") == "X n10 n1-a X. (X)")
     }

@@ -43,8 +43,8 @@ struct TextTests {
     @Test(
         "Moments are in UTC; what is no moment says so",
         arguments: [
-            (1_795_000_000_000, "2026-11-18 11:06 UTC"), (0, "1970-01-01 00:00 UTC"), (-1, "an impossible date"),
-            (.max, "an impossible date"),
+            (1_795_000_000_000, "2026-11-18 11:06 UTC"), (0, "1970-01-01 00:00 UTC"), (-1, "invalid date"),
+            (.max, "invalid date"),
         ])
     func moments(milliseconds: Int64, expected: String) { #expect(FigureText.moment(WallTime(milliseconds: milliseconds)) == expected) }
 

@@ -4,18 +4,18 @@ import Validation
 extension ReportDifference {
     /// For people at a terminal: what got worse first.
     public var text: String {
-        var lines = [oldVerdict == newVerdict ? "Verdict  \(newVerdict)" : "Was      \(oldVerdict)\nNow      \(newVerdict)"]
+        var lines = [oldVerdict == newVerdict ? "Result   \(newVerdict)" : "Was      \(oldVerdict)\nNow      \(newVerdict)"]
         func block(_ title: String, _ entries: [String]) {
             guard !entries.isEmpty else { return }
             lines.append("\n\(title)")
             lines += entries.map { "  " + $0.split(separator: "\n").joined(separator: " ") }
         }
         block("Worse", worse.map(Self.sentence))
-        block("New complaints", appeared.flatMap(Self.sentences))
+        block("New warnings and failures", appeared.flatMap(Self.sentences))
         block("Better", better.map(Self.sentence))
-        block("Solved", solved.map { "\($0.title), \($0.finding.subject.title): \($0.finding.reason)" })
-        block("Figures", movements.map(Self.sentence))
-        block("Lists", rows.map(Self.sentence))
+        block("Resolved", solved.map { "\($0.title), \($0.finding.subject.title): \($0.finding.reason)" })
+        block("Measurements", movements.map(Self.sentence))
+        block("Tables", rows.map(Self.sentence))
         block("Nodes", nodesAdded.map { "+ \($0)" } + nodesRemoved.map { "- \($0)" })
         block("Disks", disksAdded.map { "+ \($0)" } + disksRemoved.map { "- \($0)" })
         block("Tests", testsAdded.map { "+ \($0)" } + testsRemoved.map { "- \($0)" })
@@ -29,7 +29,7 @@ extension ReportDifference {
 
     private static func sentences(_ complaint: Complaint) -> [String] {
         let finding = complaint.finding
-        return ["\(complaint.title), \(finding.subject.title): \(finding.reason)"] + (finding.cure.map { ["  Cure: \($0)"] } ?? [])
+        return ["\(complaint.title), \(finding.subject.title): \(finding.reason)"] + (finding.cure.map { ["  Remediation: \($0)"] } ?? [])
     }
 
     private static func sentence(_ movement: Movement) -> String {

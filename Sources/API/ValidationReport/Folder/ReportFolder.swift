@@ -91,7 +91,7 @@ public struct ReportFolder: Sendable {
     public func remove(_ name: String) throws(ReportFolderError) {
         let report = StoredReport(name: name, folder: path, problem: nil)
         for file in [report.json, report.html, report.junit] where unlink(file) != 0 && errno != ENOENT {
-            throw .write("\(file) cannot be removed: \(String(cString: strerror(errno))).")
+            throw .write("Cannot remove \(file): \(String(cString: strerror(errno))).")
         }
     }
 

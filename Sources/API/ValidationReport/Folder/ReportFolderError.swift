@@ -14,21 +14,21 @@ public enum ReportFolderError: Error, Hashable, CustomStringConvertible {
     public var description: String {
         switch self {
         case .folder(let path, let reason):
-            "The folder of the reports, \(path), cannot be used: \(reason)"
+            "Cannot use the report directory \(path): \(reason)"
         case .write(let reason):
-            "The report could not be kept. \(reason)"
+            "The report could not be saved. \(reason)"
         case .unreadable(let file, let reason):
             "The report \(file) cannot be read. \(reason)"
         case .empty(let path):
-            "There is no report in \(path) yet; apus validate makes one."
+            "There is no report in \(path) yet. Create one with: apus validate"
         case .taken(let name):
-            "There is another report by the name of \(name)."
+            "Another report named \(name) already exists."
         case .strange(let reason):
             reason
         case .unknown(let text, let path):
-            "There is no report \"\(text)\" in \(path); apus report list shows them."
+            "There is no report \"\(text)\" in \(path). List the reports with: apus report list"
         case .ambiguous(let text, let names):
-            "Several reports begin with \"\(text)\": \(names.joined(separator: ", ")). Write more of it."
+            "Several reports begin with \"\(text)\": \(names.joined(separator: ", ")). Enter more characters of the ID."
         }
     }
 }

@@ -118,17 +118,21 @@ public actor ReportKeeper {
     private func take(
         _ run: ValidationRun, as offer: KeptReport, _ membership: (cluster: ClusterName, members: Set<NodeName>)
     ) throws(ReportFolderError) {
-        guard (1...ValidationRun.currentFormat).contains(run.format) else { throw .strange("Its format is \(run.format).") }
+        guard (1...ValidationRun.currentFormat).contains(run.format) else {
+            throw .strange("The report has the unsupported format \(run.format).")
+        }
         guard run.id == offer.id, run.began == offer.began, run.subject.nodes == offer.nodes, run.subject.cluster == offer.cluster else {
-            throw .strange("It is another one than was offered.")
+            throw .strange("The report differs from the one that the node listed.")
         }
         guard Self.concerns(membership, cluster: run.subject.cluster, nodes: run.subject.nodes) else {
-            throw .strange("It is of another cluster.")
+            throw .strange("The report belongs to another cluster.")
         }
         let size: Int
         do { size = try JSONReport.bytes(of: run).count } catch { throw .strange("\(error)") }
         // Another version writes a field more or less; what was offered as small and is large would push others out.
-        guard size <= 2 * offer.byteCount + 65_536, size <= JSONReport.largestFile else { throw .strange("It is larger than was offered.") }
+        guard size <= 2 * offer.byteCount + 65_536, size <= JSONReport.largestFile else {
+            throw .strange("The report is larger than the size that the node listed.")
+        }
         _ = try folder.save(run)
     }
 
@@ -143,7 +147,7 @@ public actor ReportKeeper {
     private func refuse(_ report: KeptReport, of other: NodeName, _ reason: String) {
         if refused.count >= 1_000 { refused = [] }
         refused.insert(report.id)
-        complain("The report \(report.id.uuidString.lowercased()) that \(other) offers is not kept. \(reason)")
+        complain("The report \(report.id.uuidString.lowercased()) from \(other) was rejected. \(reason)")
     }
 
     // MARK: What is here

@@ -7,19 +7,19 @@ extension HTMLReport {
         let complaints = run.results.filter { !$0.complaints.isEmpty }
         guard !complaints.isEmpty else {
             return .tag("section", ["id": "actions", "aria-labelledby": "actions-title"]) {
-                Markup.tag("h2", ["id": "actions-title"]) { "What to do" }
+                Markup.tag("h2", ["id": "actions-title"]) { "Recommended actions" }
                 Markup.tag("p") {
-                    line.verdict == .pass ? "Nothing: every test that applies has passed." : "No test found anything to correct."
+                    line.verdict == .pass ? "None. All applicable tests passed." : "No test found a problem."
                 }
             }
         }
         let ordered = complaints.filter { $0.verdict == .failure } + complaints.filter { $0.verdict != .failure }
         return .tag("section", ["id": "actions", "aria-labelledby": "actions-title"]) {
-            Markup.tag("h2", ["id": "actions-title"]) { "What to do" }
+            Markup.tag("h2", ["id": "actions-title"]) { "Recommended actions" }
             Markup.tag("p") {
                 line.verdict == .failure
-                    ? "Correct the failures before the cluster carries anything that matters, then validate again. Warnings can wait, but should not be forgotten."
-                    : "The cluster will work. These points would make it better, or will matter when something fails."
+                    ? "Fix the failures and validate again before you use the cluster in production. Warnings are less urgent."
+                    : "The cluster will work. Address these warnings to improve its performance or failure tolerance."
             }
             Markup.tag("ol", ["class": "todo"]) { for result in ordered { action(result) } }
         }
@@ -41,7 +41,7 @@ extension HTMLReport {
                 cure(complaint)
             }
             if complaints.count > Self.shown {
-                Markup.tag("p", ["class": "quiet"]) { "and \(complaints.count - Self.shown) more, with the test" }
+                Markup.tag("p", ["class": "quiet"]) { "and \(complaints.count - Self.shown) more (see the test details)" }
             }
         }
     }
@@ -64,7 +64,7 @@ extension HTMLReport {
         }
         parts.append(.text(line.reason))
         if !line.alike.isEmpty {
-            parts += [.text(" Likewise: "), .tag("bdi", ["class": "who"]) { titles(of: line.alike, most: most) }, .text(".")]
+            parts += [.text(" Also affects: "), .tag("bdi", ["class": "who"]) { titles(of: line.alike, most: most) }, .text(".")]
         }
         return parts
     }
@@ -79,7 +79,7 @@ extension HTMLReport {
         guard let cure = complaint.cure else { return [] }
         return [
             .tag("p", ["class": "cure"]) {
-                Markup.tag("b") { "Cure" }
+                Markup.tag("b") { "Remediation" }
                 Markup.tag("span", ["class": "reason"]) { cure }
             }
         ]

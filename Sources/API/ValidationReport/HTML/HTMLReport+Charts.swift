@@ -5,7 +5,7 @@ extension HTMLReport {
     /// Node to node, or disk on node: a sign, a number, and a bar as long as the number is large.
     func square(_ grid: FindingGrid) -> Markup {
         let figure = grid.figure?.name ?? "Results"
-        let direction = grid.isNodeToNode ? "from the node of the row to the node of the column" : "of each disk on each node"
+        let direction = grid.isNodeToNode ? "from source node (row) to destination node (column)" : "of each disk on each node"
         let caption = [figure + " " + direction, grid.network].compactMap { $0 }.joined(separator: ", ")
         let largest = grid.largest
         return .tag("div", ["class": "scroll"]) {
@@ -78,7 +78,7 @@ extension HTMLReport {
             return [
                 table(spread, Array(worst), title: "\(spread.name), the \(worst.count) slowest of \(lines.count)"),
                 .tag("details", ["class": "more"]) {
-                    Markup.tag("summary") { "All \(lines.count) of them" }
+                    Markup.tag("summary") { "Show all \(lines.count)" }
                     table(spread, lines)
                 },
             ]
@@ -99,14 +99,14 @@ extension HTMLReport {
             Markup.tag("table", ["class": "spread"]) {
                 Markup.tag("caption") {
                     [title ?? spread.name, spread.network].compactMap { $0 }.joined(separator: ", ")
-                    ". Darker is more samples; the long mark is the median, the short one p99."
+                    ". Darker areas contain more samples. The long mark is the median, and the short mark is p99."
                 }
                 Markup.tag("thead") {
                     Markup.tag("tr") {
-                        columnHead("What")
+                        columnHead("Subject")
                         Markup.tag("th", ["scope": "col"]) {
                             chart.axis
-                            Self.spoken("Spread")
+                            Self.spoken("Distribution")
                         }
                         for title in ["Median", "p90", "p99", "Worst", "Samples"] { columnHead(title, isNumber: true) }
                     }

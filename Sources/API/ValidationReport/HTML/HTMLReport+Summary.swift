@@ -7,7 +7,7 @@ extension HTMLReport {
         .tag("section", ["id": "summary", "aria-labelledby": "summary-title"]) {
             Markup.tag("h2", ["id": "summary-title"]) { "Summary" }
             Markup.tag("p") {
-                "The worst result of each category for each node. “Together” is what concerns no single node: comparisons, disks and the "
+                "The worst result in each category for each node. “Cluster-wide” covers comparisons between nodes, disks and the "
                 "cluster itself."
             }
             Markup.tag("div", ["class": "scroll"]) {
@@ -23,7 +23,7 @@ extension HTMLReport {
                     }
                     Markup.tag("tbody") {
                         for node in run.subject.nodes { summaryRow(node.rawValue) { $0.node == node || $0.peer == node } }
-                        summaryRow("Together") { $0.node == nil && $0.peer == nil }
+                        summaryRow("Cluster-wide") { $0.node == nil && $0.peer == nil }
                         Markup.tag("tr") {
                             rowHead("Tests")
                             for category in categories { Markup.tag("td") { tests(of: category) } }
@@ -76,18 +76,18 @@ extension HTMLReport {
             Markup.tag("h2", ["id": "subjects-title"]) { "Nodes and disks" }
             Markup.tag("div", ["class": "scroll"]) {
                 table(
-                    "Nodes", [.init("Node"), .init("Address"), .init("What it is")],
+                    "Nodes", [.init("Node"), .init("Address"), .init("Description")],
                     run.nodes.map { [$0.name.rawValue, $0.address, $0.problem ?? $0.summary] })
             }
             if run.disks.isEmpty {
-                Markup.tag("p", ["class": "quiet"]) { "No shared disk was seen." }
+                Markup.tag("p", ["class": "quiet"]) { "No shared disks were found." }
             } else {
                 Markup.tag("div", ["class": "scroll"]) {
                     table(
                         "Shared disks",
                         [
                             .init("Disk"), .init("LUN", isNumber: true), .init("Size", isNumber: true), .init("Model"),
-                            .init("What it carries"),
+                            .init("Content"),
                         ],
                         run.disks.map {
                             [$0.id.rawValue, $0.lun.map { "\($0)" } ?? "differs", FigureText.bytes($0.byteCount), $0.model, $0.content]
@@ -134,9 +134,9 @@ extension HTMLReport {
     var unchosen: Markup {
         guard hasUnchosen else { return .group([]) }
         return .tag("section", ["id": "unchosen", "aria-labelledby": "unchosen-title"]) {
-            Markup.tag("h2", ["id": "unchosen-title"]) { "Tests not carried out" }
-            Markup.tag("p") { "This report says nothing about what these tests would have found." }
-            list("Not chosen", run.options.skipped)
+            Markup.tag("h2", ["id": "unchosen-title"]) { "Skipped tests" }
+            Markup.tag("p") { "These tests did not run, so this report does not cover them." }
+            list("Not selected", run.options.skipped)
         }
     }
 }

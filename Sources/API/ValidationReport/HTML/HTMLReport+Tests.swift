@@ -94,12 +94,12 @@ extension HTMLReport {
     private func findings(_ findings: [ValidationFinding]) -> Markup {
         let columns = figureColumns(findings)
         return .tag("table") {
-            Markup.tag("caption") { "Results one by one" }
+            Markup.tag("caption") { "Individual results" }
             Markup.tag("thead") {
                 Markup.tag("tr") {
-                    columnHead("What")
+                    columnHead("Subject")
                     columnHead("Result")
-                    columnHead("Seen")
+                    columnHead("Details")
                     for column in columns { columnHead(column.name, isNumber: column.isNumber) }
                 }
             }

@@ -53,11 +53,14 @@ public enum ReportReadError: Error, Hashable, CustomStringConvertible {
     public var description: String {
         switch self {
         case .tooLarge(let count):
-            "It is \(count >> 20) MiB long; reports have at most \(JSONReport.largestFile >> 20). This is no report of Apus."
+            "The file is not an Apus report: its size is \(count >> 20) MiB, and the limit is \(JSONReport.largestFile >> 20) MiB."
         case .otherFormat(let format):
-            "It is in format \(format); this version reads 1 to \(ValidationRun.currentFormat). Use the version of Apus that wrote it."
+            """
+            The report has format \(format), but this version reads only formats 1 to \(ValidationRun.currentFormat). Use the version of \
+            Apus that wrote the report.
+            """
         case .notAReport(let reason):
-            "It is no report of Apus: \(reason)."
+            "The file is not an Apus report: \(reason)."
         }
     }
 }

@@ -61,7 +61,7 @@ public enum JUnitReport {
 
     private static func text(_ findings: [ValidationFinding]) -> String {
         findings.map { finding in
-            "\(finding.verdict.title): \(finding.subject.title): \(finding.reason)" + (finding.cure.map { "\nCure: \($0)" } ?? "")
+            "\(finding.verdict.title): \(finding.subject.title): \(finding.reason)" + (finding.cure.map { "\nRemediation: \($0)" } ?? "")
         }.joined(separator: "\n")
     }
 

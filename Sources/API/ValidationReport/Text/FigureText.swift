@@ -42,9 +42,9 @@ public enum FigureText {
         return "\(text.prefix(10)) \(text.dropFirst(11).prefix(5)) UTC"
     }
 
-    /// `2026-01-31T12:00:00Z`; "an impossible date" outside the years 1970 to 9999.
+    /// `2026-01-31T12:00:00Z`; "invalid date" outside the years 1970 to 9999.
     static func iso8601(_ time: WallTime) -> String {
-        guard (0...253_402_300_799_999).contains(time.rawValue) else { return "an impossible date" }
+        guard (0...253_402_300_799_999).contains(time.rawValue) else { return "invalid date" }
         return Date(timeIntervalSince1970: Double(time.rawValue / 1_000)).formatted(.iso8601)
     }
 

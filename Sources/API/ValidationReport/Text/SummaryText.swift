@@ -21,7 +21,7 @@ public enum SummaryText {
                     lines.append("")
                     lines.append("\(verdict.title.uppercased())  \(result.title) (\(result.id)): \(finding.subject.title)")
                     lines.append("  \(indented(finding.reason))")
-                    if let cure = finding.cure { lines.append("  Cure: \(indented(cure))") }
+                    if let cure = finding.cure { lines.append("  Remediation: \(indented(cure))") }
                 }
             }
         }

@@ -5,42 +5,42 @@ public enum ClusterCatalogue {
     ]
 
     public static let quorum = test(
-        "quorum", "Quorum settings", proves: "The quorum model fits the number of nodes, and the next loss is survived.",
-        cure: "apus cluster quorum set --model auto lets the model follow the number of nodes.")
+        "quorum", "Quorum settings", proves: "The quorum model suits the number of nodes, and the cluster can tolerate one more failure.",
+        cure: "Select the model automatically from the number of nodes: apus cluster quorum set --model auto")
     public static let witness = ValidationTest(
-        .cluster, "witness", "Witness", proves: "Every node reaches the witness.",
+        .cluster, "witness", "Witness", proves: "Every node can reach the witness.",
         needs: [.runningCluster, .witness], cure: "Give the node access to the witness, or choose another witness.")
     public static let nodes = test(
-        "nodes", "Nodes", proves: "Every node of the cluster is up and takes part.",
-        cure: "Start the node, or evict it if it does not come back.")
+        "nodes", "Nodes", proves: "Every node is up and active in the cluster.",
+        cure: "Start the node, or evict it if it will not return.")
     public static let roles = test(
-        "roles", "Roles", proves: "Every clustered machine is in the state that it should be in.",
-        cure: "Look at the machine's events, and start it or turn it off.")
+        "roles", "VM states", proves: "Every clustered VM is in its expected state.",
+        cure: "Check the events of the VM, then start it or power it off.")
     public static let resources = test(
-        "resources", "Resources", proves: "Every machine's disks, bridges and files are there on its owner.",
-        cure: "Bring back what the finding names, or change the machine's definition.")
+        "resources", "VM resources", proves: "The disks, bridges and files of every VM are available on its owner node.",
+        cure: "Restore the missing resource, or change the VM definition.")
     public static let volumes = ValidationTest(
         .cluster, "volumes", "Volumes",
-        proves: "Partition table, extents and configuration of each volume agree, on the disk and in the log.",
-        needs: [.runningCluster], cure: "Do not write to the volume; repair it from the copy that the finding says is right.")
+        proves: "The partition table and extents of each volume match the cluster configuration.",
+        needs: [.runningCluster], cure: "Do not write to the volume. Repair it from the copy that the report identifies as correct.")
     public static let overlaps = test(
-        "overlaps", "Machines that share blocks", proves: "No block of a volume, and no ownership record, belongs to two machines.",
-        cure: "Stop both machines, keep the one whose data is good, and delete the other.")
+        "overlaps", "Overlapping VM disks", proves: "No volume block or ownership record belongs to two VMs.",
+        cure: "Stop both VMs, keep the one whose data is intact, and delete the other.")
     public static let configuration = test(
-        "configuration", "Replicated configuration", proves: "All nodes and the witness hold the same configuration.",
-        cure: "Restart the node service of the node that differs; it copies the configuration anew.")
+        "configuration", "Replicated configuration", proves: "All nodes and the witness have the same cluster configuration.",
+        cure: "Restart the node service on the node that differs. The node then fetches the configuration again.")
     public static let certificates = test(
-        "certificates", "Certificates", proves: "All nodes trust the same authority, and no certificate ends soon.",
-        cure: "Renew the certificate of the node named.")
+        "certificates", "Certificates", proves: "All nodes trust the same certificate authority (CA), and no certificate expires soon.",
+        cure: "Renew the certificate of the affected node.")
     public static let fences = test(
-        "fences", "Pending fences", proves: "No fencing waits to be carried out or confirmed.",
-        cure: "Make sure that the node is off, then confirm it as the finding says.")
+        "fences", "Pending fencing", proves: "No fencing operation is pending or waiting for confirmation.",
+        cure: "Make sure that the node is off, then confirm this as described in the report.")
     public static let policies = test(
-        "policies", "Policies that cannot be met", proves: "Every machine can go on elsewhere when its node is lost.",
-        cure: "Give another node what it lacks, or add a node.")
+        "policies", "High availability policies", proves: "Every VM can fail over to another node if its node fails.",
+        cure: "Provide the missing resources on another node, or add a node.")
     public static let capacity = test(
-        "capacity", "Room for the loss of a node", proves: "When any one node is lost the others have memory for its machines.",
-        cure: "Add memory or a node, or turn off machines that are not needed.")
+        "capacity", "Failover capacity", proves: "If any one node fails, the other nodes have enough memory for its VMs.",
+        cure: "Add memory or a node, or stop VMs that you do not need.")
 
     private static func test(_ name: String, _ title: String, proves: String, cure: String) -> ValidationTest {
         ValidationTest(.cluster, name, title, proves: proves, needs: [.runningCluster], cure: cure)

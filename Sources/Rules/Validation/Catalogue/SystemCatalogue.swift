@@ -6,55 +6,56 @@ public enum SystemCatalogue {
     ]
 
     public static let architecture = test(
-        "architecture", "Processor architecture", proves: "All nodes have the same processor architecture.",
-        cure: "Take the node that differs out of the list; machines cannot run on another architecture.")
+        "architecture", "CPU architecture", proves: "All nodes have the same CPU architecture.",
+        cure: "Leave out the node that differs. VMs cannot run on another architecture.")
     public static let versions = test(
         "versions", "Versions", proves: "QEMU, Corosync and Apus have the same or compatible versions on all nodes.",
-        cure: "Update the older node, after draining it.")
+        cure: "Drain the node with the older version and update it.")
     public static let modules = test(
         "kernel-modules", "Kernel modules",
-        proves: "The kernel has what the node needs: KVM, tap and bridge, filters, and a way to the disks.",
-        cure: "Load the module with modprobe and name it in /etc/modules-load.d/apus.conf.")
+        proves: "The kernel provides the required modules: KVM, tap, bridge, packet filtering and disk access.",
+        cure: "Load the module with modprobe and add it to /etc/modules-load.d/apus.conf.")
     public static let limits = test(
-        "limits", "Limits", proves: "Locked memory, real-time scheduling and open files are allowed as far as Corosync and QEMU need them.",
-        cure: "Raise the limit in the service's unit with systemctl edit, and restart it.")
+        "limits", "Resource limits",
+        proves: "The limits on locked memory, real-time scheduling and open files are high enough for Corosync and QEMU.",
+        cure: "Raise the limit in the service unit with systemctl edit, then restart the service.")
     public static let timeSynchronization = test(
-        "time-synchronization", "Time synchronization", proves: "A service keeps the clock of each node right, and has done so recently.",
+        "time-synchronization", "Time synchronization", proves: "A time service runs on each node and has synchronized the clock recently.",
         cure: "Install and enable chrony: apt-get install chrony, systemctl enable --now chrony.")
     public static let securityModules = test(
         "security-modules", "SELinux and AppArmor", proves: "The security modules are in the same mode on all nodes.",
-        cure: "Bring SELinux or AppArmor to the same mode and policy on all nodes.")
+        cure: "Set SELinux or AppArmor to the same mode and policy on all nodes.")
     public static let memoryPolicy = test(
-        "memory-policy", "Swap and overcommit", proves: "A guest's memory is neither refused nor paged out by surprise.",
-        cure: "Set vm.overcommit_memory and vm.swappiness in /etc/sysctl.d/ the same on all nodes.")
+        "memory-policy", "Swap and overcommit", proves: "The kernel does not unexpectedly deny or swap out guest memory.",
+        cure: "Set vm.overcommit_memory and vm.swappiness in /etc/sysctl.d/ to the same values on all nodes.")
     public static let watchdog = test(
-        "watchdog", "Watchdog", proves: "A watchdog restarts a node that hangs.",
-        cure: "Load the driver of the hardware watchdog, or softdog, and let systemd use it: RuntimeWatchdogSec=10.")
+        "watchdog", "Watchdog", proves: "A watchdog resets a node that hangs.",
+        cure: "Load the hardware watchdog driver or softdog, and enable it in systemd with RuntimeWatchdogSec=10.")
     public static let services = test(
-        "services", "Services", proves: "The services that the cluster needs are enabled, and none runs that stands in its way.",
-        cure: "systemctl enable --now the missing one; disable --now the one in the way.")
+        "services", "Services", proves: "The required services are enabled, and no conflicting service is running.",
+        cure: "Enable a missing service with systemctl enable --now. Disable a conflicting one with systemctl disable --now.")
     public static let ports = test(
         "ports", "Ports", proves: "The ports that the node will listen on are free.",
-        cure: "Stop the program that holds the port, or choose another port in node.yaml.")
+        cure: "Stop the program that uses the port, or set another port in node.yaml.")
     public static let users = test(
-        "users", "Users", proves: "The user that machines run as exists with the same numbers on all nodes.",
-        cure: "Create the user with the same number on all nodes, and add it to the group kvm.")
+        "users", "Users", proves: "The user that runs VMs has the same UID on all nodes.",
+        cure: "Create the user with the same UID on all nodes, and add it to the kvm group.")
     public static let permissions = test(
         "permissions", "Permissions",
-        proves: "The node's folders, keys and devices belong to whom they should and are open to nobody else.",
-        cure: "Correct owner and mode with chown and chmod as the finding says.")
+        proves: "The node's directories, keys and devices have the correct owners and are not accessible to other users.",
+        cure: "Correct the owner and mode with chown and chmod as described in the report.")
     public static let entropy = test(
-        "entropy", "Randomness", proves: "The kernel's random numbers are seeded, so that keys can be made.",
-        cure: "Let the node boot to the end, or give the machine a virtio-rng device.")
+        "entropy", "Entropy", proves: "The kernel's random number generator is seeded, so keys can be generated.",
+        cure: "Wait until the node has finished booting. If the node is a VM, add a virtio-rng device.")
     public static let certificates = test(
-        "certificates", "Certificates", proves: "The node's certificate is valid, fits its key and does not end soon.",
-        cure: "Renew it; if it has ended, let the node join again.")
+        "certificates", "Certificates", proves: "The node's certificate is valid, matches its key and does not expire soon.",
+        cure: "Renew the certificate. If it has expired, join the node to the cluster again.")
     public static let crashDumps = test(
-        "crash-dumps", "Crash dumps", proves: "A crash leaves a dump to look into, and does not keep the node from restarting.",
+        "crash-dumps", "Crash dumps", proves: "A kernel crash produces a dump and does not prevent the node from rebooting.",
         cure: "Install kdump-tools, reserve memory with crashkernel=256M, and set kernel.panic = 10.")
     public static let space = test(
-        "space", "Room in the file systems", proves: "State, runtime and log folders have room.",
-        cure: "Free space in the file system shown, or move the folder.")
+        "space", "Free space in file systems", proves: "The state, runtime and log directories have enough free space.",
+        cure: "Free up space in the file system shown, or move the directory.")
 
     private static func test(_ name: String, _ title: String, proves: String, cure: String) -> ValidationTest {
         ValidationTest(.system, name, title, proves: proves, cure: cure)

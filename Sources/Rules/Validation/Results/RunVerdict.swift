@@ -30,12 +30,12 @@ public struct RunVerdict: Hashable, Sendable {
             clauses = named + (rest > 0 ? [Self.counted(rest, "more failure")] : [])
         } else if cancelled > 0 {
             verdict = .cancelled
-            word = "Not decided"
-            clauses = ["the run was ended early"]
+            word = "Inconclusive"
+            clauses = ["the validation was canceled"]
         } else if decided == 0 {
             verdict = .notApplicable
-            word = "Not decided"
-            clauses = ["none of the chosen tests applies"]
+            word = "Inconclusive"
+            clauses = ["none of the selected tests applies"]
         } else if warnings > 0 {
             verdict = .warning
             word = "Suitable, with " + Self.counted(warnings, "warning")
@@ -45,7 +45,7 @@ public struct RunVerdict: Hashable, Sendable {
         }
         var limits: [String] = []
         if cancelled > 0 { limits.append("\(Self.counted(cancelled, "test")) did not finish") }
-        if !run.options.skipped.isEmpty { limits.append("\(Self.counted(run.options.skipped.count, "test")) not chosen") }
+        if !run.options.skipped.isEmpty { limits.append("\(Self.counted(run.options.skipped.count, "test")) not selected") }
         reservation = limits.isEmpty ? nil : "\(limits.joined(separator: ", "))."
     }
 

@@ -49,7 +49,7 @@ public struct TestResult: Hashable, Sendable, Codable, Identifiable {
         proves = test.proves
         var findings = outcome.findings
         if findings.isEmpty, outcome.tables.isEmpty {
-            findings = [ValidationFinding(.failure, reason: "The test ended without a result.")]
+            findings = [ValidationFinding(.failure, reason: "The test returned no result.")]
         } else if findings.isEmpty {
             let rows = outcome.tables.reduce(0) { $0 + $1.rows.count }
             findings = [ValidationFinding(.pass, reason: rows == 1 ? "1 entry." : "\(rows) entries.")]
@@ -65,7 +65,7 @@ public struct TestResult: Hashable, Sendable, Codable, Identifiable {
     }
 
     /// The result of a test that was never started, or whose steps were all abandoned.
-    public static func cancelled(_ test: ValidationTest, reason: String = "The run was ended before this test.") -> Self {
+    public static func cancelled(_ test: ValidationTest, reason: String = "The validation was canceled before this test ran.") -> Self {
         Self(test, TestOutcome([ValidationFinding(.cancelled, reason: reason)]), milliseconds: 0)
     }
 

@@ -14,7 +14,7 @@ public enum Verdict: String, Hashable, Sendable, Codable, OrderedCases {
         case .notApplicable: "Not applicable"
         case .pass: "Pass"
         case .warning: "Warning"
-        case .cancelled: "Cancelled"
+        case .cancelled: "Canceled"
         case .failure: "Failure"
         }
     }

@@ -73,11 +73,11 @@ public enum SelectionError: Error, Hashable, CustomStringConvertible {
     public var description: String {
         switch self {
         case .unknown(let term, let similar) where similar.isEmpty:
-            "There is no test or category \"\(term)\". apus validate --list shows them all."
+            "There is no test or category \"\(term)\". List all tests with: apus validate --list"
         case .unknown(let term, let similar): "There is no test or category \"\(term)\". Did you mean \(similar.joined(separator: " or "))?"
         case .ambiguous(let term, let ids):
-            "Several categories have a test \"\(term)\". Write \(ids.map(\.description).joined(separator: " or "))."
-        case .nothingLeft: "No test is left: everything that was chosen is also left out."
+            "Several categories have a test \"\(term)\". Specify \(ids.map(\.description).joined(separator: " or "))."
+        case .nothingLeft: "There are no tests to run: all selected tests are also skipped."
         }
     }
 }

@@ -14,13 +14,13 @@ public enum ValidationNeed: String, Hashable, Sendable, Codable, CaseIterable {
     /// Why the test is not applicable: a sentence.
     public var missing: String {
         switch self {
-        case .twoNodes: "It compares or connects nodes, and there is only one."
-        case .threeNodes: "It takes three nodes."
+        case .twoNodes: "This test requires at least two nodes."
+        case .threeNodes: "This test requires at least three nodes."
         case .testableDisk:
-            "There is no shared disk that may be written to. Name one that holds nothing with --disk ID, or take all such with --all-empty-disks."
-        case .twoTestableDisks: "It takes two shared disks that may be written to."
-        case .fileShare: "No file share was named; --share /PATH names one."
-        case .runningCluster: "The nodes are no cluster yet, or not all of them belong to it."
+            "No shared disk is available for write tests. Select an empty disk with --disk ID, or all empty disks with --all-empty-disks."
+        case .twoTestableDisks: "This test requires two shared disks that are available for write tests."
+        case .fileShare: "No file share was specified. Specify one with --share /PATH."
+        case .runningCluster: "This test requires all nodes to be members of the same cluster."
         case .witness: "The cluster has no witness."
         }
     }

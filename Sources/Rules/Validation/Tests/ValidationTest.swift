@@ -46,12 +46,12 @@ public enum Disturbance: String, Hashable, Sendable, Codable, CaseIterable {
     /// What the operator should expect: a sentence.
     public var sentence: String {
         switch self {
-        case .none: "Reads only; nothing notices it."
-        case .networkLoad: "Fills the network between nodes for some seconds."
-        case .diskLoad: "Reads from the disk as fast as it can for some seconds."
-        case .scratch: "Writes to the scratch area of the disk and registers keys on it, and takes both back."
-        case .sessionLoss: "Drops the nodes' sessions to the storage for some seconds; no machine may use the disk."
-        case .guest: "Starts a small guest of its own; it takes a processor and 64 MiB for some seconds."
+        case .none: "Only reads data and has no impact."
+        case .networkLoad: "Saturates the network between the nodes for a few seconds."
+        case .diskLoad: "Reads from the disk at full speed for a few seconds."
+        case .scratch: "Writes to the scratch area of the disk and registers reservation keys, then reverts both changes."
+        case .sessionLoss: "Drops the nodes' storage sessions for a few seconds. The disk must not be in use by a VM."
+        case .guest: "Runs a test VM with one vCPU and 64 MiB of memory for a few seconds."
         }
     }
 }

@@ -21,7 +21,7 @@ public struct ValidationTestID: Hashable, Sendable, Comparable, WrittenAsText {
         self.init(category, String(parts[1]))
     }
 
-    public static var mistake: String { "names no test; it is category/name, for instance storage/arbitration." }
+    public static var mistake: String { "is not a test ID. Use category/name, for example storage/arbitration." }
     public var description: String { "\(category.rawValue)/\(name)" }
     public static func < (left: Self, right: Self) -> Bool { (left.category, left.name) < (right.category, right.name) }
 }
@@ -44,12 +44,12 @@ public enum ValidationCategory: String, Hashable, Sendable, Codable, OrderedCase
     /// What all tests of the category together are for: a sentence.
     public var purpose: String {
         switch self {
-        case .inventory: "What each node is made of, listed so that differences show."
-        case .network: "Whether every node reaches every other on each network, as fast and as reliably as the cluster needs."
-        case .storage: "Whether the disks obey the commands that decide which node may write."
-        case .system: "Whether the operating systems of the nodes are alike and set up to carry a cluster."
-        case .hypervisor: "Whether virtual machines run on each node and move between all of them."
-        case .cluster: "Whether a running cluster is whole, and what it could not survive."
+        case .inventory: "Lists the hardware and software of each node and shows differences."
+        case .network: "Checks that the nodes can reach each other on every network, with the speed and reliability that the cluster needs."
+        case .storage: "Checks that the shared disks support the commands that control which node can write."
+        case .system: "Checks that the operating systems of the nodes are consistent and configured for a cluster."
+        case .hypervisor: "Checks that VMs can run on each node and migrate between all nodes."
+        case .cluster: "Checks that a running cluster is healthy, and reports failures that it cannot tolerate."
         }
     }
 }
