@@ -1,81 +1,83 @@
-# What this node knows of itself. Copy this file to /etc/apus, change
-# it, and start the service, which reads it when it starts:
+# Local settings of an Apus node. Copy this file to /etc/apus, edit it,
+# and start the node service. The service reads the file at startup.
 #
 #     cp /usr/share/doc/apus-node/examples/node.yaml /etc/apus/
 #     apusd --check
 #     systemctl start apusd
 #
-# Settings in comments may be left out. What they say is the default, or
-# an example.
+# Commented-out settings are optional. They show the default value or an
+# example.
 
-# The name of this node, unique in its cluster.
+# The node name. It must be unique in the cluster.
 node: n1
 
-# Its IP addresses. Host names need a name server at boot.
+# The IP addresses of this node. Host names require DNS at boot.
 addresses:
-  # Corosync, and the API between the nodes.
+  # The cluster network, for Corosync and API traffic between the nodes.
   cluster: 10.71.0.1
-  # A second network for Corosync. All nodes of a cluster have one, or
-  # none has.
+  # A second network for Corosync. Set it on all nodes of a cluster or on
+  # none.
 #  cluster2: 10.72.0.1
-  # Migration traffic, and a fallback for the cluster networks. May be the
-  # same as cluster.
+  # The migration network, which is also a fallback for the cluster
+  # networks. It can be the same address as cluster.
   migration: 10.73.0.1
 
-# Without this the shared disks are those that the host's kernel has, by
-# Fibre Channel or open-iscsi. With it the node logs in to this iSCSI
-# target itself: the same for all nodes, and an initiator for each.
+# The iSCSI target that the node logs in to directly. Use the same target
+# on all nodes and a unique initiator name on each. Without this section,
+# the node uses the shared disks that the host kernel provides through
+# Fibre Channel or open-iscsi.
 #san:
 #  portal: 10.74.0.100:3260
 #  target: iqn.2001-05.com.example:storage
 #  initiator: iqn.1993-08.org.debian:n1
-  # CHAP, where the target asks for it: the secret alone in a file of
-  # mode 0600.
+  # CHAP credentials, if the target requires them. The file must contain
+  # only the secret and have mode 0600.
 #  user: apus
 #  secretFile: /etc/apus/san-secret
 
-# How VMs run. With kvm, the node accepts no VMs while KVM does not work.
-# With tcg it emulates, which is many times slower. auto is like kvm, but
-# a host on which KVM has never worked uses emulation.
+# VM acceleration. With kvm, the node accepts no VMs while KVM does not
+# work. With tcg, it uses emulation, which is many times slower. auto is
+# like kvm, but a host on which KVM has never worked uses emulation.
 #acceleration: auto
-# Whether the kernel processes the network packets of VMs under KVM. It
-# is faster, and exposes more of the host's kernel to guests.
+# Whether the kernel processes the network packets of VMs under KVM. This
+# is faster, but exposes more of the host kernel to guests.
 #vhostNet: true
 
-# The host's watchdog. A host that has neither quorum nor its volumes for
-# this long, 10 to 300 seconds, is reset with all its VMs.
+# The host watchdog. If the host has neither quorum nor access to its
+# volumes for this time (10 to 300 seconds), it is reset with all its VMs.
 #watchdog:
 #  device: /dev/watchdog
 #  seconds: 15
 
-# The pages for browsers.
+# The web console.
 #console:
-  # The same on all nodes; 0 for no console.
+  # Use the same port on all nodes. 0 disables the web console.
 #  port: 7061
-  # The only address where they are served; else all of the host.
+  # The address to listen on. The default is all addresses of the host.
 #  address: 192.0.2.1
-  # A certificate that browsers trust; else the node's own.
+  # A certificate that browsers trust. The default is the node certificate.
 #  certificate: /etc/apus/console-cert.pem
 #  key: /etc/apus/console-key.pem
 #  files: /usr/share/apus/web
   # The URLs at which browsers reach the nodes. The default is each node's cluster address.
 #  urls: { n1: "https://n1.example.org:7061/", n2: "https://n2.example.org:7061/" }
 
-# TCP port of the API between the nodes, the same on all of them.
+# The TCP port of the API between the nodes. Use the same on all nodes.
 #apiPort: 7060
 
-# Machines that leave, and that arrive, at a time. More wait.
+# The maximum number of concurrent outgoing and incoming migrations.
+# Further migrations are queued.
 #outgoingMigrations: 2
 #incomingMigrations: 2
 
-# Each machine runs as a user of its own: a number from this range,
-# which nothing else on this host may use.
+# Each VM runs under its own user ID from this range. Do not use the
+# range for anything else on this host.
 #machineIDs: 2100000000-2100065535
-# The system user whose groups machines have, to open /dev/kvm.
+# The system user whose groups give VMs access to /dev/kvm.
 #machineUser: apus-qemu
 
-# What outlives a reboot, sockets, and the certificates of a node with a
-# fixed list of nodes. Name all three, or none.
+# The directories for persistent state, for sockets, and for the
+# certificates of a node with a static node list. Set all three or none.
 #directories:
 #  state: /var/lib/apus
 #  runtime: /run/apus
