@@ -54,8 +54,8 @@ struct JSONReportTests {
     @Test(
         "What is no report is refused with the place",
         arguments: [
-            ("", "not valid JSON"), ("[]", "object"), ("{}", "format is missing"), ("{\"format\":\"1\"}", "whole number"),
-            ("{\"format\":1}", "is missing"), ("null", "is null"), ("{\"format\":1e400}", "out of range"),
+            ("", "not valid JSON"), ("[]", "object"), ("{}", "format is missing"), ("{\"format\":\"1\"}", "an integer"),
+            ("{\"format\":1}", "is missing"), ("null", "must not be null"), ("{\"format\":1e400}", "out of range"),
             (first.replacingOccurrences(of: "\"verdict\":\"warning\",\"mill", with: "\"verdict\":\"fine\",\"mill"), "verdict"),
             (first.replacingOccurrences(of: "network/gone", with: "gone"), "results[0].id"),
             (first.replacingOccurrences(of: "\"n1\",\"n2\"", with: "\"n1\",\"../n2\""), "nodes[1]"),
