@@ -34,7 +34,7 @@ extension ThreeNodeTests {
         let leader = try #require(await stage.status(stage.nodes[0])?.leader)
         let (start, left) = (ContinuousClock.now, stage.others(leader))
         try await stage.powerOff([leader])
-        try await receiver.wait(for: "\(leader) is lost.")
+        try await receiver.wait(for: "\(leader) is unreachable.")
         Timetable.note("told of the loss of the leader", after: ContinuousClock.now - start)
 
         let next = try stage.client(of: left[0])

@@ -19,7 +19,8 @@ extension TwoNodeTests {
             for file in [database, database + "-wal"] where FileManager.default.fileExists(atPath: file) { try Self.damage(file) }
             try await stage.powerOn([struck])
             try await stage.settle()
-            #expect(try String(contentsOfFile: node.serviceLog, encoding: .utf8).contains("the configuration is damaged"))
+            #expect(
+                try String(contentsOfFile: node.serviceLog, encoding: .utf8).contains("local copy of the cluster configuration is damaged"))
             _ = try await stage.event(at: stage.others(struck)[0], after: before, "the damage") {
                 $0.severity == .warning && $0.sentence.contains("on \(struck) was damaged")
             }
@@ -75,11 +76,11 @@ extension TwoNodeTests {
             _ = try await node.exec(["sh", "-c", "dd if=/dev/zero of=/var/lib/apus/filler bs=4k 2>/dev/null"])
             // The log has room of its own for some hundred changes. From then on a change waits for the witness.
             let note = NoteEventRequest(sentence: String(repeating: "full ", count: 400))
-            for _ in 0..<1_000 where await stage.status(struck)?.configuration.contains("cannot be written") == false {
+            for _ in 0..<1_000 where await stage.status(struck)?.configuration.contains("cannot write its copy") == false {
                 try await stage.client(of: survivor).noteEvent(note)
             }
             try await stage.wait(until: "it says that its copy cannot be written", of: [struck]) {
-                $0[struck]?.configuration.contains("cannot be written") ?? false
+                $0[struck]?.configuration.contains("cannot write its copy") ?? false
             }
             try await stage.wait(until: "the other goes on", of: [survivor]) { $0[survivor]?.isOpen ?? false }
             _ = try await node.exec(["rm", "/var/lib/apus/filler"])

@@ -59,7 +59,7 @@ extension ConsoleTests {
                 try await browser.write(new, into: "Password")
                 try await browser.write(new, into: "Confirm password")
                 try await browser.click(.button, "Change password")
-                try await browser.see("The present password is another one.")
+                try await browser.see("The current password is wrong.")
                 try await browser.write(password, into: "Current password")
                 try await browser.click(.button, "Change password")
                 try await browser.see("Cluster summary")
@@ -146,7 +146,7 @@ extension ConsoleTests {
                     try await stage.signIn(name)
                     try await browser.write(word, into: "Verification code or recovery code")
                     try await browser.click(.button, "Sign in")
-                    try await browser.see(isFirst ? "till" : "the code was used before")
+                    try await browser.see(isFirst ? "till" : "the code was already used")
                     if isFirst { try await browser.forgetCookies() }
                 }
                 try await client.removeUser(name)

@@ -39,7 +39,7 @@ extension ConsoleTests {
                 try await keepHistory(of: stage, at: node)
                 try await stage.open("events?about=certificate")
                 try await node.powerOn()
-                try await browser.see("The certificate of the console of n2 ends within 7 days", within: .seconds(90))
+                try await browser.see("The web console certificate of n2 expires within 7 days", within: .seconds(90))
 
                 // What it measured before is there again.
                 try await stage.visit("nodes/n2")

@@ -33,7 +33,7 @@ extension ConsoleTests {
                 try await browser.picture("restore")
                 try await browser.click(.checkbox, "All nodes of that cluster are permanently powered off")
                 try await browser.click(.button, "Restore")
-                try await browser.see("The backup is of this very cluster.")
+                try await browser.see("The backup belongs to this cluster.")
             }
         }
 

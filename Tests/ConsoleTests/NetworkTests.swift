@@ -16,7 +16,7 @@ extension ConsoleTests {
                 ]
                 for network in networks { _ = try await client.setNetwork(network) }
                 try await stage.visit("networks")
-                try await browser.see(row: "office", "VLAN 20 on bond0, <b>second</b> floor", "Missing", "It has no interface bond0")
+                try await browser.see(row: "office", "VLAN 20 on bond0, <b>second</b> floor", "Missing", "The host has no interface bond0")
                 try await browser.see(row: "local", "local to each node", "Up")
                 try await browser.picture("networks")
                 for network in networks { _ = try await client.removeNetwork(network.name) }

@@ -126,7 +126,7 @@ extension ConsoleTests {
                 try await browser.click(.button, "Back up…")
                 try await browser.write(folder, into: "Target directory")
                 try await browser.click(.button, "Back up")
-                try await browser.see("\(folder) has a backup of thin1 already")
+                try await browser.see("\(folder) already contains a backup of thin1")
                 // Its page would ask for its snapshots.
                 try await stage.visit("machines")
                 _ = try await client.deleteMachine(definition.name)

@@ -31,7 +31,7 @@ extension ConsoleTests {
                 try await browser.see("Lists the hardware and software of each node.")
                 try await browser.picture("report")
                 let words: String = try await browser.value("document.querySelector('#page').textContent")
-                #expect(words.contains("as the configuration says.") && !words.contains("of no machine"))
+                #expect(words.contains("consistent with the cluster configuration.") && !words.contains("belong to no VM"))
                 try await stage.client("n1").discardMachine(former)
             }
         }

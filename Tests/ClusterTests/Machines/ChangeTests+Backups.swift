@@ -158,7 +158,7 @@ extension ChangeTests {
                 #expect(started.state == .running && started.owner == Self.n2 && started.machine.origin != nil, "\(started)")
                 try await machine.awaitRecords(beyond: 0)
                 let refusal = await #expect(throws: APIError.self) { try await machine.start(to: Self.n1) }
-                #expect(refusal?.message.contains("all of the backup") == true)
+                #expect(refusal?.message.contains("fully restored from the backup") == true)
 
                 try stage.signal(Self.n2, SIGKILL, "apusd")
                 try await stage.node(Self.n2).waitForService()
@@ -216,7 +216,7 @@ extension ChangeTests {
     /// What the backups of a machine took of its disks, as the node's log has it.
     private static func readMiB(of machine: GuestMachine, on node: NodeName) throws -> [Int] {
         try String(contentsOfFile: machine.stage.node(node).serviceLog, encoding: .utf8).split(separator: "\n")
-            .filter { $0.contains("backed up") && $0.contains("\(machine.name)") }
+            .filter { $0.contains("backup completed") && $0.contains("\(machine.name)") }
             .compactMap { $0.firstMatch(of: /(\d+) MiB/).flatMap { Int($0.1) } }
     }
 

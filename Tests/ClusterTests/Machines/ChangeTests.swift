@@ -83,7 +83,7 @@ struct ChangeTests {
         let refusal = await #expect(throws: APIError.self) {
             try await client.changeMachine(machine.name, ChangeMachineRequest(definition: second, basis: basis))
         }
-        #expect(refusal?.code == .refused && refusal?.message.contains("Somebody else") == true)
+        #expect(refusal?.code == .refused && refusal?.message.contains("was changed by another request") == true)
         _ = try await change(machine) { $0.vcpus = 1 }
         #expect(try await client.machine(machine.name).planned == nil)
         // A guest may have written anywhere.
@@ -157,7 +157,7 @@ struct ChangeTests {
         let second = await #expect(throws: APIError.self) {
             try await client.backUpMachine(machine.name, BackupRequest(folder: "/var/lib/apus/backup"))
         }
-        #expect(second?.message.contains("has a backup of") == true)
+        #expect(second?.message.contains("already contains a backup of") == true)
         #expect(try machine.processes(on: n1) == process)
         try await copy.delete()
         definition.id = UUID()

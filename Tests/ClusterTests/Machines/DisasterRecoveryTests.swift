@@ -35,7 +35,7 @@ struct DisasterRecoveryTests {
             }
             try await ShellLab.with(in: folder) { new in
                 try await mountReadOnly(in: new)
-                try await new.refuse("head -c -2 key | apus backup repository add /run/nas --key-file -", with: "has another key")
+                try await new.refuse("head -c -2 key | apus backup repository add /run/nas --key-file -", with: "uses a different key")
                 try await new.run("apus backup repository add /run/nas --key-file key")
                 try await cutPowerDuringRecovery(in: new)
                 try await mountReadOnly(in: new)
@@ -124,7 +124,7 @@ struct DisasterRecoveryTests {
     private func damagedPack(_ shell: ShellLab) async throws {
         try await shell.run("printf rot | dd of=$(find nas/data -size +15M | head -1) bs=1 seek=9000000 conv=notrunc")
         try await shell.refuse("apus backup check", with: "damaged: db")
-        #expect(try await shell.run("apus cluster status || true").contains("failed its check"))
+        #expect(try await shell.run("apus cluster status || true").contains("failed its integrity check"))
         try await shell.refuse("apus backup restore db --as copy --stopped", with: "is damaged")
         // The run stores the data again, which heals the first backup too.
         let first = try #require(try await shell.client.keptBackups(of: VMName(unchecked: "db")).first).id.prefix(8)
@@ -144,7 +144,7 @@ struct DisasterRecoveryTests {
             done
             """)
         let other = VMName(unchecked: "other")
-        #expect(try await shell.run("apus backup add nightly --every 12h --keep 1d").contains("does not prune the 3 backups"))
+        #expect(try await shell.run("apus backup add nightly --every 12h --keep 1d").contains("does not prune 3 backups"))
         try await shell.refuse("apus backup add nightly --adopt", with: "2001-06-01")
         let plan = try #require(try await shell.client.backupPlans().first?.plan)
         #expect(plan.intervalMinutes == 720 && plan.isVerified == false && plan.timeZone == "UTC", "\(plan)")
@@ -161,7 +161,7 @@ struct DisasterRecoveryTests {
         let id = try await shell.client.machine(VMName(unchecked: "db-old")).machine.definition.id
         let tags = "machine=db-old,plan=nightly,cluster=\(UUID())"
         try await shell.run("RESTIC_PASSWORD=$(apus backup key) restic -q --no-cache -r nas backup --host \(id) --tag \(tags) db.yaml")
-        try await shell.refuse("apus backup restore db-old --as copy --stopped", with: "Another cluster made the newest backup")
+        try await shell.refuse("apus backup restore db-old --as copy --stopped", with: "Another cluster created the newest backup")
     }
 
     private func swappedNames(_ shell: ShellLab) async throws {

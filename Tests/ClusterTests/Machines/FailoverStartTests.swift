@@ -26,7 +26,7 @@ extension FailoverTests {
         kill(process, SIGKILL)
         try await Task.sleep(for: .seconds(9))
         let waiting = try #require(await machine.seen(from: n2))
-        #expect(waiting.state != .crashed && waiting.note?.contains("It cannot be started: ") == true, "\(waiting)")
+        #expect(waiting.state != .crashed && waiting.note?.contains("The VM cannot be started: ") == true, "\(waiting)")
         try await setBridge(n1, isThere: true, in: machine.stage)
         let runs = try await eventually(within: 30, every: 100) { await machine.seen(from: n1)?.state == .running }
         if !runs { throw Unexpected(await machine.story()) }

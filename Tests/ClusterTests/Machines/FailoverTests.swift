@@ -120,7 +120,7 @@ struct FailoverTests {
             let change = try await machine.client(ClusterStage.n2).pauseNode(ClusterStage.n1, PauseNodeRequest(drain: true))
             let end = try await outcome(of: change, at: ClusterStage.n2)
             #expect(end.outcome == .done, "\(end)")
-            #expect(end.steps.contains { $0.text == "web1 moved from n1 to n2." }, "\(end.steps)")
+            #expect(end.steps.contains { $0.text == "web1 migrated from n1 to n2." }, "\(end.steps)")
             #expect(try await machine.settle().node == ClusterStage.n2)
         }
         let report = try #require(await machine.stage.status(ClusterStage.n2))
@@ -180,7 +180,7 @@ struct FailoverTests {
         #expect(try await outcome(of: change, at: ClusterStage.n1).outcome == .done)
         for node in [ClusterStage.n1, ClusterStage.n2] { #expect(try machine.processes(on: node).isEmpty) }
         let isTold = try await eventually(within: 60) {
-            await machine.seen(from: ClusterStage.n1)?.note?.contains("It is off until n1") == true
+            await machine.seen(from: ClusterStage.n1)?.note?.contains("The VM remains stopped until n1") == true
         }
         if !isTold {
             let events = try await client.events(after: 0).suffix(8).map { "\($0.sentence) \($0.cause ?? "")" }

@@ -55,7 +55,7 @@ struct FencingTests {
         let isTold = try await eventually(within: 60, every: 200) {
             events = try await client.events(after: 0)
             return events.contains {
-                $0.sentence.hasPrefix("The machines of n2 are not started elsewhere")
+                $0.sentence.hasPrefix("The VMs of n2 cannot fail over")
                     && $0.cause?.contains("apus node fencing n2 --test") == true
             }
         }
@@ -111,7 +111,7 @@ struct FencingTests {
             if !runs { throw Unexpected("It is not started. \(await machine.story()) \(events.suffix(5))") }
             Timetable.note("reset by its watchdog, and its machine started elsewhere", after: ContinuousClock.now - start)
             let fence = events.last { $0.kind == .nodeFenced }
-            #expect(fence?.cause?.contains("Its watchdog has reset it") == true, "\(String(describing: fence))")
+            #expect(fence?.cause?.contains("The watchdog has reset the node") == true, "\(String(describing: fence))")
             group.cancelAll()
         }
     }
@@ -128,7 +128,7 @@ struct FencingTests {
         let known = try await client.events(after: 0).last?.id ?? 0
         try await stage.node(owner).powerOff()
         let isTold = try await eventually(within: 60, every: 200) {
-            try await client.events(after: known).contains { $0.sentence.hasPrefix("The machines of \(owner) are not started elsewhere") }
+            try await client.events(after: known).contains { $0.sentence.hasPrefix("The VMs of \(owner) cannot fail over") }
         }
         #expect(isTold)
         #expect(try stage.others(owner).allSatisfy { try machine.processes(on: $0).isEmpty })

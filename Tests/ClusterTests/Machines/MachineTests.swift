@@ -150,7 +150,7 @@ struct MachineTests {
             #expect(place.node == ClusterStage.n1)
         }
         let told = try await eventually(within: 60) {
-            try await machine.client(ClusterStage.n1).events(after: 0).contains { $0.sentence.contains("web1 was ended on n2") }
+            try await machine.client(ClusterStage.n1).events(after: 0).contains { $0.sentence.contains("web1 was powered off on n2") }
         }
         #expect(told)
         try await checkJournal(machine)

@@ -48,11 +48,13 @@ struct RestoreTests {
 
         let process = old.flatMap { $0.processes(of: id) }
         let refusal = await #expect(throws: APIError.self) { try await create(new, from: backup) }
-        #expect(refusal?.message.contains("still there: its certificates are shown by n1, n2.") == true, "\(refusal?.message ?? "")")
+        #expect(
+            refusal?.message.contains("still running: its certificates are still presented by n1, n2.") == true, "\(refusal?.message ?? "")"
+        )
         // Cut off from it, the new nodes see no more than its witness.
         try await lab.split(.cluster, into: [old.map(\.name), new.map(\.name)])
         let beat = await #expect(throws: APIError.self) { try await create(new, from: backup) }
-        #expect(beat?.message.contains("heartbeats are written to its witness by n1, n2.") == true, "\(beat?.message ?? "")")
+        #expect(beat?.message.contains("its witness still receives heartbeats from n1, n2.") == true, "\(beat?.message ?? "")")
         try await lab.join(.cluster)
         #expect(try await NodeClient(socketPath: new[0].apiSocket).membership().state == .free)
         #expect(process.count == 1 && old.flatMap { $0.processes(of: id) } == process)
@@ -63,7 +65,7 @@ struct RestoreTests {
             try FileManager.default.removeItem(atPath: node.stateFolder + "/cluster")
         }
         let message = try await create(new, from: backup)
-        #expect(message.contains("1 of the 1 machines") && message.contains("not in the backup, and left as they are: late"), "\(message)")
+        #expect(message.contains("1 of the 1 VMs") && message.contains("not in the backup, and were left unchanged: late"), "\(message)")
         let other = NodeClient(socketPath: new[1].apiSocket).waiting(.seconds(60))
         let isOff = try await eventually(within: 30) { try await other.machine(Self.web).state == .stopped }
         let found = try await other.machine(Self.web)

@@ -75,7 +75,7 @@ struct ThinDiskTests {
         _ = try await client.changeMachine(machine.name, ChangeMachineRequest(definition: larger, basis: nil))
         #expect(try await client.snapshots(of: machine.name).map(\.disks) == [["data", "root"]])
         let refusal = await #expect(throws: APIError.self) { try await client.takeSnapshot(of: machine.name, before) }
-        #expect(refusal?.message.contains("has a snapshot before already") == true)
+        #expect(refusal?.message.contains("already has a snapshot before") == true)
 
         _ = try await client.revertMachine(machine.name, to: before.name)
         _ = try await client.startMachine(machine.name)
@@ -93,7 +93,7 @@ struct ThinDiskTests {
             }.first)
         let order = MoveDisksRequest(volume: volume, disks: ["data"], isCompacted: true)
         let running = await #expect(throws: APIError.self) { try await client.moveDisks(of: machine.name, order) }
-        #expect(running?.message.contains("only while it is off") == true)
+        #expect(running?.message.contains("only while the VM is stopped") == true)
         _ = try await client.stopMachine(machine.name, force: true)
         let compacted = try await client.moveDisks(of: machine.name, order)
         #expect(compacted.machine.room(of: "data") < grown.machine.room(of: "data"), "\(compacted)")
@@ -121,7 +121,7 @@ struct ThinDiskTests {
                 _ = try await client.createMachine(CreateMachineRequest(definition: filler))
                 fillers.append(filler.name)
             } catch {
-                guard error.message.contains("has no room") else { throw error }
+                guard error.message.contains("does not have enough free space") else { throw error }
                 let free = try await client.disks().compactMap(\.freeByteCount).max() ?? 0
                 size = min(size - size / 8, free >> 20)
             }
@@ -130,7 +130,7 @@ struct ThinDiskTests {
         let stands = try await eventually(within: 60) { try await client.machine(machine.name).state == .ioError }
         #expect(stands)
         let isTold = try await eventually(within: 30) {
-            try await client.events(after: 0).contains { $0.sentence.contains("A thin disk of \(machine.name) needs more room") }
+            try await client.events(after: 0).contains { $0.sentence.contains("A thin disk of \(machine.name) cannot grow") }
         }
         #expect(isTold)
         for filler in fillers { try await client.deleteMachine(filler) }

@@ -103,7 +103,7 @@ struct OrderTests {
         #expect(try await client.machines().isEmpty)
         // A node tells once a second what happened on it.
         let told = try await eventually(within: 60) {
-            try await client.events(after: 0).contains { $0.sentence.contains("What was left of half was removed") }
+            try await client.events(after: 0).contains { $0.sentence.contains("The incomplete VM half was removed") }
         }
         #expect(told)
     }

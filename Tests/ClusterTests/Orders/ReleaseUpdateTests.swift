@@ -63,7 +63,7 @@ struct ReleaseUpdateTests {
         let (client, node) = (try stage.client(of: ClusterStage.n1), try stage.node(ClusterStage.n2))
         try await play(on: node)
         let request = UpdateClusterRequest(packages: nil, release: "trixie", nodes: [ClusterStage.n2])
-        for (needed, problem) in [("5000000000", "/ of n2 has 858 MiB free"), ("500000000", nil)] as [(String, String?)] {
+        for (needed, problem) in [("5000000000", "/ on n2 has 858 MiB free"), ("500000000", nil)] as [(String, String?)] {
             try Data(needed.utf8).write(to: URL(filePath: node.runtimeFolder + "/needed"))
             var status = try await client.updateCluster(request)
             #expect(status.isUnderWay && status.nodes == [ClusterStage.n2])
@@ -76,6 +76,8 @@ struct ReleaseUpdateTests {
         }
         #expect(try #require(await stage.status(ClusterStage.n1)).nodes.allSatisfy { $0.state == .up })
         let sentences = try await client.events(after: 0).map(\.sentence)
-        #expect(sentences.contains("n2 gets Debian 13.") && sentences.contains("n2 takes machines again."), "\(sentences)")
+        #expect(
+            sentences.contains("Installing Debian 13 on n2.") && sentences.contains("n2 was resumed and accepts VMs again."), "\(sentences)"
+        )
     }
 }

@@ -44,7 +44,7 @@ struct EvictionTests {
         let living = await #expect(throws: APIError.self) {
             try await follow(try await client.evictNode(Self.n3, ForceRequest(force: true)), client)
         }
-        #expect(living?.message.contains("n3 is not off: its Corosync is in the ring") == true, "\(living?.message ?? "")")
+        #expect(living?.message.contains("n3 is not off: it is still a member of the Corosync ring") == true, "\(living?.message ?? "")")
         try await third.powerOff()
         try await wait("it is lost", at: first) { $0.nodes.first { $0.name == Self.n3 }?.state == .down }
         let key = try await key(of: first)
@@ -57,7 +57,7 @@ struct EvictionTests {
         let left = try await client.clusterStatus()
         #expect(left.isOpen && left.nodes.map(\.name) == [Self.n1, Self.n2])
         let told = try await client.events(after: 0).last { $0.kind == .nodeEvicted }
-        #expect(told?.cause?.contains("That it is off was not proven") == true, "\(told?.cause ?? "")")
+        #expect(told?.cause?.contains("The node was not verified to be powered off") == true, "\(told?.cause ?? "")")
         // Whoever has the old key is not heard any more.
         try await until("both have another key") {
             let new = [try await self.key(of: first), try await self.key(of: lab.node("n2"))]
@@ -75,7 +75,7 @@ struct EvictionTests {
         for folder in forged {
             let answer = try await answer(of: first, to: third, showing: folder)
             // As soon as all have certificates of the new authority, the old one is not even asked for a name.
-            #expect(answer.contains("does not name this certificate") || answer.contains("alert"), "\(answer)")
+            #expect(answer.contains("does not list this certificate") || answer.contains("alert"), "\(answer)")
             #expect(!answer.contains("isCoordinator"))
         }
         let evicted = NodeClient(socketPath: third.apiSocket).waiting(.seconds(30))
@@ -155,7 +155,7 @@ struct EvictionTests {
         let change = try await client.addNode(AddNodeRequest(token: try await newcomer.makeToken(TokenRequest()).token))
         // Stop the new node after its first response, so that it cannot become a member before the driver is killed.
         for try await progress in try await client.followChange(change.id)
-        where progress.steps.contains(where: { $0.text.contains("answers at") }) {
+        where progress.steps.contains(where: { $0.text.contains("reachable at") }) {
             break
         }
         try #require(node.signal(SIGSTOP, processesNamed: "apusd") == 1)

@@ -42,7 +42,7 @@ struct ForcedQuorumTests {
         let order = try #require(events.first { $0.cause?.contains("smells of smoke") == true })
         #expect(order.severity == .warning)
         #expect(order.cause?.contains("an administrator at \(loser)") == true)
-        #expect(!events.contains { $0.sentence.contains("gave way") })
+        #expect(!events.contains { $0.sentence.contains("that it had made without the other nodes") })
     }
 
     @Test("The witness does not answer: the other side yields when it returns, and its dropped changes are told")
@@ -75,7 +75,9 @@ struct ForcedQuorumTests {
         try await stage.settle()
         for each in ClusterStage.nodes { #expect(await stage.status(each)?.secondsUntilStop == kept) }
 
-        let loss = try await stage.event(at: node, after: told, "what was dropped") { $0.sentence.contains("gave way") }
+        let loss = try await stage.event(at: node, after: told, "what was dropped") {
+            $0.sentence.contains("that it had made without the other nodes")
+        }
         #expect(loss.severity == .error)
         #expect(loss.sentence.contains("\(other)") && loss.sentence.contains("set quorum options"))
         let order = try await stage.event(at: other, after: told, "the order") { $0.kind == .quorumForced }

@@ -23,7 +23,7 @@ struct QuorumModelTests {
         try await PartitionWatch.during(stage) {
             let (old, new) = (Self.disk(1), Self.disk(2))
             let again = await #expect(throws: APIError.self) { try await stage.setWitness(.disk(old), at: ClusterStage.n1) }
-            #expect(again?.message.contains("is the witness already") == true)
+            #expect(again?.message.contains("is already the witness") == true)
             try await stage.setWitness(.disk(new), at: ClusterStage.n1)
             try await stage.settle()
             #expect(await stage.status(ClusterStage.n2)?.witness?.description == "witness disk \(new)")
@@ -62,7 +62,7 @@ struct QuorumModelTests {
             try await stage.setWitness(.none, at: ClusterStage.n1)
             let without = try await stage.wait(ClusterStage.n1, until: "without a witness") { $0.isOpen && $0.witness == nil }
             #expect(without.votesTotal == 1)
-            #expect(without.warnings.contains { $0.contains("without a witness") })
+            #expect(without.warnings.contains { $0.contains("nodes and no witness") })
             try await stage.setWitness(.share(share), at: ClusterStage.n1)
             try await stage.settle()
             #expect(await stage.status(ClusterStage.n2)?.model == .nodeAndFileShareMajority)
@@ -70,7 +70,7 @@ struct QuorumModelTests {
             let refused = await #expect(throws: APIError.self) {
                 _ = try await self.set(SetQuorumRequest(model: .diskOnly), at: ClusterStage.n1)
             }
-            #expect(refused?.message.contains("does not fit witness file share") == true)
+            #expect(refused?.message.contains("cannot be used with witness file share") == true)
             try await stage.setWitness(.disk(Self.disk(1)), at: ClusterStage.n1)
             try await stage.settle()
             #expect(try FileManager.default.contentsOfDirectory(atPath: share) == [])
@@ -134,7 +134,7 @@ struct QuorumModelTests {
             _ = try await set(SetQuorumRequest(model: .diskOnly), at: ClusterStage.n1)
             for node in ClusterStage.nodes { _ = try await stage.wait(node, until: "Disk Only") { $0.isOpen && $0.votesTotal == 1 } }
             let refused = await #expect(throws: APIError.self) { try await stage.setWitness(.none, at: ClusterStage.n1) }
-            #expect(refused?.message.contains("does not go with no witness") == true)
+            #expect(refused?.message.contains("is not compatible with no witness") == true)
             // The holder dies, then the other one; each goes on alone.
             let holder = try await stage.holder()
             try await stage.node(holder).powerOff()

@@ -61,7 +61,7 @@ struct WitnessFaultTests {
             try slots.damageHeader(slots.newest)
             try await stage.node(ClusterStage.n1).powerOn()
             _ = try await stage.wait(ClusterStage.n1, until: "closed, and told why") {
-                !$0.isOpen && $0.configuration.contains("The witness is there, but its copy of the configuration is damaged")
+                !$0.isOpen && $0.configuration.contains("The witness is reachable, but its copy of the configuration is damaged")
             }
             try await stage.node(ClusterStage.n2).powerOn()
             try await stage.settle()

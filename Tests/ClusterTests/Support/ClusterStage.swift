@@ -114,7 +114,7 @@ final class ClusterStage: Sendable {
     /// What a node logged last of its group and of the configuration. A log that cannot be read must not hide what it is asked for.
     private func lastWords(of name: NodeName) -> String {
         guard let log = try? String(contentsOfFile: node(name).serviceLog, encoding: .utf8) else { return "no log" }
-        return log.split(separator: "\n").filter { $0.contains(" group members=") || $0.contains(" the configuration is=") }
+        return log.split(separator: "\n").filter { $0.contains(" group members=") || $0.contains(" configuration log status changed is=") }
             .suffix(5).joined(separator: " | ")
     }
 
@@ -147,7 +147,8 @@ final class ClusterStage: Sendable {
         try await wait(until: "all settled") { seen in
             guard seen.count == nodes.count, let first = seen[nodes[0]] else { return false }
             return seen.values.allSatisfy { report in
-                report.isOpen && report.configuration.hasPrefix("It is open: changes are accepted.") && Self.sees(report) == Set(nodes)
+                report.isOpen && report.configuration.hasPrefix("The cluster has quorum and accepts changes.")
+                    && Self.sees(report) == Set(nodes)
                     && report.nodes.allSatisfy { $0.state == .up && $0.votes == 1 }
                     && report.votesPresent == total && report.votesTotal == total && report.index == first.index
                     && report.witness?.holder == first.witness?.holder && (!hasWitness || report.witness?.holder != nil)
