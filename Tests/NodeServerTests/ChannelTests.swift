@@ -63,9 +63,9 @@ struct ChannelTests {
                 (RawHTTP.get(path), 426, "WebSocket"),
                 (RawWebSocket.request(path).replacingOccurrences(of: "version: 13", with: "version: 8"), 426, "version 13"),
                 (RawWebSocket.request(path, "origin: https://elsewhere.example\r\n"), 403, "elsewhere.example"),
-                (RawWebSocket.request(path, "origin: null\r\n"), 403, "same address"),
-                (RawWebSocket.request("/v1/machines/Web/serial"), 400, "lower-case"),
-                (RawWebSocket.request("/v1/machines/web/keyboard"), 404, "There is no"),
+                (RawWebSocket.request(path, "origin: null\r\n"), 403, "does not match the requested host"),
+                (RawWebSocket.request("/v1/machines/Web/serial"), 400, "lowercase"),
+                (RawWebSocket.request("/v1/machines/web/keyboard"), 404, "does not exist"),
                 (RawWebSocket.request(path).replacingOccurrences(of: "GET", with: "POST"), 405, "Use GET"),
             ]
             for (request, status, text) in requests {

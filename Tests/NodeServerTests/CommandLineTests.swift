@@ -9,7 +9,7 @@ struct CommandLineTests {
     @Test(
         "Commands that ask one thing print it for people, and as JSON",
         arguments: [
-            ("node list", ["n1", "coordinator", "no answer", "n2: No answer within 2 s."]),
+            ("node list", ["n1", "coordinator", "unreachable", "n2: No answer within 2 s."]),
             ("disk list", ["naa.6001405abcdef", "volume csv1", "9 GiB"]),
             ("disk list --extents", ["web/root", "1 GiB"]),
             ("disk init naa.6001405abcdef --label csv1 --force", ["is now the volume csv1"]),
@@ -18,17 +18,17 @@ struct CommandLineTests {
             ("vm start web", ["web is running on n1."]),
             ("vm stop web --force", ["web is running."]),
             ("vm delete web --yes", ["web was deleted."]),
-            ("vm backup web /srv", ["web was copied, on n1:", "/srv/web-root.img"]),
-            ("vm backup web --cancel", ["The backup of web was ended."]),
+            ("vm backup web /srv", ["web was backed up to these files on n1:", "/srv/web-root.img"]),
+            ("vm backup web --cancel", ["The backup of web was canceled."]),
             ("vm screen web", ["running on n1", "https://10.71.0.1:7061/#/machines/web/screen"]),
             ("migration list", ["completed", "2.35 s", "600 MiB"]),
-            ("vm migrate web --to n2 --detach", ["is being moved to n2"]),
+            ("vm migrate web --to n2 --detach", ["is being migrated to n2"]),
             ("vm migrate web --cancel", ["The migration was cancelled; web runs on n1."]),
             ("cluster fencing --order agent", ["Order: agent, reservations", "n1    none", "fence_ipmilan  ip=192.0.2.7  set"]),
             ("node fencing n2 --remove", ["n2    fence_ipmilan"]),
-            ("events notify", ["ops       error", "mail to anna@example.com by mail.example.com:587 (starttls)", "It answered 500."]),
+            ("events notify", ["ops       error", "mail to anna@example.com via mail.example.com:587 (starttls)", "It answered 500."]),
             ("events notify ops", ["https://example.com/apus", "set"]),
-            ("events notify ops --remove", ["ops is told of nothing any more."]),
+            ("events notify ops --remove", ["Receiver ops was removed."]),
         ])
     func questions(line: String, texts: [String]) async throws {
         try await RunningServer.with { server in
@@ -47,20 +47,20 @@ struct CommandLineTests {
     @Test(
         "A wrong command line ends with 2 and says how it is right",
         arguments: [
-            ("vm migrate web", "--to NODE"), ("vm migrate Web --to n2", "lower-case"), ("vm migrate web --to n2 --max-blackout 3", "300ms"),
+            ("vm migrate web", "--to NODE"), ("vm migrate Web --to n2", "lowercase"), ("vm migrate web --to n2 --max-downtime 3", "300ms"),
             ("vm migrate web --to n2 --quick --post-copy", "--quick"), ("vm migrate web --cancel --to n2", "--cancel"), ("vm", "USAGE"),
             ("vm fly", "no command `apus vm fly`"), ("status", "no command `apus status`"), ("node list --socket /x --node n1", "not both"),
             ("disk init x", "--label"), ("completion tcsh", "tcsh"),
             ("node list --node n1:x", "10.71.0.2:7060"), ("node fencing n2 --agent sh", "fence_ipmilan"),
             ("node fencing n2 --agent fence_x --option password=p", "--password-file"), ("node fencing n2 --option ip=1", "--agent"),
             ("node fencing n2 --test --remove", "one of"), ("cluster fencing --order luck", "reservations, agent"),
-            ("events notify --test", "Name the receiver"), ("events notify ops --webhook ftp://x", "https://"),
-            ("events notify ops --webhook http://a:b@x/", "it is shown"), ("events notify ops --mail-server x", "--mail-from"),
+            ("events notify --test", "Specify the receiver"), ("events notify ops --webhook ftp://x", "https://"),
+            ("events notify ops --webhook http://a:b@x/", "the URL is displayed"), ("events notify ops --mail-server x", "--mail-from"),
             ("events notify ops --mail-server x --mail-from a@x --mail-to b", "anna@example.com"),
             ("events notify ops --mail-server x --mail-from a@x --mail-to b@x --user u", "--password-file"),
             ("events notify ops --severity loud", "information"), ("events notify ops --follow", "--follow"),
             ("vm console web --escape ]", "ctrl-a"), ("vm console web --escape ^m", "another key"), ("vm console web --json", "--json"),
-            ("vm backup web", "backup web FOLDER"), ("vm backup web /srv --cancel", "--cancel"),
+            ("vm backup web", "backup web DIRECTORY"), ("vm backup web /srv --cancel", "--cancel"),
             ("vm screen web --listen 0.0.0.0:5901", "ssh -L"), ("vm screen web --open --listen 5901", "not both"),
         ])
     func usage(line: String, text: String) async throws {
@@ -92,7 +92,8 @@ struct CommandLineTests {
             #expect(empty.status == 1 && empty.errors.contains("There is no password in standard input."))
             let test = await CommandRun.apus(["node", "fencing", "n2", "--test"], socket: server.socketPath)
             #expect(
-                test.status == 1 && test.output.contains("n1        on") && test.errors.contains("n2 could not switch n2 off"), "\(test)")
+                test.status == 1 && test.output.contains("n1           on") && test.errors.contains("n2 would not be able to power off n2"),
+                "\(test)")
         }
     }
 
@@ -144,7 +145,7 @@ struct CommandLineTests {
         try await RunningServer.with { server in
             async let run = CommandRun.apus(
                 [
-                    "vm", "migrate", "web", "--to", "n2", "--max-blackout", "250ms", "--bandwidth", "1Gbit", "--post-copy",
+                    "vm", "migrate", "web", "--to", "n2", "--max-downtime", "250ms", "--bandwidth", "1Gbit", "--post-copy",
                     "--no-auto-converge",
                 ],
                 socket: server.socketPath)
@@ -183,7 +184,7 @@ struct CommandLineTests {
             let run = await CommandRun.apus(
                 ["vm", "migrate", "web", "--to", "n2"], socket: server.socketPath, interruptAfter: "pass 2")
             #expect(run.status == 1)
-            #expect(run.errors.contains("Cancelling the migration"), "\(run.errors)")
+            #expect(run.errors.contains("Canceling the migration"), "\(run.errors)")
             #expect(run.errors.hasSuffix("apus: The migration was cancelled; web runs on n1.\n"), "\(run.errors)")
             #expect(await server.node.asked.last == "cancelMigration(of:)")
         }
@@ -193,7 +194,7 @@ struct CommandLineTests {
     func interruptTwice() async throws {
         try await RunningServer.with { server in
             let run = await CommandRun.apus(
-                ["vm", "migrate", "web", "--to", "n2"], socket: server.socketPath, interruptAfter: "pass 2", "Cancelling the migration")
+                ["vm", "migrate", "web", "--to", "n2"], socket: server.socketPath, interruptAfter: "pass 2", "Canceling the migration")
             #expect(run.status == 1)
             #expect(await server.node.asked.last == "cancelMigration(of:)", "\(run)")
         }
@@ -224,7 +225,8 @@ struct CommandLineTests {
             await server.node.take(.zero)
             let (status, output, errors) = await run
             #expect(status == 1 && output.isEmpty, "\(output)")
-            #expect(errors == "Ending the backup. Ctrl-C again does not wait for that.\napus: The backup of web was ended by anna.\n")
+            let notice = "Canceling the backup. Press Ctrl-C again to exit without waiting."
+            #expect(errors == "\(notice)\napus: The backup of web was ended by anna.\n")
         }
     }
 
@@ -258,7 +260,7 @@ struct CommandLineTests {
             let run = await CommandRun.apus(["vm", "migrate", "web", "--to", "n2", "--plan"], socket: server.socketPath)
             #expect(run.status == 1)
             #expect(run.errors.isEmpty)
-            for text in ["about 900 ms", "It would be refused:", "n2 has no bridge br0."] { #expect(run.output.contains(text)) }
+            for text in ["about 900 ms", "The migration would be rejected:", "n2 has no bridge br0."] { #expect(run.output.contains(text)) }
             #expect(await server.node.asked == ["planMigration(_:)"])
         }
     }

@@ -14,9 +14,9 @@ struct ConsoleCommandTests {
         try await RunningServer.with { server in
             let run = await TerminalRun.apus(
                 ["vm", "console", "web"] + options, socket: server.socketPath,
-                [.init("leaves its console.", "one\u{3}two"), .init("one\u{3}two", "\(leaving)after")])
+                [.init("to disconnect.", "one\u{3}two"), .init("one\u{3}two", "\(leaving)after")])
             #expect(run.status == 0 && run.done == 2, "\(run)")
-            #expect(run.text.contains("apus: web runs on n1. Ctrl-") && !run.text.contains("after"), "\(run)")
+            #expect(run.text.contains("apus: Connected to web on n1. Press Ctrl-") && !run.text.contains("after"), "\(run)")
             #expect(await server.node.channels.count == 1)
             let channel = try #require(await server.node.channels.last)
             #expect(await channel.waitForClose())
@@ -26,7 +26,7 @@ struct ConsoleCommandTests {
     @Test("With --read-only nothing is sent, and Ctrl-C leaves") func readOnly() async throws {
         try await RunningServer.with { server in
             let run = await TerminalRun.apus(
-                ["vm", "console", "web", "--read-only"], socket: server.socketPath, [.init("leaves its console.", "typed\u{3}")])
+                ["vm", "console", "web", "--read-only"], socket: server.socketPath, [.init("to disconnect.", "typed\u{3}")])
             #expect(run.status == 0 && !run.text.contains("typed"), "\(run)")
         }
     }
@@ -72,9 +72,9 @@ struct ConsoleCommandTests {
             #expect(result.status == 0 && result.output == "The last that the guest printed, on the node that it is on.\n", "\(result)")
             #expect(
                 result.errors == """
-                    apus: web runs on n1 now.
-                    apus: QEMU ended, and was started again. Connecting again.
-                    apus: web runs on n1 now.
+                    apus: Reconnected to web on n1.
+                    apus: QEMU ended, and was started again. Reconnecting.
+                    apus: Reconnected to web on n1.
                     apus: web was stopped.
 
                     """, "\(result)")

@@ -56,7 +56,7 @@ struct ConsoleServerTests {
             #expect(try await browser.ask("/v1/machines").status == 401)
             #expect(try await signIn("eoz", "123456").status == 200)
             #expect(try await browser.ask("/v1/machines").status == 200)
-            #expect(try await signIn("eoz", "123456").body.contains("used before"))
+            #expect(try await signIn("eoz", "123456").body.contains("already used"))
             // Asking for the code gives nobody new tries.
             for _ in 0..<3 {
                 #expect(try await signIn("eoz", "111111").status == 403)
@@ -120,7 +120,7 @@ struct ConsoleServerTests {
             let header = "Apus-Session: \(try await browser.signIn("anna", "anna".reversed().map(String.init).joined()).token)"
             let typo = #"{"disk": "a", "label": "b", "force": true, "sure": true}"#
             let refused = try await browser.ask("/v1/disks/initialize", "-H", header, "-d", typo)
-            #expect(refused.status == 400 && refused.body.contains("sure is unknown; there is disk, force, label."), "\(refused)")
+            #expect(refused.status == 400 && refused.body.contains("sure is unknown (valid fields: disk, force, label)."), "\(refused)")
             let nested = "{\"sure\": " + String(repeating: "[", count: 500) + String(repeating: "]", count: 500) + "}"
             let start = ContinuousClock.now
             for _ in 0..<20 { #expect(try await browser.ask("/v1/disks/initialize", "-H", header, "-d", nested).status == 400) }

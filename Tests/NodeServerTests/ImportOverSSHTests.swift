@@ -119,12 +119,12 @@ struct ImportOverSSHTests {
     @Test("A machine that is off is copied, whole although the connection was lost, and once") func copy() async throws {
         try await with(isBlock: false) { host in
             let unknown = await host.run("--yes", machine: "mail")
-            #expect(unknown.status == 1 && unknown.errors.contains("There is no machine mail"), "\(unknown)")
+            #expect(unknown.status == 1 && unknown.errors.contains("There is no VM mail"), "\(unknown)")
             let taken = await host.run("--yes", "--name", Samples.definition.name.rawValue)
             #expect(taken.status == 1 && taken.errors.contains("Choose another name: --name"), "\(taken)")
             let dry = await host.run("--dry-run")
             #expect(
-                dry.status == 0 && dry.output.contains("name: web-1\n") && dry.output.contains("old disk.raw of the old host"), "\(dry)")
+                dry.status == 0 && dry.output.contains("name: web-1\n") && dry.output.contains("old disk.raw on the source host"), "\(dry)")
             #expect(try host.reads() == 0)
             // What came before the loss is not what lies there: zeros that come now must not leave it standing.
             try host.during("rm HERE/during; tr '\\0' x </dev/zero | head -c 2M; echo Connection reset >&2; exit 255")
@@ -138,7 +138,7 @@ struct ImportOverSSHTests {
 
     @Test(
         "A machine that runs or sleeps is not copied",
-        arguments: [("running", "no", "Shut it down first."), ("shut off", "yes", "Start it, and shut it down.")])
+        arguments: [("running", "no", "Shut it down first."), ("shut off", "yes", "Start it, and then shut it down.")])
     func states(state: String, isSaved: String, words: String) async throws {
         try await with(isBlock: false) { host in
             try host.write("state", state)
@@ -154,7 +154,7 @@ struct ImportOverSSHTests {
         try await with(isBlock: isBlock) { host in
             try host.during(#"rm HERE/during; sh -c "$3"; printf ran | dd of=DISK conv=notrunc,fsync status=none; exit"#)
             let torn = await host.run("--yes")
-            #expect(torn.status == 1 && torn.errors.contains("was written there while it was copied"), "\(torn)")
+            #expect(torn.status == 1 && torn.errors.contains("changed on the source host during the copy"), "\(torn)")
             #expect(await !host.server.node.asked.contains("createMachine(_:)"))
             try await host.requireWholeCopy()
         }
@@ -168,9 +168,9 @@ struct ImportOverSSHTests {
             if what == "untold" { try Data("0".utf8).write(to: URL(fileURLWithPath: counting)) }
             try host.during(#"case "$3" in *skip=0*) ;; *) echo No such device >&2; exit 1 ;; esac"#)
             let broken = await host.run("--yes")
-            let next = what == "untold" ? "copies this disk from its start" : "goes on where it ended"
+            let next = what == "untold" ? "to copy this disk from the beginning" : "to resume the copy"
             #expect(broken.status == 1 && broken.errors.contains(next), "\(broken)")
-            #expect(broken.errors.contains("Nothing there tells whether disk vda") == (what == "untold"), "\(broken)")
+            #expect(broken.errors.contains("Apus cannot detect whether disk vda") == (what == "untold"), "\(broken)")
             #expect(try host.reads() == 2)
             try host.during("")
             if what != "unchanged" {

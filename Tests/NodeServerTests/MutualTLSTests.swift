@@ -59,7 +59,7 @@ struct MutualTLSTests {
             let stranger = try Self.client(port, as: certificates.foreign)
             let error = await #expect(throws: APIError.self) { try await stranger.nodes() }
             #expect(error?.code == .unreachable)
-            #expect(error?.message.contains("certificates of the same cluster") == true, "\(String(describing: error))")
+            #expect(error?.message.contains("certificates from the same cluster") == true, "\(String(describing: error))")
 
             // Trusts our authority, but shows a certificate of theirs: the server must be the one to refuse.
             let mixed = certificates.folder + "/mixed"
@@ -144,7 +144,7 @@ struct MutualTLSTests {
             let error = await #expect(throws: APIError.self) { try await client.facts() }
             #expect(error?.code == .unreachable)
             #expect(
-                error?.message.contains("Node n2 at 127.0.0.1:1 does not answer: connection refused") == true,
+                error?.message.contains("Node n2 at 127.0.0.1:1 does not respond: connection refused") == true,
                 "\(String(describing: error))")
             #expect(ContinuousClock.now - start < .seconds(3))
         }
@@ -168,7 +168,7 @@ struct MutualTLSTests {
             }
             let error = await #expect(throws: APIError.self) { try await client.nodes() }
             #expect(
-                error?.message.hasPrefix("The clocks differ: this host's is at least \(Int(daysAhead) - 1) days behind.") == true,
+                error?.message.hasPrefix("The clocks differ: this host's clock is at least \(Int(daysAhead) - 1) days behind.") == true,
                 "\(error?.message ?? "")")
         }
     }

@@ -38,7 +38,7 @@ struct QuestionTests {
             let run = await CommandRun.shell("while read -r name; do apus vm delete $name; done < \(list)", socket: server.socketPath)
             #expect(await Self.deletions(server) == 1, "\(run)")
             // The second has no line after it: that is no input.
-            #expect(run.errors.contains("web was kept. Standard input says \"db\"") && run.errors.contains("--yes"), "\(run)")
+            #expect(run.errors.contains("web was not deleted. Standard input contains \"db\"") && run.errors.contains("--yes"), "\(run)")
             #expect(run.output == "db was deleted.\n")
         }
     }
@@ -63,7 +63,7 @@ struct QuestionTests {
         try await RunningServer.with { server in
             let run = await TerminalRun.apus(
                 ["vm", "delete", "web"], socket: server.socketPath, redirected: redirected,
-                [.init("Delete web with everything on its disks? [y/N]", answer.0)])
+                [.init("Delete web and all data on its disks? [y/N]", answer.0)])
             #expect(run.done == 1 && (run.status == 0) == (answer.1 == 1), "\(run)")
             #expect(await Self.deletions(server) == answer.1, "\(run)")
         }
@@ -82,7 +82,7 @@ struct QuestionTests {
     @Test("The pages of a validation come to the terminal also with errors in a log") func pages() async throws {
         try await RunningServer.with { server in
             let run = await TerminalRun.apus(
-                ["validate"], socket: server.socketPath, redirected: [2], [.init("- Before You Begin", ""), .init("ends:", "q\n")])
+                ["validate"], socket: server.socketPath, redirected: [2], [.init("- Before You Begin", ""), .init("quit:", "q\n")])
             #expect(run.status == 2 && run.done == 2, "\(run)")
             #expect(await server.node.asked == ["validationOffer()"])
         }

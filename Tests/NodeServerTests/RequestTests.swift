@@ -14,11 +14,14 @@ struct RequestTests {
     @Test(
         "What is not described is named with its place, and with what there is",
         arguments: [
-            ("\"definition\": {\"disks\": [{\"size\": 1}]}", "definition.disks[0].size is unknown; there is byteCount, isThin, name, port"),
-            ("\"definition\": {\"firmware\": {\"efi\": {}}}", "definition.firmware.efi is unknown; there is bios, kernel, uefi"),
-            ("\"definition\": {\"firmware\": {\"bios\": {\"x\": 1}}}", "definition.firmware.bios.x is unknown; nothing is said here"),
-            ("\"definition\": {\"onCrash\": \"wait\"}", "definition.onCrash: \"wait\" is unknown; there is restart, stop"),
-            ("\"definition\": {\"id\": \"7\"}", "definition.id: \"7\" is no UUID"),
+            (
+                "\"definition\": {\"disks\": [{\"size\": 1}]}",
+                "definition.disks[0].size is unknown (valid fields: byteCount, isThin, name, port)"
+            ),
+            ("\"definition\": {\"firmware\": {\"efi\": {}}}", "definition.firmware.efi is unknown (valid fields: bios, kernel, uefi)"),
+            ("\"definition\": {\"firmware\": {\"bios\": {\"x\": 1}}}", "definition.firmware.bios.x is unknown (valid fields: none)"),
+            ("\"definition\": {\"onCrash\": \"wait\"}", "definition.onCrash: \"wait\" is unknown (valid values: restart, stop)"),
+            ("\"definition\": {\"id\": \"7\"}", "definition.id: \"7\" is not a valid UUID"),
         ])
     func mistakes(member: String, sentence: String) throws {
         let value = try JSONSerialization.jsonObject(with: Data("{\(member)}".utf8))

@@ -241,8 +241,9 @@ enum Samples {
     static let tokenReply = TokenReply(token: "apus1abc", node: n1, address: "10.71.0.1", port: 7_060, expires: moment)
     /// What the history says when root took the backup.
     static let backupNote = NoteEventRequest(
-        sentence: "The backup of the configuration, with its secrets, was taken by root, on the node.", severity: .information)
-    static let keyNote = NoteEventRequest(sentence: "The key of the backups was shown to root, on the node.", severity: .information)
+        sentence: "A backup of the cluster configuration, including its secrets, was downloaded by root on the node.",
+        severity: .information)
+    static let keyNote = NoteEventRequest(sentence: "The backup key was retrieved by root on the node.", severity: .information)
     static let prod = ClusterName(unchecked: "prod")
     static let corosyncFiles = CorosyncFilesReply(configuration: "totem {}", key: Data([1, 2, 3]))
     static let change = ClusterChange(

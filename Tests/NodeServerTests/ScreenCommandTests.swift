@@ -56,7 +56,7 @@ struct ScreenCommandTests {
             #expect(result.status == 0, "\(result)")
             #expect(
                 result.errors
-                    == "apus: web runs on another node now. Opening its screen again.\napus: web was stopped.\n", "\(result)")
+                    == "apus: web now runs on another node. Reopening the display.\napus: web was stopped.\n", "\(result)")
             #expect(Self.heard(in: server.folder) == "hellohello")
         }
     }
@@ -71,14 +71,16 @@ struct ScreenCommandTests {
                 until grep -q Ctrl-C \(server.folder)/said; do sleep 0.1; done
                 \(viewer); \(viewer); kill $!; cat \(server.folder)/said
                 """, socket: server.socketPath)
-            #expect(run.output.hasPrefix("hellohelloapus: The screen of web is at 127.0.0.1:\(port)"), "\(run)")
+            #expect(run.output.hasPrefix("hellohelloapus: VNC viewers can connect to the display of web at 127.0.0.1:\(port)"), "\(run)")
         }
     }
 
     @Test("Where nothing can be opened it is said what can be done") func noDesktop() async throws {
         try await RunningServer.with { server in
             let bare = await CommandRun.shell("DISPLAY= WAYLAND_DISPLAY= apus vm screen web --open", socket: server.socketPath)
-            #expect(bare.status == 1 && bare.errors.contains("no desktop") && bare.errors.contains("--listen 127.0.0.1:5901"), "\(bare)")
+            #expect(
+                bare.status == 1 && bare.errors.contains("no graphical desktop") && bare.errors.contains("--listen 127.0.0.1:5901"),
+                "\(bare)")
             let path = "PATH=\(server.folder) DISPLAY=:7 $(command -v apus)"
             let none = await CommandRun.shell("\(path) vm screen web --open", socket: server.socketPath)
             #expect(none.status == 1 && none.errors.contains("apt install tigervnc-viewer"), "\(none)")

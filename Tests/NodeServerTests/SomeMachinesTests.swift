@@ -30,7 +30,7 @@ struct SomeMachinesTests {
     private static let words = ["web", "$6$salt$hash", "br0", "beaf11", "debian-12", Samples.id.uuidString, "topsecret"]
 
     /// Says nothing but the name that was asked for.
-    private static let unknown = "There is no virtual machine web. See: apus vm list"
+    private static let unknown = "There is no VM web. See: apus vm list"
 
     @Test("No call tells them anything of another machine", arguments: ["web", "till"])
     func everyCall(asked name: String) async throws {
@@ -81,7 +81,7 @@ struct SomeMachinesTests {
             browser.authority.show(Self.sight(seesWeb: false))
             await browser.node.fail(with: APIError(.refused, "52:54:00:12:34:56 is an address of web."))
             let refused = try await browser.order("/v1/machines/till/stop", StopMachineRequest(force: false), as: "tom")
-            #expect(refused.status == 409 && refused.body.contains("machines that you do not see") && !refused.body.contains("web"))
+            #expect(refused.status == 409 && refused.body.contains("VMs that you cannot access") && !refused.body.contains("web"))
         }
     }
 
@@ -117,8 +117,8 @@ struct SomeMachinesTests {
                 return try await browser.order(
                     "/v1/machines/web/definition", ChangeMachineRequest(definition: definition, basis: nil), as: "tom")
             }
-            #expect(try await change { $0.tags = [Self.shop] }.body.contains("tags of a machine"))
-            #expect(try await change { $0.interfaces[0].bridge = "management" }.body.contains("the bridge management"))
+            #expect(try await change { $0.tags = [Self.shop] }.body.contains("tags of a VM"))
+            #expect(try await change { $0.interfaces[0].bridge = "management" }.body.contains("to bridge management"))
             for widen: (inout VMInterface) -> Void in [{ $0.hasMACFilter = nil }, { $0.addresses = nil }, { $0.name = "other" }] {
                 #expect(try await change { widen(&$0.interfaces[0]) }.body.contains("send from more addresses"))
             }
@@ -157,7 +157,7 @@ struct SomeMachinesTests {
                 try await Task.sleep(for: .milliseconds(10))
             }
             browser.authority.show(Self.sight(seesWeb: false))
-            #expect(try await events.body.contains("What you may do has changed."))
+            #expect(try await events.body.contains("Your permissions have changed."))
         }
     }
 }

@@ -88,7 +88,7 @@ struct StrangerTests {
             #expect(try await browser.ask("/v1/cluster/backup").status == 200)
             for _ in 0..<100 where await browser.node.notes.count < 3 { try await Task.sleep(for: .milliseconds(20)) }
             let notes = await browser.node.notes
-            for part in ["anna was refused", "anna signed in", "taken by anna"] {
+            for part in ["sign-in as anna from 127.0.0.1 was rejected", "anna signed in", "downloaded by anna"] {
                 #expect(notes.contains { $0.contains(part) && $0.contains("127.0.0.1") }, "\(part): \(notes)")
             }
             #expect(!notes.contains { $0.hasSuffix("By: root.") }, "\(notes)")

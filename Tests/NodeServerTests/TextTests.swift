@@ -73,12 +73,12 @@ struct TextTests {
     func bar() {
         #expect(
             ProgressBar.line(Samples.migration, width: 200)
-                == "web n1 > n2 [###############-----]  75 %  pass 2, 256 MiB left at 100 MiB/s, guest changes 20 MiB/s, "
-                + "blackout about 121 ms, guest slowed by 20 %")
+                == "web n1 > n2 [###############-----]  75 %  pass 2, 256 MiB left at 100 MiB/s, dirty rate 20 MiB/s, "
+                + "downtime about 121 ms, guest throttled by 20 %")
         #expect(ProgressBar.line(Samples.migration, width: 40).count == 40)
         var status = Samples.migration
         status.progress = MigrationProgress(phase: .committing)
-        #expect(ProgressBar.line(status, width: 80) == "web n1 > n2 handing over ownership")
+        #expect(ProgressBar.line(status, width: 80) == "web n1 > n2 transferring ownership")
         // More left than there is in all, as a node that lies or a racing counter may say.
         status.progress = MigrationProgress(phase: .transferring, pass: 1, totalBytes: 1, remainingBytes: .max)
         #expect(ProgressBar.line(status, width: 60).contains("[--------------------]   0 %"))
@@ -90,7 +90,7 @@ struct TextTests {
             MigrationText.result(Samples.record) == """
                 Live migration of web from n1 to n2 completed.
                   Total             2.35 s
-                  Blackout          42 ms
+                  Downtime          42 ms
                   Visible gap       52 ms
                   Sent              600 MiB in 3 passes
                   Frames forwarded  12

@@ -49,7 +49,7 @@ struct ValidationCommandTests {
             // What failed then may have been mended.
             let again = verdict == .failure && !goesOn ? [Self.question(command, unlessWithinSeconds: nil)] : []
             #expect(await server.node.received([Self.question(command)] + again + change + (goesOn ? [Samples.id] : [])), "\(run)")
-            if !goesOn { #expect(run.errors.contains("nothing was changed"), "\(run.errors)") }
+            if !goesOn { #expect(run.errors.contains("Nothing was changed"), "\(run.errors)") }
             if verdict == .failure, !goesOn {
                 #expect(run.errors.contains("n2 does not see LUN 4") && run.errors.contains("--ignore-failures"))
             }
@@ -74,7 +74,7 @@ struct ValidationCommandTests {
     func question(typed: String, goesOn: Bool) async throws {
         try await RunningServer.with { server in
             await server.node.validate(with: Self.ended(.failure))
-            let run = await TerminalRun.apus(Self.create, socket: server.socketPath, [.init("Go on all the same? [y/N]", typed)])
+            let run = await TerminalRun.apus(Self.create, socket: server.socketPath, [.init("Continue anyway? [y/N]", typed)])
             #expect(run.done == 1 && (run.status == 0) == goesOn, "\(run)")
             #expect(await server.node.asked.contains { $0.hasPrefix("createCluster") } == goesOn, "\(run)")
         }
@@ -88,7 +88,7 @@ struct ValidationCommandTests {
             let run = await CommandRun.apus(
                 ["validate", "--yes"], socket: server.socketPath, interruptAfter: Self.begun)
             #expect(run.status == 2, "\(run)")
-            #expect(run.errors.contains("Ending the validation"), "\(run)")
+            #expect(run.errors.contains("Canceling the validation"), "\(run)")
             #expect(await server.node.asked.contains { $0.hasPrefix("cancelValidation") })
         }
     }
@@ -97,9 +97,9 @@ struct ValidationCommandTests {
         try await RunningServer.with { server in
             await server.node.holdValidations(.goesOn)
             let run = await CommandRun.apus(
-                ["validate", "--yes"], socket: server.socketPath, interruptAfter: Self.begun, "Ending the validation")
+                ["validate", "--yes"], socket: server.socketPath, interruptAfter: Self.begun, "Canceling the validation")
             #expect(run.status == 2, "\(run)")
-            #expect(run.errors.contains("Left the validation to its node"), "\(run)")
+            #expect(run.errors.contains("apus: Stopped waiting."), "\(run)")
             #expect(await server.node.asked.contains { $0.hasPrefix("cancelValidation") })
         }
     }
@@ -111,9 +111,9 @@ struct ValidationCommandTests {
 
     /// All pages, as they are passed with what is recommended; nothing is longer than the terminal is wide.
     private static let pages: [TerminalRun.Step] = [
-        .init("- Before You Begin", ""), .init("ends:", "\n"), .init("- Select Servers", ""), .init("ends:", "\n"),
+        .init("- Before You Begin", ""), .init("quit:", "\n"), .init("- Select Servers", ""), .init("quit:", "\n"),
         .init("- Testing Options", ""), .init("[1]:", "\n"), .init("- Select Disks", ""), .init("[1]:", "\n"),
-        .init("- Confirmation", ""), .init("ends:", "\n"),
+        .init("- Confirmation", ""), .init("quit:", "\n"),
     ]
 
     @Test("The pages, from the first to the report", arguments: [60, 80, 200] as [UInt16]) func wizard(columns: UInt16) async throws {
@@ -122,9 +122,9 @@ struct ValidationCommandTests {
             offer.tests = ValidationCatalogue.tests.map(\.id)
             await server.node.offer(offer)
             let end: [TerminalRun.Step] = [
-                .init("- View Report", ""), .init("Enter ends:", "x\n"), .init("Enter ends:", "t\n"),
+                .init("- View Report", ""), .init("quit:", "x\n"), .init("quit:", "t\n"),
                 .init("n2 runs 6.1, n1 runs 6.2.", ""),
-                .init("Enter ends:", "p\n"), .init("validation-", ""), .init("Enter ends:", "\n"),
+                .init("quit:", "p\n"), .init("validation-", ""), .init("quit:", "\n"),
             ]
             let run = await TerminalRun.apus(["validate"], socket: server.socketPath, columns: columns, Self.pages + end)
             #expect(run.status == 0 && run.done == Self.pages.count + end.count, "\(run)")
@@ -157,8 +157,8 @@ struct ValidationCommandTests {
             let run = await TerminalRun.apus(
                 ["validate"], socket: server.socketPath,
                 [
-                    .init("ends:", junk), .init("ends:", "\n"), .init("ends:", junk), .init("ends:", "\n"), .init("[1]:", "9\n"),
-                    .init("[1]:", "2\n"), .init("takes all:", junk), .init("takes all:", "q\n"),
+                    .init("quit:", junk), .init("quit:", "\n"), .init("quit:", junk), .init("quit:", "\n"), .init("[1]:", "9\n"),
+                    .init("[1]:", "2\n"), .init("all):", junk), .init("all):", "q\n"),
                 ])
             #expect(run.status == 2 && run.done == 8, "\(run)")
             #expect(await server.node.asked == ["validationOffer()"])

@@ -29,12 +29,12 @@ struct ConfigurationTests {
             ("san: 10.72.0.1:3260", "line 5: san: \"10.72.0.1:3260\" is not a mapping. Write one indented field per line."),
             ("san:\n  portal: 10.72.0.1:3260", "line 5: san.target: is missing."),
             ("directories:\n  state: {a: b}", "line 6: directories.state: a mapping is not a single value."),
-            ("acceleration: fast", "line 5: acceleration: \"fast\" is not a valid acceleration; use kvm, tcg or auto."),
+            ("acceleration: fast", "line 5: acceleration: \"fast\" is not a valid acceleration. Use kvm, tcg or auto."),
             ("vhostNet: maybe", "line 5: vhostNet: \"maybe\" is not a Boolean. Use true or false."),
             ("apiPort: 0", "line 5: apiPort: 0 is not a valid TCP port. Use 1 to 65535."),
             ("nodes: n1", "line 5: nodes: \"n1\" is not a list. Write one entry per line, each starting with a hyphen."),
             ("nodes:\n  - n1", "line 6: nodes[0]: \"n1\" is not a mapping. Write one indented field per line."),
-            ("apiPort: \"7060", "is no valid YAML"),
+            ("apiPort: \"7060", "invalid YAML"),
         ])
     func mistakes(line: String, expected: String) throws {
         let text = line.hasPrefix("nodes") ? "cluster: prod\nnode: n1\n\n\n" + line : Self.good + line
@@ -60,7 +60,7 @@ struct ConfigurationTests {
 
     @Test("A name that is none is told with its line") func name() throws {
         let problem = try Self.load(Data(Self.good.replacing("n1", with: "N_1").utf8))
-        #expect(problem?.hasPrefix("line 1: node: \"N_1\" is no node name") == true, "\(problem ?? "accepted")")
+        #expect(problem?.hasPrefix("line 1: node: \"N_1\" is not a valid node name") == true, "\(problem ?? "accepted")")
     }
 
     @Test(

@@ -39,7 +39,7 @@ struct SnapshotTests {
         #expect(snapshot.remark(for: machine("root", "old")) == nil)
         #expect(
             snapshot.remark(for: machine("root", "data"))
-                == "Not in pre, and left as it is: data. Taken out of web, and left as it is: old.")
+                == "Disks that are not in snapshot pre are not reverted: data. Disks that were detached from web are not reverted: old.")
         #expect(MachineSnapshot(name: snapshot.name, takenAt: Date()).remark(for: machine("root")) == nil)
     }
 }

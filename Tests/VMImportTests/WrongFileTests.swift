@@ -64,7 +64,7 @@ struct WrongFileTests {
         for (choose, words): ((inout ImportChoices) -> Void, String) in [
             ({ $0.images = ["vdb": "/b"] }, "has no disk \"vdb\" for --disk. Available disks: vda"),
             ({ $0.bridges = ["lan": "br0"] }, "has no network \"lan\" for --bridge. Available networks: none"),
-            ({ $0.vcpus = 241 }, "241 vCPUs; use 1 to 240"),
+            ({ $0.vcpus = 241 }, "241 vCPUs is out of range. Use 1 to 240"),
         ] {
             guard case .failure(let problem) = imported("/a.xml", files, choose) else {
                 Issue.record("was accepted: \(words)")

@@ -22,8 +22,8 @@ struct VerdictTests {
             ([found(.pass), found(.pass)], "Suitable", Verdict.pass),
             ([found(.pass), found(.warning)], "Suitable, with 1 warning", .warning),
             ([found(.warning), found(.warning), found(.notApplicable)], "Suitable, with 2 warnings", .warning),
-            ([found(.notApplicable)], "Not decided: none of the chosen tests applies", .notApplicable),
-            ([found(.pass), found(.cancelled)], "Not decided: the run was ended early", .cancelled),
+            ([found(.notApplicable)], "Inconclusive: none of the selected tests applies", .notApplicable),
+            ([found(.pass), found(.cancelled)], "Inconclusive: the validation was canceled", .cancelled),
             (
                 [found(.failure, headline: "node2 and node3 do not see LUN 4"), found(.warning)],
                 "Not suitable: node2 and node3 do not see LUN 4", .failure
@@ -52,7 +52,7 @@ struct VerdictTests {
     @Test("Tests that were not chosen are said, so that nobody takes a part for the whole")
     func reservation() {
         let run = Self.run([(NetworkCatalogue.mtu, Self.found(.pass))], skipped: [NetworkCatalogue.udp.id, NetworkCatalogue.tcp.id])
-        #expect(RunVerdict(run).reservation == "2 tests not chosen.")
+        #expect(RunVerdict(run).reservation == "2 tests not selected.")
         #expect(!run.isComplete)
     }
 

@@ -22,7 +22,7 @@ struct SilentVolumesTests {
         #expect(news(5_000, after: 5)?.contains("cannot access the volume csv1") == true)
         #expect(news(9_000, after: 9) == nil)
         #expect(news(nil, open: 0, after: 10, problem: "No route.") == nil)
-        #expect(news(nil, after: 12)?.hasSuffix("again, after 12 s.") == true)
+        #expect(news(nil, after: 12)?.hasSuffix("again after 12 s.") == true)
         #expect(news(nil, after: 13) == nil)
     }
 }
