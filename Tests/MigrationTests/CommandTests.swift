@@ -14,13 +14,13 @@ extension MigrationTests {
         @Test(
             "The command says no with a sentence and exit code 1, or 2 when it was typed wrong", .timeLimit(.minutes(4)),
             arguments: [
-                (["vm", "migrate", "web10", "--to", "n9"], 1, "There is no node n9; the cluster has n1, n2."),
-                (["vm", "migrate", "web10", "--to", "n1"], 1, "web10 is on n1 already; name another node with --to."),
-                (["vm", "migrate", "web99", "--to", "n2"], 1, "There is no virtual machine web99. See: apus vm list"),
-                (["vm", "migrate", "web10"], 2, "Say where to: apus vm migrate web10 --to NODE"),
-                (["vm", "migrate", "web10", "--to", "N2"], 2, "is no node name"),
+                (["vm", "migrate", "web10", "--to", "n9"], 1, "There is no node n9. Available nodes: n1, n2."),
+                (["vm", "migrate", "web10", "--to", "n1"], 1, "web10 is already on n1. Specify another node with --to."),
+                (["vm", "migrate", "web99", "--to", "n2"], 1, "There is no VM web99. See: apus vm list"),
+                (["vm", "migrate", "web10"], 2, "Specify the destination: apus vm migrate web10 --to NODE"),
+                (["vm", "migrate", "web10", "--to", "N2"], 2, "is not a valid node name"),
                 (["vm", "migrate", "web10", "--cancel"], 1, "web10 is not being migrated."),
-                (["vm", "start", "web10"], 1, "web10 runs already."),
+                (["vm", "start", "web10"], 1, "web10 is already running."),
                 (["vm", "delete", "web10"], 1, "web10 is not stopped."),
             ] as [([String], Int, String)])
         func refusals(words: [String], code: Int, sentence: String) async throws {
@@ -41,7 +41,7 @@ extension MigrationTests {
             let status = try APICoding.decoder.decode(MigrationStatus.self, from: Data(moved.text.utf8))
             #expect(status.record?.outcome == .completed && status.record?.owner == Stage.n2, "\(status)")
             let back = try await Self.apus(["vm", "migrate", "web10", "--to", "n1", "--quick"])
-            #expect(back.code == 0 && back.text.contains("web10 runs on n1.") && back.text.contains("Blackout"), "\(back)")
+            #expect(back.code == 0 && back.text.contains("web10 is running on n1.") && back.text.contains("Downtime"), "\(back)")
             _ = try await machine.settle(within: 10)
         }
 

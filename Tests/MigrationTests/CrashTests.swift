@@ -54,7 +54,7 @@ extension MigrationTests {
                 #expect(try !machine.processes(on: there.node).contains(process))
                 let told = try await machine.client().events(after: 0).map(\.sentence)
                 for why in ["watchdog", "guest-panicked"] {
-                    #expect(told.contains { $0.hasPrefix("\(machine.name) was started again on") && $0.contains(why) }, "\(told)")
+                    #expect(told.contains { $0.hasPrefix("\(machine.name) restarted on") && $0.contains(why) }, "\(told)")
                 }
             }
             try await machine.quiet()

@@ -28,7 +28,7 @@ extension MigrationTests {
                 let seen = try await traffic.end()
 
                 #expect(record.outcome == .completed && record.isRunning && record.owner == destination, "\(record)")
-                #expect(record.message == "\(machine.name) runs on \(destination).")
+                #expect(record.message == "\(machine.name) is running on \(destination).")
                 #expect(record.passes >= 1 && record.transferredBytes > 10 << 20, "\(record)")
                 let blackout = try #require(record.blackoutMilliseconds)
                 #expect(blackout > 0 && blackout <= record.totalMilliseconds, "\(record)")

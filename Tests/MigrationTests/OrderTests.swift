@@ -18,7 +18,7 @@ extension MigrationTests {
             // At both nodes, and twice at one of them.
             let answers = await Self.atOnce([Stage.n1, Stage.n1, Stage.n2]) { try await machine.client($0).startMachine(machine.name) }
             #expect(answers.count { $0 == nil } == 1, "\(answers)")
-            #expect(answers.compactMap(\.self).allSatisfy { $0.message == "web15 runs already." }, "\(answers)")
+            #expect(answers.compactMap(\.self).allSatisfy { $0.message == "web15 is already running." }, "\(answers)")
             #expect(try machine.processes(on: Stage.n1).count == 1)
             // What a node notes as not to run is ended when it is looked at next.
             #expect(try Self.isToRun(machine))
@@ -83,7 +83,7 @@ extension MigrationTests {
             let freezer = try Freezer(process)
             defer { freezer.thaw() }
             let refusal = await Self.answer { try await machine.client().stopMachine(machine.name, force: true) }
-            #expect(refusal?.message.contains("Process \(process) is still there") == true, "\(String(describing: refusal))")
+            #expect(refusal?.message.contains("Process \(process) still exists") == true, "\(String(describing: refusal))")
             // Its disk must not be given away while it may write.
             let kept = await Self.answer { try await machine.client().deleteMachine(machine.name) }
             #expect(kept?.code == .refused, "\(String(describing: kept))")

@@ -75,7 +75,7 @@ extension MigrationTests {
                         #expect(place.node == Stage.n2)
                         #expect(try machine.processes(on: Stage.n2) == [process])
                     case .lost:
-                        #expect(record.outcome == .lost && record.message.contains("Its disk is intact."), "\(record)")
+                        #expect(record.outcome == .lost && record.message.contains("Its disks are intact."), "\(record)")
                         let isReported = try await eventually(within: 60) {
                             try await machine.client().machine(machine.name).state == .lost
                         }
@@ -84,7 +84,7 @@ extension MigrationTests {
                         _ = try await machine.client().startMachine(machine.name)
                         #expect(try await machine.settle(within: MovingMachine.bootSeconds).node == Stage.n2)
                     case .lostAndBooted:
-                        #expect(record.outcome == .lost && record.message.contains("Its disk is intact."), "\(record)")
+                        #expect(record.outcome == .lost && record.message.contains("Its disks are intact."), "\(record)")
                         #expect(try await machine.settle(within: MovingMachine.bootSeconds).node == Stage.n2)
                         #expect(try machine.processes(on: Stage.n2) != [process])
                     }

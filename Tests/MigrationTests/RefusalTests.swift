@@ -12,17 +12,17 @@ extension MigrationTests {
     struct Refusals {
         @Test("To a node that is not there", .timeLimit(.minutes(4)))
         func noSuchNode() async throws {
-            try await Self.refused(.notFound, "There is no node n9; the cluster has n1, n2.") { $0.order(to: NodeName(unchecked: "n9")) }
+            try await Self.refused(.notFound, "There is no node n9. Available nodes: n1, n2.") { $0.order(to: NodeName(unchecked: "n9")) }
         }
 
         @Test("To the node where it is", .timeLimit(.minutes(4)))
         func toItself() async throws {
-            try await Self.refused(.refused, "web10 is on n1 already; name another node with --to.") { $0.order(to: Stage.n1) }
+            try await Self.refused(.refused, "web10 is already on n1. Specify another node with --to.") { $0.order(to: Stage.n1) }
         }
 
         @Test("Away from a node that it has left already", .timeLimit(.minutes(4)))
         func leftAlready() async throws {
-            try await Self.refused(.refused, "web10 has left n2 already, for n1.") { machine in
+            try await Self.refused(.refused, "web10 has already migrated from n2 to n1.") { machine in
                 var order = machine.order(to: Stage.n2)
                 order.source = Stage.n2
                 return order
@@ -33,7 +33,7 @@ extension MigrationTests {
             "With numbers that make no sense", .timeLimit(.minutes(4)),
             arguments: [(0, nil), (600_001, nil), (300, 999_999)] as [(Int, UInt64?)])
         func numbers(blackout: Int, bandwidth: UInt64?) async throws {
-            try await Self.refused(.invalid, bandwidth == nil ? "makes no sense" : "too little to move a machine") {
+            try await Self.refused(.invalid, bandwidth == nil ? "ms is out of range" : "too low to migrate a VM") {
                 $0.order(to: Stage.n2, maxBlackout: blackout, bandwidth: bandwidth)
             }
         }
@@ -51,14 +51,14 @@ extension MigrationTests {
             let answers = await [first, second]
             let accepted = answers.compactMap { try? $0.get() }
             try #require(accepted.count == 1, "\(answers)")
-            for case .failure(let error) in answers { #expect(error.message.contains("is being migrated already"), "\(error)") }
+            for case .failure(let error) in answers { #expect(error.message.contains("is already being migrated"), "\(error)") }
 
-            try await Self.refused(.refused, "is being migrated already") { $0.order(to: Stage.n2) }
+            try await Self.refused(.refused, "is already being migrated") { $0.order(to: Stage.n2) }
             _ = try await machine.client().cancelMigration(of: machine.name)
             try hold.release()
             let record = try await machine.record(of: accepted[0], within: 20)
             #expect(record.outcome == .cancelled && record.owner == Stage.n1, "\(record)")
-            #expect(record.message == "The migration was cancelled. web10 runs on n1 as before.")
+            #expect(record.message == "The migration was canceled. web10 is still running on n1.")
             let error = await #expect(throws: APIError.self) { try await machine.client().cancelMigration(of: machine.name) }
             #expect(error?.message == "web10 is not being migrated.")
             try await machine.quiet()
@@ -89,16 +89,16 @@ extension MigrationTests {
             let stopped = MovingMachine(lab: stage.lab, clients: stage.clients, number: 11)
             try await stopped.create()
             let error = await #expect(throws: APIError.self) { try await stopped.start(stopped.order(to: Stage.n2)) }
-            #expect(error?.code == .refused && error?.message == "web11 is not running (stopped); start it with: apus vm start web11")
+            #expect(error?.code == .refused && error?.message == "web11 is not running (stopped). Start it with: apus vm start web11")
             try await stopped.delete()
             let none = await #expect(throws: APIError.self) { try await stopped.start(stopped.order(to: Stage.n2)) }
-            #expect(none?.code == .notFound && none?.message == "There is no virtual machine web11. See: apus vm list")
+            #expect(none?.code == .notFound && none?.message == "There is no VM web11. See: apus vm list")
         }
 
         @Test("The destination lacks the bridge", .timeLimit(.minutes(4)))
         func noBridge() async throws {
             let n2 = try Stage.get().lab.node("n2")
-            try await Self.refused(.refused, "n2 has no bridge br0; create it there, plugged into the same network.") {
+            try await Self.refused(.refused, "n2 has no bridge br0. Create the bridge and connect it to the same network.") {
                 let renamed = try await n2.exec(["sh", "-c", "ip link set br0 down && ip link set br0 name br9"])
                 #expect(renamed.isSuccess, "\(renamed)")
                 return $0.order(to: Stage.n2)
@@ -135,7 +135,7 @@ extension MigrationTests {
         @Test("The destination does not reach the SAN", .timeLimit(.minutes(4)))
         func noDisk() async throws {
             let n2 = try Stage.get().lab.node("n2")
-            try await Self.refused(.refused, "n2 does not see shared disk") { machine in
+            try await Self.refused(.refused, "n2 cannot access shared disk") { machine in
                 try await n2.cut(.storage)
                 let isGone = try await eventually(within: 45, every: 200) {
                     try await machine.client().nodes().first { $0.name == Stage.n2 }?.facts?.disks == []
@@ -150,7 +150,7 @@ extension MigrationTests {
         @Test(
             "The destination's QEMU cannot build the machine", .timeLimit(.minutes(4)),
             arguments: [
-                ("Nehalem", "n2 cannot run CPU model Nehalem with"), ("pc-q35-7.2", "n2 cannot build a pc-q35-7.2 machine"),
+                ("Nehalem", "n2 cannot run CPU model Nehalem with"), ("pc-q35-7.2", "on n2 does not support machine type pc-q35-7.2."),
             ])
         func otherQEMU(offer: String, sentence: String) async throws {
             let n2 = try Stage.get().lab.node("n2")
@@ -191,7 +191,7 @@ extension MigrationTests {
             let error = await #expect(throws: APIError.self) { try await large.start(large.order(to: Stage.n2)) }
             #expect(error?.code == .refused)
             #expect(
-                error?.message.contains("MiB of memory free, web12 needs \(large.memoryMiB) MiB and 128 MiB stay reserved") == true,
+                error?.message.contains("MiB of memory free, but web12 needs \(large.memoryMiB) MiB and 128 MiB are reserved") == true,
                 "\(String(describing: error))")
             #expect(try await large.client().machine(large.name).state == .running)
             try await large.delete()
@@ -201,7 +201,7 @@ extension MigrationTests {
         func powerless() async throws {
             let stage = try Stage.get()
             let n2 = try stage.lab.node("n2")
-            try await Self.refused(.unreachable, "n2 does not answer, so web10 stays where it is") {
+            try await Self.refused(.unreachable, "Cannot migrate web10 because n2 does not respond") {
                 try await n2.powerOff()
                 // It was there a moment ago: first the cluster notices.
                 let client = try stage.client(of: Stage.n1)

@@ -25,7 +25,7 @@ extension MigrationTests {
                     try await array.refuse("2a,8a,aa,2e,8e")
                     #expect(try await eventually(within: 60) { await machine.status(on: Stage.n1)?.state == .ioError })
                     let error = await #expect(throws: APIError.self) { try await machine.client().startMachine(machine.name) }
-                    #expect(error?.message.contains("still refuses") == true, "\(String(describing: error))")
+                    #expect(error?.message.contains("still returns I/O errors") == true, "\(String(describing: error))")
                     try await array.refuse(MoodyArray.nothing)
                     let after = try await machine.settle(within: 60)
                     #expect(after == before)
@@ -49,7 +49,7 @@ extension MigrationTests {
                 try await machine.powerItselfOff(on: Stage.n1)
                 let record = try await machine.record(of: migration, within: 30)
                 #expect(record.outcome == .failed && record.owner == Stage.n1 && !record.isRunning, "\(record)")
-                #expect(record.message.contains("web20 shut itself down while it was moved. web20 is stopped on n1."), "\(record)")
+                #expect(record.message.contains("web20 shut down during the migration. web20 is stopped on n1."), "\(record)")
                 #expect(try await eventually(within: 60) { try await machine.client().machine(machine.name).state == .stopped })
                 #expect(try Stage.nodes.allSatisfy { try machine.processes(on: $0).isEmpty })
                 _ = try await machine.client().startMachine(machine.name)
@@ -72,7 +72,7 @@ extension MigrationTests {
             let record = try await machine.record(of: migration, within: 60)
             let place = try await machine.settle(within: 60)
             #expect(record.owner == place.node && record.isRunning, "\(record)")
-            #expect(record.message.contains("runs on \(place.node)"), "\(record)")
+            #expect(record.message.contains("running on \(place.node)."), "\(record)")
             #expect((record.outcome == .completed) == (place.node == Stage.n2), "\(record)")
             try await machine.quiet()
         }

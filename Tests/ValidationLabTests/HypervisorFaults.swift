@@ -80,8 +80,8 @@ extension ValidationLab {
                 let run = try await stage.validate("hypervisor/processor-baseline")
                 let warnings = try run.findings("hypervisor/processor-baseline", .warning)
                 #expect(warnings.map(\.subject) == [.node(n1, item: "features")])
-                #expect(warnings.map(\.reason) == ["n2 lacks processor features that n1 has: sse2."])
-                #expect(warnings.first?.cure?.contains("and not `host`") == true)
+                #expect(warnings.map(\.reason) == ["n1 has CPU features that are missing on n2: sse2."])
+                #expect(warnings.first?.cure?.contains("instead of `host`") == true)
             }
         }
 
@@ -90,7 +90,7 @@ extension ValidationLab {
             _ = try await stage.start(["hypervisor/live-migration", "hypervisor/quick-migration"])
             let nodes = [try stage.node(n1), try stage.node(n2)]
             let isMoving = try await eventually(within: 60, every: 5) { nodes.allSatisfy { $0.signal(0, processesNamed: Self.qemu) > 0 } }
-            #expect(isMoving, "n1 has CPU features that are missing on n2: sse2.")
+            #expect(isMoving, "no guest was migrated")
             for node in nodes { #expect(node.signal(SIGKILL, processesNamed: "apusd") > 0) }
             for node in nodes { try await node.waitForService(seconds: 90) }
             try await expectNothingLeft(stage)

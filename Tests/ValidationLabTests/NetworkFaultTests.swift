@@ -10,7 +10,7 @@ extension ValidationLab {
         private static let (n1, n2) = (ValidationStage.n1, ValidationStage.n2)
         /// Those of the category that load the network neither long nor so that a busy machine changes their result.
         private static let quiet = [
-            "networks", "same-subnet", "link-speed", "bridges", "duplicate-addresses", "instead of `host`", "udp", "tcp", "firewall", "mtu",
+            "networks", "same-subnet", "link-speed", "bridges", "duplicate-addresses", "names", "udp", "tcp", "firewall", "mtu",
         ]
         .map { "network/" + $0 }
 
@@ -53,7 +53,7 @@ extension ValidationLab {
                 let firewall = try #require(try run.findings("network/firewall", .failure).first)
                 #expect(firewall.reason.contains("n1 cannot reach UDP ports 5405 and 5407 on n2"))
                 #expect(firewall.reason.contains("chain inbound of table inet guard has 1 drop rule"))
-                let cure = try #require(firewall.cure?.firstMatch(of: /On n2: (nft insert rule [^;]*);/))
+                let cure = try #require(firewall.cure?.firstMatch(of: /On n2, run `(nft insert rule [^;`]*)[;`]/))
                 try await node.script(String(cure.1).replacing("{", with: "'{").replacing("}", with: "}'"))
                 try await validate(failing: [])
             }

@@ -73,8 +73,8 @@ extension ValidationLab {
             let text = String(decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
             let said = String(decoding: errors.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
             #expect(process.terminationStatus == 2, "\(text)\(said)")
-            #expect(said.contains("Ending the validation") && text.contains("the run was ended early"), "\(text)\(said)")
-            #expect(text.contains("The report is kept on n1"))
+            #expect(said.contains("Canceling the validation") && text.contains("the validation was canceled"), "\(text)\(said)")
+            #expect(text.contains("The report is saved on n1"))
             // Given back by the run, not expired, which takes 20 s.
             try await expectSockets(before.0, before.1, within: 12)
         }
