@@ -16,10 +16,11 @@ trap 'exit 130' INT TERM
 declare -A title=(
   [volume]="volume, away from one node" [coordinator]="volume, away from the coordinator" [san]="volume, away from all nodes"
   [firmware]="firmware, when QEMU dies" [qemu]="QEMU stopped" [node]="node frozen")
-# What the history has to say of each.
+# The event log must name each cause with one of these phrases.
+no_access="cannot access|lost access to|cannot reach|Input/output"
 declare -A named=(
-  [volume]="does not reach|Input/output" [coordinator]="does not reach|Input/output" [san]="does not reach|Input/output|do not reach"
-  [firmware]="cannot be started" [qemu]="does not answer" [node]="is lost|does not answer")
+  [volume]=$no_access [coordinator]=$no_access [san]=$no_access
+  [firmware]="cannot be started" [qemu]="does not respond" [node]="is unreachable|does not respond")
 [ $# -gt 0 ] || set -- volume coordinator san firmware qemu node
 for cause; do [ -n "${title[$cause]:-}" ] || { echo "There is no cause \"$cause\": ${!title[*]}" >&2; exit 64; }; done
 

@@ -68,7 +68,7 @@ run n1 "apus vm set g3 owners=n2"
 "$hosts" power-on n2
 eventually 180 "the bridge has the address again" run n2 "ip -br address show apus-cluster0 | grep 10.90.0.2"
 # The host makes it at each start, and has machine0 for itself until then.
-eventually 180 "g3 says what it waits for" run n1 "apus vm list | grep 'The bridge br0 has machine0'"
+eventually 180 "g3 says what it waits for" run n1 "apus vm list | grep 'The bridge br0 contains machine0'"
 run n2 "ip link delete br0"
 eventually 120 "g1 starts" run n1 "apus vm start g1"
 eventually 180 "g1 hears g3 again" hears n1 1 3

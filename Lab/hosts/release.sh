@@ -31,7 +31,7 @@ step "n3 loses its power"
 "$hosts" power-off n3
 "$hosts" power-on n3 || echo "Its ssh may be half installed; the upgrade goes on without."
 wait $! || :
-has_ended() { sleep 10; run n2 "apus events" | grep -E 'All hosts are up to date|The update of the hosts has ended'; }
+has_ended() { sleep 10; run n2 "apus events" | grep -E 'All hosts are up to date|The rolling update stopped|The update of the hosts has ended'; }
 eventually 5400 "the update ends" has_ended
 run n2 "apus events" | grep 'All hosts are up to date' || die "$(run n2 'apus events' | tail -n 5)"
 
