@@ -8,22 +8,22 @@ import Synchronization
 struct Main: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "apus-bench",
-        abstract: "Measure Apus and what one would use instead, in turn, in labs on this machine.",
+        abstract: "Benchmark Apus against comparable tools in labs on this host.",
         discussion: """
-            Needs root, and libvirt and etcd for what is compared with them; `make bench` installs them. Builds labs, prints a table and \
-            writes the rows as JSON. Nothing of the labs is left, however it ends. Example:
+            Requires root. The comparisons also require libvirt and etcd, which `make bench` installs. The program creates labs, prints a \
+            table and writes the results as JSON. It removes the labs when it exits, even after a failure. Example:
               apus-bench --only live-idle-512M --only commit-1k --runs 7
             """)
 
-    @Option(help: ArgumentHelp("Only this: \(Benchmark.names).", valueName: "name"))
+    @Option(help: ArgumentHelp("Run only this benchmark: \(Benchmark.names).", valueName: "name"))
     var only: [String] = []
-    @Option(help: "Runs of each side, 1 to 100.") var runs = 5
-    @Option(help: ArgumentHelp("Where the rows go.", valueName: "file")) var output: String?
+    @Option(help: "The number of runs of each tool, 1 to 100.") var runs = 5
+    @Option(help: ArgumentHelp("Write the results to this file.", valueName: "file")) var output: String?
 
     func validate() throws {
         guard (1...100).contains(runs) else { throw ValidationError("--runs must be 1 to 100.") }
         for name in only where Benchmark(rawValue: name) == nil {
-            throw ValidationError("There is no benchmark \"\(name)\"; there are \(Benchmark.names).")
+            throw ValidationError("There is no benchmark \"\(name)\". Available benchmarks: \(Benchmark.names).")
         }
     }
 
@@ -39,7 +39,7 @@ struct Main: AsyncParsableCommand {
         let outcome = await work.result
         // In a task of its own, which no signal cancels.
         let cleaning = await Task { try await Self.removeLabs() }.result
-        if case .failure(let error) = cleaning { say("The labs could not be taken down: \(error)") }
+        if case .failure(let error) = cleaning { say("Failed to remove the labs: \(error)") }
         guard try outcome.get() else { throw ExitCode(1) }
         try cleaning.get()
     }
@@ -76,7 +76,7 @@ struct Main: AsyncParsableCommand {
         }
         let path = output ?? (settings.tools.scripts as NSString).deletingLastPathComponent + "/Bench/results.json"
         try report.write(to: path)
-        print("\n\(machine.line)\n\n\(report.table)\n\nThe rows are in \(path).")
+        print("\n\(machine.line)\n\n\(report.table)\n\nThe results are in \(path).")
         return failed.isEmpty
     }
 }

@@ -72,7 +72,7 @@ extension Stage {
         switch self {
         case .machines:
             let apus = try await ApusSide.up(settings.tools)
-            guard let facts = try await apus.client("n1").nodes().compactMap(\.facts).first else { throw BenchError("No node answers.") }
+            guard let facts = try await apus.client("n1").nodes().compactMap(\.facts).first else { throw BenchError("No node responds.") }
             note("QEMU \(facts.qemuVersion), \(facts.acceleration.rawValue.uppercased())")
             let needsVirsh = wanted.contains(where: \.needsVirsh)
             let virsh = needsVirsh ? try await VirshSide.up(settings.tools, acceleration: facts.acceleration) : nil
@@ -129,7 +129,7 @@ struct Bench: Sendable {
         case .diskPath: try await diskPath(benchmark)
         case .thinDisk: try await thinDisk(benchmark)
         case .backup: try await backup(benchmark)
-        default: throw BenchError("\(benchmark.rawValue) is not measured with machines.")
+        default: throw BenchError("\(benchmark.rawValue) is not a VM benchmark.")
         }
     }
 }

@@ -37,7 +37,7 @@ extension Bench {
             let seconds = (ContinuousClock.now - began) / .seconds(1)
             let records = try await client.ownMigrations().filter { !known.contains($0.id) }.compactMap(\.record)
             guard records.count(where: { $0.outcome == .completed }) == names.count else {
-                throw BenchError("Not all machines left \(source) live: \(records.map(\.message).joined(separator: " "))")
+                throw BenchError("Not all VMs were live migrated off \(source): \(records.map(\.message).joined(separator: " "))")
             }
             let bytes = records.reduce(0) { $0 + $1.transferredBytes }
             ours.append(seconds)

@@ -27,7 +27,7 @@ struct FailoverBench: Sendable {
 
     /// Without an operating system: what is measured ends when QEMU runs.
     private func makeMachine(_ number: Int) async throws {
-        guard let mac = MACAddress(String(format: "52:54:00:77:04:%02x", number)) else { throw BenchError("There is no such address.") }
+        guard let mac = MACAddress(String(format: "52:54:00:77:04:%02x", number)) else { throw BenchError("Invalid MAC address.") }
         let definition = VMDefinition(
             name: try VMName("m\(number)"), id: UUID(), memoryMiB: 64, vcpus: 1, cpuModel: GuestShape.cpuModel,
             machineType: GuestShape.machineType,
@@ -59,7 +59,7 @@ struct FailoverBench: Sendable {
             spread.append(trial.last - trial.first)
             progress(
                 "\(name) \(run)/\(runs)  new ring after \(shortNumber(trial.detected)) s, quorate after \(shortNumber(trial.open)) s, "
-                    + "first machine after \(shortNumber(trial.first)) s, last after \(shortNumber(trial.last)) s")
+                    + "first VM after \(shortNumber(trial.first)) s, last after \(shortNumber(trial.last)) s")
         }
         return [
             try Row(
@@ -95,7 +95,7 @@ struct FailoverBench: Sendable {
         rings.terminate()
         let lines = try await rings.result().output.split(separator: "\n").map { $0.split(separator: " ").compactMap { Double($0) } }
         guard let ring = lines.first(where: { $0.count == 2 && $0[0] > began * 1e9 && $0[1] == 1 }) else {
-            throw BenchError("Corosync on \(survivor.name) formed no ring of its own.")
+            throw BenchError("Corosync on \(survivor.name) did not form a single-node ring.")
         }
         try await victim.powerOn()
         return Trial(open: open - began, detected: ring[0] / 1e9 - began, first: first - began, last: last - began)
@@ -119,7 +119,7 @@ struct FailoverBench: Sendable {
             if let first, count >= Self.machineCount { return (first, MonotonicTime.now) }
             try await Task.sleep(for: .milliseconds(5))
         }
-        throw BenchError("Not all machines were started on \(node.name) within 60 s.")
+        throw BenchError("Not all VMs started on \(node.name) within 60 s.")
     }
 
     /// - Returns: When the node said for the first time that it may act without the other one.
@@ -132,7 +132,7 @@ struct FailoverBench: Sendable {
             last = report.configuration
             try await Task.sleep(for: .milliseconds(5))
         }
-        throw BenchError("The survivor may not act after 60 s: \(last)")
+        throw BenchError("The surviving node has no quorum after 60 s: \(last)")
     }
 }
 

@@ -16,7 +16,7 @@ extension Bench {
         }
         let name = benchmark.rawValue
         let beyond = try ours.map { trial in
-            guard let blackout = trial.move.blackoutMilliseconds else { throw BenchError("\(name): apus did not tell the blackout.") }
+            guard let blackout = trial.move.blackoutMilliseconds else { throw BenchError("\(name): apus reported no downtime.") }
             return trial.gapMilliseconds - blackout
         }
         return [

@@ -13,7 +13,7 @@ extension Bench {
 
     /// Does something while the migration network carries 1 Gbit/s.
     func overLimitedLink<Result>(_ body: () async throws -> Result) async throws -> Result {
-        guard let limit = BitRate("1Gbit") else { throw BenchError("1Gbit is no rate.") }
+        guard let limit = BitRate("1Gbit") else { throw BenchError("1Gbit is not a valid rate.") }
         try await apus.lab.limit(to: limit)
         do {
             let result = try await body()
@@ -35,7 +35,7 @@ extension Bench {
                 let (source, destination) = run % 2 == 1 ? ("n1", "n2") : ("n2", "n1")
                 let rate = try await lineRate(from: source, to: destination)
                 let move = try await apus.move(from: source, to: destination, ["--quick"])
-                guard let bytes = move.transferredBytes else { throw BenchError("apus did not tell how much it sent.") }
+                guard let bytes = move.transferredBytes else { throw BenchError("apus did not report the transferred bytes.") }
                 line.append(rate)
                 ours.append(Double(bytes) * 8 / move.seconds / 1e6)
                 let sent = "\(bytes >> 20) MiB in \(shortNumber(move.seconds)) s"
@@ -69,7 +69,7 @@ extension Bench {
         var result = try await sink.result()
         result.output = result.output.split(separator: "\n").last.map(String.init) ?? ""
         let rate: Rate = try decode(result, "apus-lab-client sink")
-        guard rate.bitsPerSecond > 0 else { throw BenchError("Nothing came through the migration network from \(source).") }
+        guard rate.bitsPerSecond > 0 else { throw BenchError("No data arrived over the migration network from \(source).") }
         return rate.bitsPerSecond / 1e6
     }
 }

@@ -20,7 +20,7 @@ extension Bench {
             var samples: [Double] = []
             for _ in 0..<runs {
                 guard try await client.machines().count(where: { names.contains($0.machine.name) }) == names.count else {
-                    throw BenchError("Node n1 does not list the machines that it has.")
+                    throw BenchError("Node n1 does not list all of its VMs.")
                 }
                 try await Task.sleep(for: .seconds(1))
                 samples.append(try residentMegabytes())
@@ -66,7 +66,7 @@ extension Bench {
             text("/proc/\(process)/status")?.split(separator: "\n").first { $0.hasPrefix("VmRSS:") }
                 .flatMap { Double($0.filter(\.isNumber)) }
         }
-        guard let kibibytes = sizes.max() else { throw BenchError("apusd does not run on node n1.") }
+        guard let kibibytes = sizes.max() else { throw BenchError("apusd is not running on node n1.") }
         return kibibytes * 1_024 / 1e6
     }
 }

@@ -104,7 +104,7 @@ struct StreamBench: Sendable {
                 }
                 let words = MemoryStreams.words(in: machine.folder)?.split(separator: " ") ?? []
                 guard let taken = words.dropLast().last.flatMap({ Double($0) }) else {
-                    throw BenchError("A relay did not say what it took.")
+                    throw BenchError("A relay did not report its measurement.")
                 }
                 milliseconds += taken
             }

@@ -30,26 +30,26 @@ struct ClusterSide: Sendable {
             if last.isEmpty { return }
             try await Task.sleep(for: .milliseconds(200))
         }
-        throw BenchError("The cluster is not whole after \(seconds) s: \(last)")
+        throw BenchError("The cluster is not healthy after \(seconds) s: \(last)")
     }
 
     private func whatIsMissing() async throws -> String {
         for node in lab.nodes {
             let report: ClusterStatusReport
             do { report = try await client(node.name.rawValue).clusterStatus() } catch let error as APIError {
-                return "\(node.name) does not answer: \(error.message)"
+                return "\(node.name) does not respond: \(error.message)"
             }
             guard report.isOpen else { return "\(node.name): \(report.configuration)" }
             // A benchmark takes a node down more often than a good one goes.
             if let node = report.nodes.first(where: { $0.state == .quarantined }) {
                 _ = try await client(node.name.rawValue).resumeNode(node.name, ResumeNodeRequest(failback: false))
-                return "\(node.name) takes machines again in a moment"
+                return "\(node.name) was resumed and does not accept VMs yet"
             }
             guard report.nodes.count == lab.nodes.count, report.nodes.allSatisfy({ $0.isPresent && $0.votes > 0 && $0.state == .up }) else {
-                return "\(node.name) misses nodes or their votes"
+                return "\(node.name) reports missing nodes or votes"
             }
             if let witness = report.witness, witness.votes > 0, witness.holder == nil || witness.problem != nil {
-                return "\(node.name) does not know who holds the witness: \(witness.problem ?? "nobody does")"
+                return "\(node.name) cannot determine the witness holder: \(witness.problem ?? "no node holds it")"
             }
         }
         return ""
@@ -57,13 +57,13 @@ struct ClusterSide: Sendable {
 
     /// The node that holds the witness.
     func holder() async throws -> NodeName {
-        guard let holder = try await client("n1").clusterStatus().witness?.holder else { throw BenchError("Nobody holds the witness.") }
+        guard let holder = try await client("n1").clusterStatus().witness?.holder else { throw BenchError("No node holds the witness.") }
         return holder
     }
 
     /// The node that gives changes of the configuration their order.
     func leader() async throws -> NodeName {
-        guard let leader = try await client("n1").clusterStatus().leader else { throw BenchError("The configuration has no leader.") }
+        guard let leader = try await client("n1").clusterStatus().leader else { throw BenchError("The cluster has no leader.") }
         return leader
     }
 
@@ -75,7 +75,7 @@ struct ClusterSide: Sendable {
         let said = try await hostCommand(["stat", "-f", "-c", "%T", path], seconds: 5).output
         let kind = said.trimmingCharacters(in: .whitespacesAndNewlines)
         guard !["tmpfs", "ramfs"].contains(kind) else {
-            throw BenchError("\(path) lies in memory, where a sync costs nothing: what is measured there means nothing.")
+            throw BenchError("\(path) is on a RAM file system, so sync times cannot be measured there.")
         }
     }
 }

@@ -9,6 +9,6 @@ extension NodeClient {
     func awaitEnd(of change: ClusterChange) async throws {
         var last = change
         for try await now in try await followChange(change.id) { last = now }
-        guard last.outcome == .done else { throw BenchError("\(last.kind.rawValue) \(last.subject): \(last.message ?? "it did not end")") }
+        guard last.outcome == .done else { throw BenchError("\(last.kind.rawValue) \(last.subject): \(last.message ?? "did not finish")") }
     }
 }

@@ -31,7 +31,7 @@ struct ApusSide: Side {
     func client(_ node: String) throws -> NodeClient { NodeClient(socketPath: try lab.node(node).apiSocket) }
 
     func definition(_ name: String, _ shape: GuestShape, mac: String = GuestShape.mac) throws -> VMDefinition {
-        guard let address = MACAddress(mac) else { throw BenchError("\(mac) is no MAC address.") }
+        guard let address = MACAddress(mac) else { throw BenchError("\(mac) is not a MAC address.") }
         var adapter = VMInterface(name: "net0", mac: address, bridge: "br0")
         if shape.queues > 1 { adapter.queues = shape.queues }
         return VMDefinition(
@@ -73,7 +73,7 @@ struct ApusSide: Side {
         guard result.isSuccess else { throw BenchError("apus vm migrate failed: \(result.errors)\(result.output.suffix(2_000))") }
         let status: MigrationStatus
         do { status = try APICoding.decoder.decode(MigrationStatus.self, from: Data(result.output.utf8)) } catch {
-            throw BenchError("apus vm migrate printed something else than expected: \(result.output.prefix(300)) (\(error))")
+            throw BenchError("apus vm migrate printed unexpected output: \(result.output.prefix(300)) (\(error))")
         }
         return Move(
             seconds: took / .seconds(1), blackoutMilliseconds: status.record?.blackoutMilliseconds,

@@ -21,7 +21,7 @@ struct Traffic: Sendable {
             throw BenchError("The connection to the guest broke \(answers.errors) times: \(answers.lastError ?? "no reason given")")
         }
         guard answers.answers > 100, counts.allSatisfy({ $0.answered > 100 }) else {
-            throw BenchError("The guest answered only \(answers.answers) questions and \(counts.map(\.answered)) datagrams.")
+            throw BenchError("The guest answered only \(answers.answers) TCP requests and \(counts.map(\.answered)) datagrams.")
         }
         return (answers.gapMaxMs, Double(counts.map(\.lost).reduce(0, +)))
     }
@@ -42,6 +42,6 @@ struct Traffic: Sendable {
 func decode<Value: Decodable>(_ result: CommandResult, _ program: String) throws -> Value {
     guard result.isSuccess else { throw BenchError("\(program) failed with code \(result.code): \(result.errors)\(result.output)") }
     do { return try JSONDecoder().decode(Value.self, from: Data(result.output.utf8)) } catch {
-        throw BenchError("\(program) printed something else than expected: \(result.output.prefix(300)) (\(error))")
+        throw BenchError("\(program) printed unexpected output: \(result.output.prefix(300)) (\(error))")
     }
 }

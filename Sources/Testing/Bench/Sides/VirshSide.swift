@@ -38,7 +38,7 @@ struct VirshSide: Side {
     static func up(_ tools: LabTools, acceleration: Acceleration) async throws -> VirshSide {
         let scripts = (tools.scripts as NSString).deletingLastPathComponent + "/Bench"
         let (script, hypervisor) = (scripts + "/libvirt-node.sh", Hypervisor(acceleration, scripts: scripts))
-        guard access(script, X_OK) == 0 else { throw BenchError("\(script) is missing; it belongs to the sources.") }
+        guard access(script, X_OK) == 0 else { throw BenchError("\(script) is missing. Run the benchmark from the source tree.") }
         guard access("/usr/bin/virsh", X_OK) == 0, access("/usr/sbin/libvirtd", X_OK) == 0 else {
             throw BenchError("virsh and libvirtd are missing; `make bench` installs them.")
         }
@@ -80,7 +80,7 @@ struct VirshSide: Side {
             said = result.errors
             try await Task.sleep(for: .milliseconds(300))
         }
-        throw BenchError("libvirtd on \(node.name) did not answer within 60 s: \(said)")
+        throw BenchError("libvirtd on \(node.name) did not respond within 60 s: \(said)")
     }
 
     /// The SAN's password, which libvirt wants to be told apart from the machine.
