@@ -24,7 +24,7 @@ public struct IPNetwork: Hashable, Sendable, WrittenAsText {
         self.init(bytes: bytes, length: length)
     }
 
-    public static var mistake: String { "is no IP address; write it as 192.0.2.10 or 2001:db8::10, and a whole network as 192.0.2.0/24." }
+    public static var mistake: String { "is not a valid IP address or network. Examples: 192.0.2.10, 2001:db8::10, 192.0.2.0/24." }
 
     private static func parse(_ text: String) -> [UInt8]? {
         guard text.utf8.count <= 64, !text.utf8.contains(0) else { return nil }

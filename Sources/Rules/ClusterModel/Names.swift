@@ -18,13 +18,13 @@ public struct InvalidName: Error, Hashable, CustomStringConvertible {
     public var rule: String
     public init(
         noun: String, text: String,
-        rule: String = "use 1 to 63 lower-case letters, digits and hyphens, starting and ending with a letter or digit"
+        rule: String = "use 1 to 63 lowercase letters, digits and hyphens, starting and ending with a letter or digit"
     ) {
         self.noun = noun
         self.text = text
         self.rule = rule
     }
-    public var description: String { "\"\(text)\" is no \(noun): \(rule)." }
+    public var description: String { "\"\(text)\" is not a valid \(noun): \(rule)." }
 }
 
 extension OperatorName {
@@ -65,7 +65,7 @@ public struct NodeName: OperatorName {
 public struct VMName: OperatorName {
     public let rawValue: String
     public init(unchecked rawValue: String) { self.rawValue = rawValue }
-    public static var noun: String { "virtual machine name" }
+    public static var noun: String { "VM name" }
 }
 
 /// The name of a machine's snapshot.

@@ -1,6 +1,6 @@
 /// What is one text in JSON, as it is for people.
 public protocol WrittenAsText: LosslessStringConvertible, Codable {
-    /// What to say of a text that is none: "is no witness; write auto, none, disk:ID or share:/PATH."
+    /// What to say of a text that is none: "is not a valid witness. Use auto, none, disk:ID or share:/PATH."
     static var mistake: String { get }
 }
 

@@ -6,25 +6,25 @@ import Simulation
 struct Simulate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "apus-simulate",
-        abstract: "Plays the cluster's rules against seeded faults.",
+        abstract: "Simulate a cluster with seeded random faults.",
         discussion: """
-            One seed is replayed with everything that happens; a batch prints seeds a minute and the seeds that failed.
+            A single seed prints a full trace. A batch prints the seeds per minute and the seeds that failed.
 
               apus-simulate --storm log --seed 42
               apus-simulate --seeds 10000
             """)
 
-    @Option(help: "log: the replicated log alone, message by message; cluster: votes, partitions, machines; failover: who may write; all.")
+    @Option(help: "The simulation to run: log (log replication), cluster (votes, partitions and VMs), failover (fencing) or all.")
     var storm = Storm.all
-    @Option(help: "The seed to replay, or the first one of a batch.") var seed: UInt64 = 0
-    @Option(help: "How many seeds; more than one is a batch on all cores.") var seeds: Int = 1
-    @Option(help: "Steps of trouble in each: events of the log, tenths of a second of the cluster, fiftieths of a failover.")
+    @Option(help: "The seed to replay, or the first seed of a batch.") var seed: UInt64 = 0
+    @Option(help: "The number of seeds. A batch of several seeds runs on all cores.") var seeds: Int = 1
+    @Option(help: "The steps with faults per seed. A step is one event (log), 100 ms (cluster) or 20 ms (failover).")
     var steps: Int = 5_000
 
     func validate() throws {
-        guard (1...10_000_000).contains(seeds) else { throw ValidationError("--seeds is 1 to 10000000.") }
-        guard (1...1_000_000).contains(steps) else { throw ValidationError("--steps is 1 to 1000000.") }
-        guard seed <= UInt64.max - UInt64(seeds) else { throw ValidationError("--seed is too large for so many seeds.") }
+        guard (1...10_000_000).contains(seeds) else { throw ValidationError("--seeds must be between 1 and 10000000.") }
+        guard (1...1_000_000).contains(steps) else { throw ValidationError("--steps must be between 1 and 1000000.") }
+        guard seed <= UInt64.max - UInt64(seeds) else { throw ValidationError("--seed is too large for this number of seeds.") }
     }
 
     func run() async throws {
@@ -43,7 +43,7 @@ struct Simulate: AsyncParsableCommand {
             let took = ContinuousClock.now - began
             for outcome in failed { report(outcome, kind) }
             let minutes = Double(took.components.seconds) / 60 + Double(took.components.attoseconds) / 6e19
-            print("\(kind): \(seeds) seeds, \(failed.count) failed, \(Int(Double(seeds) / max(minutes, 1e-6))) seeds a minute.")
+            print("\(kind): \(seeds) seeds, \(failed.count) failed, \(Int(Double(seeds) / max(minutes, 1e-6))) seeds per minute.")
             hasFailed = hasFailed || !failed.isEmpty
         }
         if hasFailed { throw ExitCode(1) }

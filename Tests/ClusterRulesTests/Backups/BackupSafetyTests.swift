@@ -38,7 +38,7 @@ struct BackupSafetyTests {
         try change(.beginRun(plan: Self.nightly, due: Self.time(ahead)), &state, hour: ahead)
         try change(.recordBackup(plan: Self.nightly, machine: web, madeAt: Self.time(ahead), problem: nil), &state, hour: ahead)
         try change(.endRun(plan: Self.nightly, problem: nil), &state, hour: ahead)
-        #expect(state.backupWarnings(at: Self.time(50)).first?.hasPrefix("web has no new backup") == true)
+        #expect(state.backupWarnings(at: Self.time(50)).first?.hasPrefix("web has no recent backup") == true)
         var starts: [Int] = []
         for hour in 50..<100 {
             guard let due = BackupDuties(in: state, at: Self.time(hour), .init(), { _ in Self.utc }).toBegin[Self.nightly] else { continue }

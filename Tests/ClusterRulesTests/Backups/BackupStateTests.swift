@@ -108,7 +108,7 @@ struct BackupStateTests {
         try apply(.nodeDown(node: StateFixture.id(2), presence: .stopped, reason: ""), at: StateFixture.place(), to: &state)
         #expect(duties(state, hour: 0).toOrder.isEmpty && duties(state, hour: 0).toGiveUp.isEmpty)
         let late = duties(state, hour: 1).toGiveUp
-        #expect(late.count == 2 && late.values.allSatisfy { $0 == "node2 owns it and is down." })
+        #expect(late.count == 2 && late.values.allSatisfy { $0 == "The owner of the VM, node2, is down." })
         for given in late.keys {
             try order(.recordBackup(plan: given.plan, machine: given.machine, madeAt: nil, problem: late[given]), &state)
         }
@@ -120,12 +120,12 @@ struct BackupStateTests {
         var state = try cluster()
         func warnings(_ hour: Int64) -> [String] { state.backupWarnings(at: WallTime(milliseconds: hour * Self.hour)) }
         #expect(warnings(24).isEmpty)
-        #expect(warnings(49) == ["web1 and 3 other machines have no new backup by nightly. See: apus backup show nightly"])
+        #expect(warnings(49) == ["web1 and 3 other VMs have no recent backup in plan nightly. See: apus backup show nightly"])
         try order(.setPlan(plan: Self.plan(machines: [Self.web1])), &state, hour: 49)
-        #expect(warnings(50) == ["web2 and 2 other machines belong to no backup plan. See: apus backup list"])
+        #expect(warnings(50) == ["web2 and 2 other VMs are not in any backup plan. See: apus backup list"])
         try order(.setPlan(plan: Self.plan()), &state, hour: 49)
         try order(.recordBackup(plan: Self.nightly, machine: Self.web1, madeAt: nil, problem: "It is full."), &state, hour: 50)
-        #expect(warnings(50).first?.hasPrefix("web1 has no new backup") == true)
+        #expect(warnings(50).first?.hasPrefix("web1 has no recent backup") == true)
         try order(
             .recordBackup(plan: Self.nightly, machine: Self.web1, madeAt: WallTime(milliseconds: 50 * Self.hour), problem: nil), &state,
             hour: 50)
@@ -198,7 +198,8 @@ struct BackupStateTests {
     func told() throws {
         var state = try cluster()
         try order(.recordConfiguration(plan: Self.nightly, problem: "It is full."), &state)
-        #expect(state.backupWarnings(at: WallTime(milliseconds: 0)).first?.hasPrefix("The configuration has no new backup") == true)
+        #expect(
+            state.backupWarnings(at: WallTime(milliseconds: 0)).first?.hasPrefix("The cluster configuration has no recent backup") == true)
         try order(.recordConfiguration(plan: Self.nightly, problem: nil), &state)
         #expect(state.backupWarnings(at: WallTime(milliseconds: 0)).isEmpty)
         for _ in 1...2 {

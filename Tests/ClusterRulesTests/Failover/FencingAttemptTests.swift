@@ -43,7 +43,7 @@ struct FencingAttemptTests {
     @Test("A watchdog has reset its node after twice its time out of the ring, and not a moment before")
     func watchdog() throws {
         var node = try #require(StateFixture.cluster(nodes: 3).nodes.values.first)
-        #expect(node.resetByWatchdog(after: .seconds(1_000)) == .failed("It has no watchdog."))
+        #expect(node.resetByWatchdog(after: .seconds(1_000)) == .failed("The node has no watchdog."))
         node.watchdogSeconds = 10
         for (absence, isProven) in [(nil, false), (.seconds(19.9), false), (.seconds(20), true)] as [(Duration?, Bool)] {
             let hasReset = if case .proven = node.resetByWatchdog(after: absence) { true } else { false }

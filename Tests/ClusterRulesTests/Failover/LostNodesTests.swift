@@ -76,7 +76,7 @@ struct LostNodesTests {
         #expect(FailoverDuties(in: state, at: now).orphans.map(\.name) == [web])
         try apply(.setPolicy(machine: web, policy: MachinePolicy(startsByItself: false)), at: StateFixture.place(12), to: &state)
         let duties = FailoverDuties(in: state, at: now)
-        #expect(duties.orphans.isEmpty && duties.toLeaveOff == [web: "It is not to be started by itself."])
+        #expect(duties.orphans.isEmpty && duties.toLeaveOff == [web: "The high availability policy of the VM disables automatic restart."])
         try apply(.stopMachine(machine: web), at: StateFixture.place(13), to: &state)
         #expect(FailoverDuties(in: state, at: now).orphans.map(\.name) == [web], "it is off, and gets an owner all the same")
     }
@@ -87,7 +87,7 @@ struct LostNodesTests {
         let ring = [one, StateFixture.id(2)]
         #expect(
             state.absences(ring: ring, newcomers: [one]) == [
-                .nodeDown(node: three, presence: .lost, reason: "It is not in Corosync's ring any more.")
+                .nodeDown(node: three, presence: .lost, reason: "The node left the Corosync membership.")
             ], "one of them was there all the time")
         #expect(state.absences(ring: ring, newcomers: Set(ring)) == [.nodeAwaited(node: three)])
         // The entry's time is ten seconds.

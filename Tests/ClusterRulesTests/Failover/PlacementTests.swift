@@ -49,7 +49,7 @@ struct PlacementTests {
         #expect(places(placement) == ["small": 1])
         #expect(
             placement.left.map { "\($0): \($1)" } == [
-                "huge: n1 has 2000 MiB of memory free, not 9000; n2 has 1500 MiB of memory free, not 9000."
+                "huge: n1 has 2000 MiB of free memory, but the VM needs 9000 MiB; n2 has 1500 MiB of free memory, but the VM needs 9000 MiB."
             ])
     }
 
@@ -71,7 +71,7 @@ struct PlacementTests {
         small.policy = MachinePolicy(priority: .low, possibleOwners: [NodeName(unchecked: "n3")])
         let placement = place([small, web2, web1, db], on: nodes([4_000, 2_000]))
         #expect(places(placement) == ["db": 2, "web1": 1, "web2": 2])
-        #expect(placement.left[small.name] == "n1 is none of its possible owners; n2 is none of its possible owners.")
+        #expect(placement.left[small.name] == "n1 is not a possible owner; n2 is not a possible owner.")
     }
 
     @Test("One that has failed over too often, or is not to start by itself, stays off")
@@ -83,7 +83,7 @@ struct PlacementTests {
         web.policy = MachinePolicy(failureLimit: .init(count: 3, hours: 6))
         #expect(web.reasonToStayOff(at: now) == nil)
         web.policy = MachinePolicy(failureLimit: .init(count: 2, hours: 6))
-        #expect(web.reasonToStayOff(at: now) == "It has failed over 2 times within 6 hours.")
+        #expect(web.reasonToStayOff(at: now) == "The VM reached its failure limit: 2 failovers within 6 h.")
         web.policy = MachinePolicy(startsByItself: false)
         #expect(web.reasonToStayOff(at: now) != nil)
     }
@@ -98,7 +98,7 @@ struct PlacementTests {
         #expect(web.reasonToStayOff(at: now) == nil)
         // The clock of another node may be slightly ahead.
         web.failovers = [WallTime(milliseconds: 99 * hour), WallTime(milliseconds: 100 * hour + 60_000)]
-        #expect(web.reasonToStayOff(at: now) == "It has failed over 2 times within 6 hours.")
+        #expect(web.reasonToStayOff(at: now) == "The VM reached its failure limit: 2 failovers within 6 h.")
     }
 
     @Test("Few moves balance the nodes, and each says why; even ones are left alone")
@@ -108,7 +108,7 @@ struct PlacementTests {
         for id in facts.keys { facts[id]?.memoryTotalMiB = 10_000 }
         let moves = balance(machines, on: facts)
         #expect(
-            moves.map { "\($0.machine) \($0.from) \($0.to) \($0.reason)" } == ["a n1 n2 n1 has 90 % of its memory in use, n2 10 %."])
+            moves.map { "\($0.machine) \($0.from) \($0.to) \($0.reason)" } == ["a n1 n2 n1 uses 90% of its memory, and n2 uses 10%."])
         for id in facts.keys { facts[id]?.memoryAvailableMiB = 5_000 }
         #expect(balance(machines, on: facts).isEmpty)
     }

@@ -103,7 +103,8 @@ struct NetworkPlanTests {
                 ], "--take bond0"
             ),
             ([interface { $0.hasDynamicAddress = true }], "DHCP"), ([interface { $0.manager = .networkd }], "systemd-networkd"),
-            ([interface { $0.manager = .networkManager }], "NetworkManager"), ([interface(in: "team"), interface("team")], "part of team"),
+            ([interface { $0.manager = .networkManager }], "NetworkManager"),
+            ([interface(in: "team"), interface("team")], "member of team"),
             ([], "no interface bond0"),
         ] as [([HostInterface], String)])
     func untouched(host: [HostInterface], cure: String) {
@@ -134,7 +135,7 @@ struct NetworkPlanTests {
         let plan = NetworkPlan(NetworkWishes([wishes.networks[0]]), on: host)
         #expect(plan.steps.isEmpty && plan.ways[Self.office] == .init(bridge: "br20", port: "bond0", tag: 20))
         let loose = NetworkPlan(wishes, on: [Self.interface(), Self.interface("v20", .vlan(parent: "bond0", id: 20))])
-        #expect(loose.problems[Self.office]?.contains("v20 takes the frames") == true && loose.ways[Self.plain] != nil)
+        #expect(loose.problems[Self.office]?.contains("v20 receives the traffic") == true && loose.ways[Self.plain] != nil)
     }
 
     @Test("A bridge of the host that filters only gets the VLANs that it lacks; one that does not has what comes without a tag")

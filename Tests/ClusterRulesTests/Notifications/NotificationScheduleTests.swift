@@ -173,7 +173,7 @@ struct NotificationScheduleTests {
         let young = try stage.event(.warning)
         let summary = try #require(next(after: known))
         #expect(summary.event.id == last && summary.event.severity == .error && summary.events?.map(\.id) == [first, last])
-        #expect(summary.event.sentence == "2 events could not be told when they happened. The gravest: n2 is lost.")
+        #expect(summary.event.sentence == "2 events could not be delivered in time. Most severe: n2 is lost.")
         #expect(next(after: summary.newest.id)?.event.id == young)
         for _ in 0..<300 { try stage.event() }
         stage.time += 3_600_001

@@ -50,24 +50,27 @@ struct QuorumStandingTests {
         let first = StateFixture.id(1)
         let second = StateFixture.id(2)
         #expect(
-            QuorumStanding(of: two, present: [first, second], witnessHolder: first).sentence == "One more node, or the witness, may fail.")
+            QuorumStanding(of: two, present: [first, second], witnessHolder: first).sentence
+                == "Can tolerate the failure of one node or the witness.")
         #expect(
             QuorumStanding(of: two, present: [first], witnessHolder: first).sentence
-                == "Nothing more may fail: if node1 or the witness goes, the cluster stops.")
+                == "Cannot tolerate another failure. The cluster stops if node1 or the witness fails.")
         #expect(
             QuorumStanding(of: two, present: [first, second], witnessHolder: nil).sentence
-                == "Nothing more may fail: if node1 or node2 goes, the cluster stops.")
+                == "Cannot tolerate another failure. The cluster stops if node1 or node2 fails.")
         #expect(
             QuorumStanding(of: two, present: [second], witnessHolder: first).sentence
-                == "No quorum: 1 of 3 votes here, 2 needed. Nothing runs here until enough of node1 and the witness are back.")
+                == "No quorum: 1 of 3 votes present, 2 needed. VMs cannot run here until enough votes return. Missing: node1 and the witness."
+        )
         let five = try StateFixture.cluster(nodes: 5, quorum: QuorumSettings(model: .nodeMajority, isDynamic: false))
         #expect(
-            QuorumStanding(of: five, present: five.nodes.keys, witnessHolder: nil).sentence == "Any 2 of the nodes may fail at once.")
+            QuorumStanding(of: five, present: five.nodes.keys, witnessHolder: nil).sentence
+                == "Can tolerate 2 simultaneous failures of nodes.")
         var only = try StateFixture.cluster(nodes: 2)
         only.votes = VoteTable(nodes: [first: 0, second: 0], witness: 1)
         #expect(
             QuorumStanding(of: only, present: [first, second], witnessHolder: first).sentence
-                == "The witness alone decides: any node may fail while another one reaches it; if the witness goes, the cluster stops.")
+                == "Can tolerate node failures while one node can reach the witness. The cluster stops if the witness fails.")
     }
 
     @Test("The model follows the number of nodes and the witness")
@@ -87,9 +90,11 @@ struct QuorumStandingTests {
     func warnings() throws {
         #expect(try StateFixture.cluster(nodes: 2).quorumWarnings.isEmpty)
         #expect(try StateFixture.cluster(nodes: 3).quorumWarnings.isEmpty)
-        #expect(try StateFixture.cluster(nodes: 2, witness: .none).quorumWarnings.first?.contains("without a witness") == true)
+        #expect(
+            try StateFixture.cluster(nodes: 2, witness: .none).quorumWarnings.first?.contains("even number of nodes and no witness") == true
+        )
         #expect(try StateFixture.cluster(nodes: 2, witness: .fileShare(path: "/w")).quorumWarnings.first?.contains("file share") == true)
         let only = QuorumSettings(model: .diskOnly, isModelAutomatic: false)
-        #expect(try StateFixture.cluster(nodes: 2, quorum: only).quorumWarnings.first?.hasPrefix("Disk Only") == true)
+        #expect(try StateFixture.cluster(nodes: 2, quorum: only).quorumWarnings.first?.hasPrefix("With Disk Only") == true)
     }
 }

@@ -156,9 +156,9 @@ struct ApplyTests {
         let table = VoteTable(version: state.votes.version + 2, nodes: [StateFixture.id(1): 1, others[0]: 0, others[1]: 0], witness: 0)
         try apply(
             .recordForcedQuorum(table: table, nodes: [StateFixture.id(1)], reason: "fire"), at: StateFixture.place(), to: &state)
-        #expect(state.quorumWarnings.first?.contains("not every node is back") == true)
+        #expect(state.quorumWarnings.first?.contains("some nodes have not rejoined") == true)
         try apply(.nodeUp(node: others[0]), at: StateFixture.place(), to: &state)
-        #expect(state.quorumWarnings.first?.contains("not every node is back") == true)
+        #expect(state.quorumWarnings.first?.contains("some nodes have not rejoined") == true)
         try apply(.nodeUp(node: others[1]), at: StateFixture.place(), to: &state)
         try apply(.nodeDown(node: others[1], presence: .stopped, reason: ""), at: StateFixture.place(), to: &state)
         #expect(!state.quorumWarnings.contains { $0.contains("forced") })

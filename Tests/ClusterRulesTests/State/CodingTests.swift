@@ -7,10 +7,10 @@ import Testing
 struct CodingTests {
     @Test("A newer format is refused with both numbers, whatever else it contains")
     func newer() throws {
-        #expect(throws: ClusterCodingError.newer(noun: "entry of the log", found: 99, known: ClusterCoding.version)) {
+        #expect(throws: ClusterCodingError.newer(noun: "configuration log entry", found: 99, known: ClusterCoding.version)) {
             try ClusterCoding.proposal(from: [99, 0])
         }
-        #expect(throws: ClusterCodingError.newer(noun: "copy of the configuration", found: 99, known: ClusterCoding.version)) {
+        #expect(throws: ClusterCodingError.newer(noun: "configuration snapshot", found: 99, known: ClusterCoding.version)) {
             try ClusterCoding.state(from: [UInt8](#"{"version":99,"content":{"unheard":"of"}}"#.utf8))
         }
     }

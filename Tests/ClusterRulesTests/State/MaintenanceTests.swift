@@ -98,7 +98,7 @@ struct MaintenanceTests {
         late.from = 11
         full.rooms[0].freeBytes = 99 << 20
         lossy.lost = ["vendor-raid"]
-        for (outlook, word) in [(late, "only Debian 12"), (full, "/boot of \(node.name) has 99 MiB free"), (lossy, "vendor-raid")] {
+        for (outlook, word) in [(late, "only to Debian 12"), (full, "/boot on \(node.name) has 99 MiB free"), (lossy, "vendor-raid")] {
             guard case .stop(let reason) = step(HostUpdate(update: begun.id, phase: .due, outlook: outlook)) else {
                 throw Unexpected("\(outlook) is no obstacle")
             }
@@ -108,7 +108,7 @@ struct MaintenanceTests {
         let installing = HostUpdate(update: begun.id, phase: .installing)
         #expect(step(installing) == .wait(for: "\(node.name) has installed its packages", minutes: 120))
         let failed = HostUpdate(update: begun.id, phase: .installed, failedServices: ["ssh.service"])
-        #expect(step(failed) == .wait(for: "ssh.service of \(node.name) works as before"))
+        #expect(step(failed) == .wait(for: "ssh.service is running again on \(node.name)"))
         // One that was cancelled leaves the host to itself, and the next one waits until that is done.
         guard case .wait = step(HostUpdate(update: StateFixture.uuid(8), phase: .installing)) else { throw Unexpected("it is disturbed") }
 

@@ -78,6 +78,8 @@ extension ClusterEvent: Described {
         [
             "id": .init(.integer(minimum: 1)),
             "time": .init(.integer(minimum: nil), "Milliseconds since 1970, by the clock of the node that reported the event."),
+            "code": "Stable identifier of the message, such as node-fenced. Absent in events from before configuration level 13.",
+            "fields": "Values that the message refers to, such as node, vm and reason.",
             "user": "User who requested the operation.",
         ]
     }

@@ -4,7 +4,7 @@ import Foundation
 public struct BackupPlanName: OperatorName {
     public let rawValue: String
     public init(unchecked rawValue: String) { self.rawValue = rawValue }
-    public static var noun: String { "name of a backup plan" }
+    public static var noun: String { "backup plan name" }
 }
 
 /// Which machines are backed up by themselves, when, where to, and what is kept of it.
@@ -63,23 +63,23 @@ public struct BackupPlan: Hashable, Sendable, Codable {
         if let intervalMinutes, intervalMinutes < Self.shortestIntervalMinutes || !Self.minutesOfDay.isMultiple(of: intervalMinutes) {
             return "The interval must be at least \(Self.shortestIntervalMinutes) minutes and divide a day, such as 30min, 1h or 6h."
         }
-        if !(0..<Self.minutesOfDay).contains(minute) { return "A plan begins between 00:00 and 23:59." }
-        if !timeZone.isOneLine { return "A time zone has a name such as Europe/Berlin." }
-        if machines?.isEmpty == true { return "Name the machines, or leave them out for all." }
+        if !(0..<Self.minutesOfDay).contains(minute) { return "The start time must be between 00:00 and 23:59." }
+        if !timeZone.isOneLine { return "Invalid time zone. Use a name such as Europe/Berlin." }
+        if machines?.isEmpty == true { return "The list of VMs is empty. Specify at least one VM, or omit the list to back up all VMs." }
         return keep.mistake
     }
 
-    /// `01:30`
+    /// `01:30`. Events store it, so do not change the format.
     public var time: String { [minute / 60, minute % 60].map { $0 < 10 ? "0\($0)" : "\($0)" }.joined(separator: ":") }
     /// `every day at 01:30`, `every 4 h from 01:30`
     public var schedule: String {
         guard let intervalMinutes else { return "every day at \(time)" }
         return "every \(intervalMinutes.isMultiple(of: 60) ? "\(intervalMinutes / 60) h" : "\(intervalMinutes) min") from \(time)"
     }
-    /// `all machines`, `machines with the tag shop`, `web1, web2`.
+    /// `all VMs`, `VMs with the tag shop`, `web1, web2`.
     public var scope: String {
         let names = machines.map { $0.map(\.rawValue).joined(separator: ", ") }
-        return (names ?? (tag == nil ? "all machines" : "machines")) + (tag.map { " with the tag \($0)" } ?? "")
+        return (names ?? (tag == nil ? "all VMs" : "VMs")) + (tag.map { " with the tag \($0)" } ?? "")
     }
 }
 
@@ -149,6 +149,6 @@ public struct BackupRetention: Hashable, Sendable, Codable, CustomStringConverti
     var mistake: String? {
         let counts = [hours ?? 0, days, weeks, months, years]
         return counts.allSatisfy((0...1_000).contains) && counts.contains { $0 > 0 }
-            ? nil : "Say how many backups are kept, for instance of 7 days, 4 weeks and 12 months: 7d,4w,12m"
+            ? nil : "Invalid retention. For example, to keep 7 daily, 4 weekly and 12 monthly backups, use: 7d,4w,12m"
     }
 }

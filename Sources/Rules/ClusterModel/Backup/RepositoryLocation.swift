@@ -34,17 +34,18 @@ public struct RepositoryLocation: Hashable, Sendable {
     /// Why the location is invalid; nil if it is valid.
     public var mistake: String? {
         if kind == .rest || kind == .s3, text.contains("@") {
-            return "Leave user and password out of the address, which every user is shown: use --user."
+            return "The address must not contain credentials, because all users can see it. Use --user instead."
         }
         switch kind {
         case .rest:
-            return text.wholeMatch(of: #/rest:https?://[^\s/]+(/\S*)?/#) == nil ? "Name the server as rest:https://HOST:PORT/PATH." : nil
+            return text.wholeMatch(of: #/rest:https?://[^\s/]+(/\S*)?/#) == nil ? "Specify the server as rest:https://HOST:PORT/PATH." : nil
         case .s3:
-            return text.wholeMatch(of: #/s3:https?://[^\s/]+/[^\s/]\S*/#) == nil ? "Name the bucket as s3:https://HOST/BUCKET/PATH." : nil
-        case .sftp: return sshDestination == nil ? "Name the server as sftp:USER@HOST:/PATH or sftp://USER@HOST:PORT//PATH." : nil
+            return text.wholeMatch(of: #/s3:https?://[^\s/]+/[^\s/]\S*/#) == nil
+                ? "Specify the bucket as s3:https://HOST/BUCKET/PATH." : nil
+        case .sftp: return sshDestination == nil ? "Specify the server as sftp:USER@HOST:/PATH or sftp://USER@HOST:PORT//PATH." : nil
         case .directory:
             return text.hasPrefix("/") && text.isOneLine && text != "/"
-                ? nil : "Name the repository by its absolute path, or by an address that starts with rest:, s3: or sftp:."
+                ? nil : "Specify the repository as an absolute path, or as an address that starts with rest:, s3: or sftp:."
         }
     }
 }

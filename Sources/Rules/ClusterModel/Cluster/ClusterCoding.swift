@@ -7,22 +7,22 @@ import Foundation
 public enum ClusterCoding {
     /// The newest format this version writes, and reads: the highest ``ClusterCommand/level``. What an older version can read is written as that
     /// one would write it.
-    public static let version = 12
+    public static let version = 13
 
     /// A command with what is needed to apply it.
     public static func bytes(of proposal: CommandProposal) throws(ClusterCodingError) -> [UInt8] {
         let requester = Array((proposal.requestedBy ?? "").utf8)
-        guard requester.count <= UInt16.max else { throw .notEncodable("the name of who asks has \(requester.count) bytes") }
+        guard requester.count <= UInt16.max else { throw .notEncodable("the user name is too long (\(requester.count) bytes)") }
         var bytes = [UInt8(proposal.command.level)]
         withUnsafeBytes(of: proposal.time.rawValue.bigEndian) { bytes.append(contentsOf: $0) }
         withUnsafeBytes(of: UInt16(requester.count).bigEndian) { bytes.append(contentsOf: $0) }
         return bytes + requester + (try encode(proposal.command))
     }
     public static func proposal(from bytes: [UInt8]) throws(ClusterCodingError) -> CommandProposal {
-        let noun = "entry of the log"
+        let noun = "configuration log entry"
         guard let found = bytes.first else { throw .unreadable(noun: noun, problem: "it is empty") }
         guard found <= version else { throw .newer(noun: noun, found: Int(found), known: version) }
-        guard found > 0, bytes.count > headByteCount else { throw .unreadable(noun: noun, problem: "its beginning is damaged") }
+        guard found > 0, bytes.count > headByteCount else { throw .unreadable(noun: noun, problem: "its header is damaged") }
         let (time, count) = bytes.withUnsafeBytes {
             (
                 Int64(bigEndian: $0.loadUnaligned(fromByteOffset: 1, as: Int64.self)),
@@ -31,7 +31,7 @@ public enum ClusterCoding {
         }
         guard bytes.count > headByteCount + count,
             let requester = String(validating: bytes[headByteCount..<headByteCount + count], as: UTF8.self)
-        else { throw .unreadable(noun: noun, problem: "it does not say who asked") }
+        else { throw .unreadable(noun: noun, problem: "its user name is damaged") }
         do {
             return CommandProposal(
                 time: WallTime(milliseconds: time), requestedBy: requester.isEmpty ? nil : requester,
@@ -46,7 +46,7 @@ public enum ClusterCoding {
     /// No bytes are the state before the first entry.
     public static func state(from bytes: [UInt8]) throws(ClusterCodingError) -> ClusterState {
         guard !bytes.isEmpty else { return ClusterState() }
-        let noun = "copy of the configuration"
+        let noun = "configuration snapshot"
         do { return try JSONDecoder().decode(Versioned<ClusterState>.self, from: Data(bytes)).content } catch let error as OtherVersion {
             guard error.found > version else { throw .unreadable(noun: noun, problem: "its version is \(error.found)") }
             throw .newer(noun: noun, found: error.found, known: version)
@@ -106,11 +106,12 @@ public enum ClusterCodingError: Error, Hashable, CustomStringConvertible {
     public var description: String {
         switch self {
         case .newer(let noun, let found, let known):
-            "The \(noun) has format \(found), this version of Apus reads up to \(known). Update Apus on this node; it takes no part until then."
+            "The \(noun) has format \(found), but this version of Apus supports formats up to \(known). "
+                + "Update Apus on this node. Until then, the node cannot participate in the cluster."
         case .unreadable(let noun, let problem):
-            "The \(noun) cannot be read: \(problem). The node fetches the configuration from another one; if this repeats, report it."
+            "The \(noun) cannot be read: \(problem). The node fetches the configuration from another node. If this recurs, report a bug."
         case .notEncodable(let problem):
-            "The change cannot be encoded: \(problem). Nothing was changed; report this."
+            "The change cannot be encoded: \(problem). Nothing was changed. Report this as a bug."
         }
     }
 }

@@ -66,8 +66,19 @@ public struct ClusterEvent: Hashable, Sendable, Codable {
     public var kind: Kind
     public var severity: Severity
     /// Why, as far as it is known: a reason given by an operator, an error.
-    public var cause: String?
+    ///
+    /// Replacing it removes ``fields``, so that a cause that is withheld from a user is not disclosed there.
+    public var cause: String? {
+        didSet { if cause != oldValue { fields = nil } }
+    }
+    /// The message for people. For an event with a ``code``, it and ``cause`` are formatted locally and are not replicated.
     public var sentence: String
+    /// The raw value of an ``EventCode``, possibly of a newer version; nil for events from before ``ClusterState/eventCodeLevel``.
+    public private(set) var code: String?
+    /// The values that the message refers to, by name.
+    public private(set) var fields: [String: String]?
+
+    private enum CodingKeys: String, CodingKey { case id, time, node, machine, user, kind, severity, cause, sentence, code, fields }
 
     public init(
         id: UInt64, time: WallTime, node: NodeID?, machine: VMName? = nil, user: String? = nil, kind: Kind, severity: Severity,
@@ -82,5 +93,61 @@ public struct ClusterEvent: Hashable, Sendable, Codable {
         self.severity = severity
         self.cause = cause
         self.sentence = sentence
+    }
+}
+
+extension ClusterEvent {
+    /// Creates an event from a code and its fields, and formats its text.
+    public init(
+        id: UInt64, time: WallTime, node: NodeID?, machine: VMName?, user: String?, severity: Severity, code: EventCode,
+        fields: [String: String]
+    ) {
+        let text = EventText(code: code.rawValue, fields: fields)
+        self.init(
+            id: id, time: time, node: node, machine: machine, user: user, kind: code.kind, severity: severity,
+            cause: text.cause(requestedBy: user), sentence: text.sentence)
+        self.code = code.rawValue
+        self.fields = fields
+    }
+
+    /// Reads both forms: with text, as the API sends it, and without, as the state stores it.
+    public init(from decoder: any Decoder) throws {
+        let container = try decoder.container(keyedBy: CodingKeys.self)
+        id = try container.decode(UInt64.self, forKey: .id)
+        time = try container.decode(WallTime.self, forKey: .time)
+        node = try container.decodeIfPresent(NodeID.self, forKey: .node)
+        machine = try container.decodeIfPresent(VMName.self, forKey: .machine)
+        user = try container.decodeIfPresent(String.self, forKey: .user)
+        kind = try container.decode(Kind.self, forKey: .kind)
+        severity = try container.decode(Severity.self, forKey: .severity)
+        code = try container.decodeIfPresent(String.self, forKey: .code)
+        fields = try container.decodeIfPresent([String: String].self, forKey: .fields)
+        if let code, !container.contains(.sentence) {
+            let text = EventText(code: code, fields: fields ?? [:])
+            cause = text.cause(requestedBy: user)
+            sentence = text.sentence
+        } else {
+            cause = try container.decodeIfPresent(String.self, forKey: .cause)
+            sentence = try container.decode(String.self, forKey: .sentence)
+        }
+    }
+
+    /// An event as the state stores it: with either a code or text, never both.
+    struct Replicated: Encodable {
+        let event: ClusterEvent
+
+        func encode(to encoder: any Encoder) throws {
+            guard let code = event.code else { return try event.encode(to: encoder) }
+            var container = encoder.container(keyedBy: ClusterEvent.CodingKeys.self)
+            try container.encode(event.id, forKey: .id)
+            try container.encode(event.time, forKey: .time)
+            try container.encodeIfPresent(event.node, forKey: .node)
+            try container.encodeIfPresent(event.machine, forKey: .machine)
+            try container.encodeIfPresent(event.user, forKey: .user)
+            try container.encode(event.kind, forKey: .kind)
+            try container.encode(event.severity, forKey: .severity)
+            try container.encode(code, forKey: .code)
+            try container.encodeIfPresent(event.fields, forKey: .fields)
+        }
     }
 }

@@ -17,6 +17,7 @@
 /// - 11: backup repositories with their own ID, key and check result, several backup runs a day, S3 and SFTP targets, VMs that are not frozen
 ///   for backups, undeleting a VM with new MAC addresses
 /// - 12: draining volumes, more than 1,023 extents on a volume, the time since which a VM has its name, OpenID Connect scopes and sign-in times
+/// - 13: events are stored as a code with fields, not as text
 extension ClusterState {
     /// From here on what is written to the witness is encrypted.
     public static let sealingLevel = 7
@@ -26,6 +27,8 @@ extension ClusterState {
     public static let repositoryLevel = 11
     /// From here on volumes can be drained, and hold more extents.
     public static let volumeLevel = 12
+    /// From here on events are stored as a code with fields.
+    public static let eventCodeLevel = 13
     /// How many extents a volume of this cluster can hold.
     public var extentLimit: Int { hasLevel(Self.volumeLevel) ? VolumeLimits.extentCount : VolumeLimits.legacyExtentCount }
     /// How long, in milliseconds, a new cluster writes nothing in clear to the witness although not all nodes have said what they understand.
@@ -41,6 +44,7 @@ extension ClusterState {
     /// Why nobody may order the command yet; nil when all nodes understand it.
     public func obstacle(to command: ClusterCommand) -> String? {
         hasLevel(command.level)
-            ? nil : "Not all nodes are known to understand this: one runs an older version of Apus, or has been away since the update."
+            ? nil
+            : "This change needs a higher configuration level. A node runs an older version of Apus, or has been offline since the update."
     }
 }

@@ -93,7 +93,7 @@ public struct ClusterState: Hashable, Sendable, Codable {
 
     /// A node by the name an operator uses.
     public func node(named name: NodeName) -> ClusterNode? { nodes.values.first { $0.name == name } }
-    /// The name of a node, also of one that is no member any more.
+    /// The name of a node, also of one that is no member any more. Events store the result, so do not reword the fallback.
     public func name(of node: NodeID) -> String { nodes[node]?.name.rawValue ?? evicted[node]?.name.rawValue ?? "node \(node)" }
     /// The labels of the cluster's volumes.
     public var volumes: [DiskID: String] {
@@ -145,6 +145,11 @@ public struct RequestMark: Hashable, Sendable, Codable {
 }
 
 extension KeyedEncodingContainer {
+    /// Without the formatted text of events, which differs between versions.
+    fileprivate mutating func encode(_ events: [ClusterEvent], forKey key: Key) throws {
+        try encode(events.map(ClusterEvent.Replicated.init), forKey: key)
+    }
+
     /// By their names, so that every node writes the same bytes. Swift writes a dictionary with such names as a list, in an order of the process's own.
     fileprivate mutating func encodeIfPresent(_ images: [ImageName: LibraryImage]?, forKey key: Key) throws {
         guard let images else { return }

@@ -142,7 +142,7 @@ public struct UserName: OperatorName {
         guard isAllowed, (1...64).contains(text.utf8.count), text.utf8.first?.isSmallLetterOrDigit == true else {
             throw InvalidName(
                 noun: Self.noun, text: text,
-                rule: "use 1 to 64 lower-case letters, digits, dots, hyphens, _ and @, starting with a letter or digit")
+                rule: "use 1 to 64 lowercase letters, digits, dots, hyphens, _ and @, starting with a letter or digit")
         }
         self.init(unchecked: text)
     }
@@ -152,5 +152,5 @@ public struct UserName: OperatorName {
 public struct TokenLabel: OperatorName {
     public let rawValue: String
     public init(unchecked rawValue: String) { self.rawValue = rawValue }
-    public static var noun: String { "name for a token" }
+    public static var noun: String { "token name" }
 }

@@ -34,34 +34,34 @@ public struct FenceDevice: Hashable, Sendable, Codable {
     /// What is wrong with it, whatever the agent knows; nil when nothing is.
     public var mistake: String? {
         guard Self.isAgent(agent) else {
-            return "\"\(agent)\" is no fence agent; their names begin with fence_, for instance fence_ipmilan."
+            return "\"\(agent)\" is not a valid fence agent. Agent names start with fence_, for example fence_ipmilan."
         }
-        guard options.count <= 32 else { return "A fence device has at most 32 options, not \(options.count)." }
+        guard options.count <= 32 else { return "A fence device can have at most 32 options, not \(options.count)." }
         for (name, value) in options.sorted(by: { $0.key < $1.key }) {
             if let mistake = Self.mistake(inOption: name) { return mistake }
             guard value.isOneLine else {
-                return "The option \(name) needs a value of one line, without spaces at its ends and with at most 1024 bytes."
+                return "The value of option \(name) must be one line of at most 1024 bytes, without leading or trailing spaces."
             }
         }
         if let password, !password.exposed.isOneLine {
-            return "The password must be one line, without spaces at its ends and with at most 1024 bytes."
+            return "The password must be one line of at most 1024 bytes, without leading or trailing spaces."
         }
         return nil
     }
 
     private static func mistake(inOption name: String) -> String? {
         guard (1...64).contains(name.utf8.count), name.utf8.allSatisfy({ $0.isSmallLetterOrDigit || $0 == UInt8(ascii: "_") }) else {
-            return "\"\(name)\" is no option of a fence agent: they have small letters, digits and underscores."
+            return "\"\(name)\" is not a valid fence agent option. Use lowercase letters, digits and underscores."
         }
         if name == "password" || name == "passwd" {
-            return "A password is no option, since options are shown to everybody. Give it with --password-file."
+            return "The password cannot be an option, because all users can see the options. Use --password-file."
         }
         if ["action", "help", "version", "quiet"].contains(name) || name.hasPrefix("verbose") || name.hasPrefix("debug") {
-            return "The option \(name) cannot be set: Apus itself says what an agent is to do and to tell."
+            return "The option \(name) cannot be set, because Apus controls the action and the output of the agent."
         }
         // Whoever may set an option must not have programs run as root by it.
         if name.hasSuffix("_path") || name.hasSuffix("_script") || name == "ssh_options" {
-            return "The option \(name) cannot be set: it makes the agent run other programs than its own."
+            return "The option \(name) cannot be set, because it would let the agent run other programs."
         }
         return nil
     }

@@ -31,7 +31,7 @@ extension NodeID: Codable {
     public init(from decoder: any Decoder) throws {
         let container = try decoder.singleValueContainer()
         guard let id = NodeID(rawValue: try container.decode(UInt16.self)) else {
-            throw DecodingError.dataCorruptedError(in: container, debugDescription: "0 is no node id; they begin with 1.")
+            throw DecodingError.dataCorruptedError(in: container, debugDescription: "0 is not a valid node ID. Node IDs start at 1.")
         }
         self = id
     }

@@ -18,13 +18,13 @@ extension ReplicaImage {
         var epoch: UInt64 = 0
         for (offset, entry) in entries.enumerated() {
             guard entry.index == snapshotIndex + UInt64(offset) + 1 else { return "entry \(entry.index) is out of order" }
-            guard entry.follows(chain: chain) else { return "entry \(entry.index) does not follow from the one before" }
+            guard entry.follows(chain: chain) else { return "entry \(entry.index) does not follow from the previous entry" }
             guard entry.epoch >= epoch, entry.epoch <= position.adopted else {
                 return "entry \(entry.index) has epoch \(entry.epoch), after \(epoch) and in a log of epoch \(position.adopted)"
             }
             (chain, epoch) = (entry.chain, entry.epoch)
         }
-        return chain == position.chain ? nil : "its last entry is not the one that its position names"
+        return chain == position.chain ? nil : "its last entry does not match its position"
     }
 
     /// ``LogEntry/chain`` of an entry of this image; nil when it has none with that index.

@@ -44,18 +44,18 @@ public struct SignOnProvider: Hashable, Sendable, Codable {
 
     /// What cannot be meant; nil when all is well.
     public var mistake: String? {
-        if !Self.isProtected(issuer) { return "\"\(issuer.prefix(200))\" is no address of a provider; it begins with https://" }
-        if client.isEmpty || client.utf8.count > 256 { return "The name of the client has 1 to 256 bytes." }
+        if !Self.isProtected(issuer) { return "\"\(issuer.prefix(200))\" is not a valid issuer URL. It must start with https://" }
+        if client.isEmpty || client.utf8.count > 256 { return "The client ID must have 1 to 256 bytes." }
         // RFC 6749, section 3.3.
         if let scopes,
             scopes.count > 16
                 || scopes.contains(where: { !(1...256).contains($0.utf8.count) || !$0.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7f } })
         {
-            return "Give at most 16 scopes, each of 1 to 256 ASCII characters without spaces."
+            return "Specify at most 16 scopes, each of 1 to 256 ASCII characters without spaces."
         }
-        if groups.isEmpty || groups.count > 64 { return "Between 1 and 64 groups have a role; without one nobody could do anything." }
+        if groups.isEmpty || groups.count > 64 { return "Assign a role to between 1 and 64 groups. Users without a role have no access." }
         if groups.contains(where: { $0.role == .administrator && $0.tags?.isEmpty == false }) {
-            return "An administrator's role holds for everything, not for the machines with a tag alone."
+            return "The administrator role cannot be limited to VMs with a tag."
         }
         return nil
     }

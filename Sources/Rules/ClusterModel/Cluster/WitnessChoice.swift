@@ -23,7 +23,7 @@ public enum WitnessChoice: Hashable, Sendable, WrittenAsText {
         }
     }
 
-    public static var mistake: String { "is no witness; write auto, none, disk:ID or share:/PATH." }
+    public static var mistake: String { "is not a valid witness. Use auto, none, disk:ID or share:/PATH." }
     public var description: String {
         switch self {
         case .auto: "auto"

@@ -93,16 +93,16 @@ public struct MachinePolicy: Hashable, Sendable, Codable {
     /// What cannot be meant; nil when all is well.
     public var mistake: String? {
         if let limit = failureLimit, !(1...100).contains(limit.count) || !(1...720).contains(limit.hours) {
-            return "The limit of failures is 1 to 100 in 1 to 720 hours."
+            return "The failure limit must be 1 to 100 failures in 1 to 720 hours."
         }
         if let window = failback, !(0...23).contains(window.from) || !(0...24).contains(window.to) {
-            return "The hours of the day go from 0 to 24."
+            return "The hours of the failback window must be between 0 and 24."
         }
         for label in [apart, together] {
-            if let label, !(1...63).contains(label.utf8.count) { return "A word that keeps machines apart or together has 1 to 63 bytes." }
+            if let label, !(1...63).contains(label.utf8.count) { return "An affinity or anti-affinity label must have 1 to 63 bytes." }
         }
         if !possibleOwners.isEmpty, let stranger = preferredOwners.first(where: { !possibleOwners.contains($0) }) {
-            return "\(stranger) is preferred and not among the possible owners."
+            return "\(stranger) is a preferred owner, so it must also be a possible owner."
         }
         return nil
     }

@@ -2,7 +2,7 @@
 public struct NetworkName: OperatorName, CodingKeyRepresentable {
     public let rawValue: String
     public init(unchecked rawValue: String) { self.rawValue = rawValue }
-    public static var noun: String { "name of a network" }
+    public static var noun: String { "network name" }
 }
 
 /// A network for machines, described once: each node makes of it what it needs.
@@ -28,10 +28,10 @@ public struct ClusterNetwork: Hashable, Sendable, Codable {
 
     /// What cannot be meant; nil when all is well.
     public var mistake: String? {
-        if let uplink, !Self.isInterface(uplink) { return "An uplink is an interface of the hosts, such as bond0: see `ip link`." }
-        if let vlan, !VLANRange.all.contains(vlan) { return "A VLAN is 2 to 4094. Leave it out for what comes without a tag." }
-        if vlan != nil, uplink == nil { return "A VLAN needs an uplink that carries it." }
-        if let note, !note.isOneLine || note.count > 200 { return "A note is one line of at most 200 characters." }
+        if let uplink, !Self.isInterface(uplink) { return "The uplink must be a host interface, such as bond0. See `ip link`." }
+        if let vlan, !VLANRange.all.contains(vlan) { return "The VLAN ID must be between 2 and 4094. Omit it for untagged traffic." }
+        if vlan != nil, uplink == nil { return "A VLAN needs an uplink." }
+        if let note, !note.isOneLine || note.count > 200 { return "The note must be one line of at most 200 characters." }
         return nil
     }
 
@@ -40,7 +40,7 @@ public struct ClusterNetwork: Hashable, Sendable, Codable {
 
     /// `VLAN 20 on bond0`
     public var place: String {
-        guard let uplink else { return "within each node" }
+        guard let uplink else { return "internal to each node" }
         return vlan.map { "VLAN \($0) on \(uplink)" } ?? "untagged on \(uplink)"
     }
 }
@@ -74,7 +74,7 @@ public struct VLANRange: Hashable, Sendable, WrittenAsText {
         }
     }
 
-    public static var mistake: String { "is no VLAN; write 20 or 30-39, from 2 to 4094." }
+    public static var mistake: String { "is not a valid VLAN ID or range. Use IDs from 2 to 4094, such as 20 or 30-39." }
     public var description: String { ids.count == 1 ? "\(ids.lowerBound)" : "\(ids.lowerBound)-\(ids.upperBound)" }
 }
 
@@ -119,7 +119,7 @@ extension NodeFacts {
     /// Why an adapter cannot be plugged in here, after the name of the node; nil when it can.
     public func lack(for adapter: VMInterface) -> String? {
         guard let network = adapter.network else { return bridges.contains(adapter.bridge) ? nil : "has no bridge \(adapter.bridge)" }
-        return networks?[network.rawValue]?.bridge == nil ? "does not reach the network \(network)" : nil
+        return networks?[network.rawValue]?.bridge == nil ? "is not connected to network \(network)" : nil
     }
 
     /// Whether the way out of the node that an adapter would have has no link now.

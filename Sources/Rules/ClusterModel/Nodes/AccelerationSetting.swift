@@ -13,7 +13,7 @@ public enum AccelerationSetting: Hashable, Sendable, CaseIterable, WrittenAsText
         self = setting
     }
 
-    public static var mistake: String { "is not a valid acceleration; use kvm, tcg or auto." }
+    public static var mistake: String { "is not a valid acceleration. Use kvm, tcg or auto." }
     public var description: String {
         switch self {
         case .kvm: "kvm"

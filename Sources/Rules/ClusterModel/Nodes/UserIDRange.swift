@@ -2,7 +2,7 @@ public import Foundation
 
 /// Numbers of users that a node keeps for its machines, written as `2100000000-2100065535`. Each machine that runs has one of its own.
 public struct UserIDRange: Hashable, Sendable, WrittenAsText {
-    public static let mistake = "is no range of user IDs above 65535; write it as \(standard)."
+    public static let mistake = "is not a valid range of user IDs above 65535. Example: \(standard)."
 
     public let first: UInt32
     public let last: UInt32

@@ -12,18 +12,18 @@ extension NotificationReceiver {
 
 extension Webhook {
     fileprivate var mistake: String? {
-        let example = "Write it like https://example.com/apus."
+        let example = "Example: https://example.com/apus."
         guard let scheme = ["https://", "http://"].first(where: { url.hasPrefix($0) }), url.utf8.count <= 2_048 else {
-            return "The URL of a webhook begins with https:// or http:// and has at most 2048 bytes. \(example)"
+            return "The webhook URL must start with https:// or http:// and have at most 2048 bytes. \(example)"
         }
         guard url.utf8.allSatisfy({ (0x21...0x7e).contains($0) && !#""<>\^`{|}#"#.utf8.contains($0) }) else {
-            return "The URL of a webhook has letters, digits and the usual signs; write others as %XX. \(example)"
+            return "The webhook URL contains invalid characters. Encode them as %XX. \(example)"
         }
         let authority = url.dropFirst(scheme.count).prefix { $0 != "/" && $0 != "?" }
-        if authority.contains("@") { return "The URL of a webhook must not have a password in it, because it is shown." }
-        guard isHostAndPort(authority) else { return "\"\(authority)\" in the URL is no host, or no host with a port. \(example)" }
+        if authority.contains("@") { return "The webhook URL must not contain a password, because the URL is displayed." }
+        guard isHostAndPort(authority) else { return "\"\(authority)\" in the URL is not a valid host or host:port. \(example)" }
         if let secret, !secret.exposed.isOneLine {
-            return "The secret must be one line, without spaces at its ends and with at most 1024 bytes."
+            return "The secret must be one line of at most 1024 bytes, without leading or trailing spaces."
         }
         return nil
     }
@@ -31,20 +31,20 @@ extension Webhook {
 
 extension MailSettings {
     fileprivate var mistake: String? {
-        guard server.isHost else { return "\"\(server)\" is no mail server; give a host name or an IP address." }
-        guard (1...65_535).contains(port) else { return "A port is a number from 1 to 65535, not \(port)." }
-        guard (1...20).contains(recipients.count) else { return "Mail goes to 1 to 20 recipients, not to \(recipients.count)." }
+        guard server.isHost else { return "\"\(server)\" is not a valid mail server. Specify a host name or an IP address." }
+        guard (1...65_535).contains(port) else { return "The port must be between 1 and 65535, not \(port)." }
+        guard (1...20).contains(recipients.count) else { return "Specify 1 to 20 recipients, not \(recipients.count)." }
         if let wrong = ([sender] + recipients).first(where: { !$0.isMailAddress }) {
-            return "\"\(wrong)\" is no mail address; write it like anna@example.com."
+            return "\"\(wrong)\" is not a valid email address. Example: anna@example.com."
         }
-        guard (user == nil) == (password == nil) else { return "A mail server asks for a user and a password; give both, or none." }
+        guard (user == nil) == (password == nil) else { return "Specify both a user and a password for the mail server, or neither." }
         guard let user, let password else { return nil }
         // In the protocol below, a colon ends the name.
         guard user.isOneLine, !user.utf8.contains(UInt8(ascii: ":")), password.exposed.isOneLine else {
-            return
-                "User and password must be one line each, without spaces at their ends and with at most 1024 bytes; the user has no colon."
+            return "The user and the password must each be one line of at most 1024 bytes, without leading or trailing spaces. "
+                + "The user must not contain a colon."
         }
-        if encryption == .none { return "A password is sent only over an encrypted connection: use starttls or tls." }
+        if encryption == .none { return "A password requires an encrypted connection. Use starttls or tls." }
         return nil
     }
 }

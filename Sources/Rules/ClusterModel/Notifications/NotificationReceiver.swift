@@ -2,7 +2,7 @@
 public struct ReceiverName: OperatorName {
     public let rawValue: String
     public init(unchecked rawValue: String) { self.rawValue = rawValue }
-    public static var noun: String { "name of a receiver" }
+    public static var noun: String { "receiver name" }
 }
 
 /// Who is told of events outside of the cluster.

@@ -71,7 +71,7 @@ public struct BackupDuties: Hashable, Sendable {
                 if owner?.presence != .up || owner?.service == .draining {
                     if now.rawValue - run.beganAt.rawValue > Self.patience || run.beganAt.isAhead(of: now) {
                         toGiveUp[order] =
-                            "\(state.name(of: machine.owner)) owns it and is \(owner?.presence == .up ? "being drained" : "down")."
+                            "The owner of the VM, \(state.name(of: machine.owner)), is \(owner?.presence == .up ? "being drained" : "down")."
                     }
                 } else if !underWay.resting.contains(order), busy.insert(machine.owner).inserted {
                     toOrder.append(order)
@@ -109,21 +109,24 @@ extension ClusterState {
         func sentence(_ machines: [ClusterMachine], _ text: String) -> [String] {
             guard let first = machines.first else { return [] }
             let others =
-                machines.count == 1 ? "" : machines.count == 2 ? " and 1 other machine" : " and \(machines.count - 1) other machines"
+                machines.count == 1 ? "" : machines.count == 2 ? " and 1 other VM" : " and \(machines.count - 1) other VMs"
             return ["\(first.name)\(others) \(text)"]
         }
         let stray = whole.filter { machine in !plans.contains { $0.includes(machine.machine.definition) } }
         let failedChecks = (backups?.repositories ?? [:]).sorted { $0.key < $1.key }.compactMap { location, repository in
-            repository.check?.findings.map { "The backup repository \(location) failed its check. \($0) See: apus backup repository list" }
+            repository.check?.findings.map {
+                "Backup repository \(location) failed its integrity check. \($0) See: apus backup repository list"
+            }
         }
-        return failedChecks + sentence(stray, "belong\(stray.count == 1 ? "s" : "") to no backup plan. See: apus backup list")
+        return failedChecks + sentence(stray, "\(stray.count == 1 ? "is" : "are") not in any backup plan. See: apus backup list")
             + plans.sorted { $0.name < $1.name }.flatMap { plan in
                 let late = whole.filter { plan.includes($0.machine.definition) && isBackupLate(of: $0, by: plan.name, at: now) }
                 let doubted = whole.filter { plan.isVerified != false && $0.backups?[plan.name]?.verification?.problem != nil }
-                let advice = "by \(plan.name). See: apus backup show \(plan.name)"
-                return sentence(late, "\(late.count == 1 ? "has" : "have") no new backup \(advice)")
+                let advice = "in plan \(plan.name). See: apus backup show \(plan.name)"
+                return sentence(late, "\(late.count == 1 ? "has" : "have") no recent backup \(advice)")
                     + sentence(doubted, "\(doubted.count == 1 ? "has" : "have") no verified backup \(advice)")
-                    + (backups?.plans[plan.name]?.configuration?.problem == nil ? [] : ["The configuration has no new backup \(advice)"])
+                    + (backups?.plans[plan.name]?.configuration?.problem == nil
+                        ? [] : ["The cluster configuration has no recent backup \(advice)"])
             }
     }
 

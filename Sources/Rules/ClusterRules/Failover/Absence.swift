@@ -22,7 +22,7 @@ extension ClusterState {
             // An administrator who forces quorum does not expect the other nodes back.
             let isAbandoned = forcedQuorum.map { !$0.nodes.contains(node) } ?? false
             if hadLostQuorum, hasLevel(Self.isolationLevel), !isAbandoned { return .nodeLate(node: node) }
-            return .nodeDown(node: node, presence: .lost, reason: "It is not in Corosync's ring any more.")
+            return .nodeDown(node: node, presence: .lost, reason: "The node left the Corosync membership.")
         }
     }
 
@@ -31,7 +31,7 @@ extension ClusterState {
         nodes.values.sorted { $0.id < $1.id }.compactMap { node in
             if node.state == .isolated { return Self.isolationWarning(about: node.name) }
             if node.quarantinedAt != nil {
-                return "\(node.name) was lost three times within an hour and gets no machines until you agree: "
+                return "\(node.name) failed three times within an hour and is quarantined. To let it accept VMs again, run: "
                     + "apus node resume \(node.name)"
             }
             guard node.presence == .lost, node.isAwaited(at: now) else { return nil }
@@ -40,7 +40,7 @@ extension ClusterState {
                     "\(node.name) has not rejoined since quorum was lost. Its VMs fail over after \(ClusterNode.longestLateness / 1_000) s. "
                     + "To fail them over now: apus node fence \(node.name)"
             }
-            return "All nodes were off, and \(node.name) is not back yet: its machines wait for it for two minutes. If it stays off: "
+            return "All nodes were off, and \(node.name) is not back yet. Its VMs fail over after two minutes. If it stays off, run: "
                 + "apus node confirm-off \(node.name)"
         }
     }

@@ -44,11 +44,11 @@ public func balance(_ machines: some Sequence<ClusterMachine>, on nodes: [NodeID
         guard let best = movable.min(by: { (difference(after: $0), $0.name) < (difference(after: $1), $1.name) }),
             difference(after: best) < used(full) - used(empty)
         else { break }
-        func percent(_ id: NodeID) -> String { "\(Int((used(id) * 100).rounded())) %" }
+        func percent(_ id: NodeID) -> String { "\(Int((used(id) * 100).rounded()))%" }
         moves.append(
             BalanceMove(
                 machine: best.name, from: source.node, to: destination.node,
-                reason: "\(source.node) has \(percent(full)) of its memory in use, \(destination.node) \(percent(empty))."))
+                reason: "\(source.node) uses \(percent(full)) of its memory, and \(destination.node) uses \(percent(empty))."))
         let memory = best.machine.definition.memoryMiB
         free[full, default: 0] += memory
         free[empty, default: 0] -= memory

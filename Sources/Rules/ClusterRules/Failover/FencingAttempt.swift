@@ -37,7 +37,7 @@ public struct FencingAttempt: Hashable, Sendable {
     /// Of all that was tried, for the history.
     public var outcome: FencingOutcome {
         if !proofs.isEmpty { return .proven(proofs.joined(separator: " ")) }
-        let advice = levels == [.reservations] ? ["It has neither a fence device that could switch it off nor a watchdog."] : []
+        let advice = levels == [.reservations] ? ["The node has no fence device and no watchdog."] : []
         return .failed((failures + advice).joined(separator: " "))
     }
 }
@@ -50,12 +50,13 @@ extension ClusterNode {
     ///
     /// - Parameter absence: For how long it has had neither, without a break; nil when that is not known of this loss.
     public func resetByWatchdog(after absence: Duration?) -> FencingOutcome {
-        guard let watchdogSeconds, let untilReset, let absence else { return .failed("It has no watchdog.") }
+        guard let watchdogSeconds, let untilReset, let absence else { return .failed("The node has no watchdog.") }
         let seconds = untilReset.components.seconds
         guard absence >= untilReset else {
             return .failed(
-                "Its watchdog resets it after \(watchdogSeconds) s without quorum, which is certain \(seconds) s after its loss.")
+                "The watchdog resets the node after \(watchdogSeconds) s without quorum. The reset is certain \(seconds) s after the failure."
+            )
         }
-        return .proven("Its watchdog has reset it: it was without quorum for \(seconds) s.")
+        return .proven("The watchdog has reset the node, which had no quorum for \(seconds) s.")
     }
 }

@@ -114,7 +114,7 @@ private struct Room {
         }
         guard let best else {
             return .failure(
-                NoRoom(sentence: nodes.isEmpty ? "There is no node that takes machines." : reasons.joined(separator: "; ") + "."))
+                NoRoom(sentence: nodes.isEmpty ? "No node is available to run VMs." : reasons.joined(separator: "; ") + "."))
         }
         free[best.id]? -= machine.neededMemory
         note(machine, on: best.id)
@@ -132,12 +132,12 @@ extension NodeFacts {
 
     fileprivate func lack(for machine: ClusterMachine, free: Int, cpuObstacle: String?) -> String? {
         let owners = machine.policy?.possibleOwners ?? []
-        if !owners.isEmpty, !owners.contains(node) { return "is none of its possible owners" }
+        if !owners.isEmpty, !owners.contains(node) { return "is not a possible owner" }
         guard machine.desired == .running else { return nil }
         let (definition, needed) = (machine.machine.definition, machine.neededMemory)
         if let cpuObstacle { return cpuObstacle }
-        if free < needed { return "has \(max(free, 0)) MiB of memory free, not \(needed)" }
-        if !machineTypes.contains(definition.machineType) { return "does not know the machine type \(definition.machineType)" }
+        if free < needed { return "has \(max(free, 0)) MiB of free memory, but the VM needs \(needed) MiB" }
+        if !machineTypes.contains(definition.machineType) { return "does not support the machine type \(definition.machineType)" }
         if let lack = definition.interfaces.lazy.compactMap({ self.lack(for: $0) }).first { return lack }
         if let package = missingPackages?.first(where: definition.needs) { return "lacks the Debian package \(package.rawValue)" }
         return nil
@@ -148,12 +148,13 @@ extension ClusterMachine {
     /// Why it is not started again after its node was lost; nil when it is.
     public func reasonToStayOff(at now: WallTime) -> String? {
         guard let policy else { return nil }
-        if !policy.startsByItself { return "It is not to be started by itself." }
+        if !policy.startsByItself { return "The high availability policy of the VM disables automatic restart." }
         guard let limit = policy.failureLimit else { return nil }
         let since = now.rawValue - Int64(limit.hours) * 3_600_000
         // Clocks of nodes differ. A time more than an hour in the future comes from a wrong clock and could count for years.
         let until = now.rawValue + 3_600_000
         let count = (failovers ?? []).count { $0.rawValue >= since && $0.rawValue <= until }
-        return count >= limit.count ? "It has failed over \(count) times within \(limit.hours) hours." : nil
+        return count >= limit.count
+            ? "The VM reached its failure limit: \(count) \(count == 1 ? "failover" : "failovers") within \(limit.hours) h." : nil
     }
 }

@@ -18,12 +18,12 @@ public enum UpdateStep: Hashable, Sendable {
     ///   - isReturning: Machines are on their way back to a node that was done before.
     public init(for node: ClusterNode, _ host: HostUpdate?, hasMachines: Bool, in update: ClusterUpdate, isReturning: Bool) {
         guard node.presence == .up, let host else {
-            self = .wait(for: "\(node.name) answers")
+            self = .wait(for: "\(node.name) responds")
             return
         }
         guard host.update == update.id else {
             // One that was given up leaves a host to itself: it goes on until it is done.
-            self = host.phase == .installing ? .wait(for: "\(node.name) has installed its packages of an earlier update") : .order(.look)
+            self = host.phase == .installing ? .wait(for: "\(node.name) has installed the packages of an earlier update") : .order(.look)
             return
         }
         if host.phase == .due, let obstacle = host.outlook?.obstacle(on: node.name) {
@@ -31,20 +31,20 @@ public enum UpdateStep: Hashable, Sendable {
             return
         }
         switch host.phase {
-        case .looking: self = .wait(for: "\(node.name) knows what there is to install")
+        case .looking: self = .wait(for: "\(node.name) has checked for updates")
         case .installing: self = .wait(for: "\(node.name) has installed its packages", minutes: update.release == nil ? 30 : 120)
         case .restarting: self = .wait(for: "\(node.name) has restarted")
-        case .failed: self = .stop(because: host.problem ?? "\(node.name) does not say why.")
+        case .failed: self = .stop(because: host.problem ?? "\(node.name) reported no reason.")
         case .due, .current, .installed:
             let next: HostWork.Action? = host.phase == .due ? .install : host.needsRestart ? .restart : nil
             switch (next, node.service) {
             case (nil, _):
-                let service = host.failedServices?.first.map { "\($0) of \(node.name) works as before" }
-                let path = host.missingPath.map { "\(node.name) has all its paths to the disk \($0)" }
+                let service = host.failedServices?.first.map { "\($0) is running again on \(node.name)" }
+                let path = host.missingPath.map { "\(node.name) has all its paths to disk \($0) again" }
                 self = (service ?? path).map { .wait(for: $0) } ?? .finish
             case (let next?, .paused): self = hasMachines ? .drain : .order(next)
-            case (_, .draining): self = .wait(for: "all machines have left \(node.name)")
-            case (_, .active): self = isReturning ? .wait(for: "machines are back on the host before") : .drain
+            case (_, .draining): self = .wait(for: "all VMs have migrated off \(node.name)")
+            case (_, .active): self = isReturning ? .wait(for: "the VMs have failed back to the previous host") : .drain
             }
         }
     }

@@ -10,11 +10,11 @@ public enum CodingError: Error, Hashable, Sendable, CustomStringConvertible {
 
     public var description: String {
         switch self {
-        case .truncated(let offset): "The bytes end at \(offset), in the middle of a value."
-        case .version(let version): "Version \(version) of the format is not known. Bring all nodes to the same version of Apus."
-        case .unknownKind(let kind): "Kind \(kind) is not known. Bring all nodes to the same version of Apus."
-        case .outOfRange(let what): "\(what) is out of range."
-        case .trailingBytes(let count): "\(count) bytes follow where none should."
+        case .truncated(let offset): "The data is truncated at byte \(offset)."
+        case .version(let version): "Format version \(version) is not supported. Update all nodes to the same version of Apus."
+        case .unknownKind(let kind): "Message type \(kind) is not supported. Update all nodes to the same version of Apus."
+        case .outOfRange(let what): "The data contains an invalid value: \(what)."
+        case .trailingBytes(let count): "The data has \(count) unexpected trailing \(count == 1 ? "byte" : "bytes")."
         }
     }
 }
@@ -80,7 +80,7 @@ extension Bool: ByteCoded {
     package func write(to writer: inout ByteWriter) { writer.write(self ? 1 : 0 as UInt8) }
     package init(from reader: inout ByteReader) throws(CodingError) {
         let value: UInt8 = try reader.read()
-        guard value <= 1 else { throw .outOfRange("a yes or no") }
+        guard value <= 1 else { throw .outOfRange("a Boolean") }
         self = value == 1
     }
 }
@@ -109,7 +109,7 @@ extension Array: ByteCoded where Element: ByteCoded {
 extension NodeID: ByteCoded {
     package func write(to writer: inout ByteWriter) { writer.write(rawValue) }
     package init(from reader: inout ByteReader) throws(CodingError) {
-        guard let node = NodeID(rawValue: try reader.read()) else { throw .outOfRange("a node's number") }
+        guard let node = NodeID(rawValue: try reader.read()) else { throw .outOfRange("a node ID") }
         self = node
     }
 }

@@ -175,15 +175,15 @@ public enum Refusal: UInt8, Hashable, Sendable, CustomStringConvertible {
     public var description: String {
         switch self {
         case .tooLarge: "The change is larger than \(LogLimits.payloadBytes >> 10) KiB."
-        case .busy: "Too many changes wait for their answer. Try again."
-        case .numberNotRising: "Requests have to be numbered upwards."
-        case .votesOutOfDate: "The votes were changed meanwhile. Look at them and try again."
-        case .votesInProgress: "Another change of the votes is not finished. Try again."
-        case .votesWithoutMajority: "The nodes that are present would not be a majority under the new votes. Start more nodes first."
-        case .twoWitnesses: "A witness is replaced in two steps: take the old one's vote, then give the new one its vote."
-        case .notNeeded: "This partition has the majority already; nothing has to be forced."
-        case .notAMember: "The node that asked is no member of the cluster any more."
-        case .passedOver: "A later change of this node was accepted first. Nothing was changed; try again."
+        case .busy: "Too many changes are pending. Try again."
+        case .numberNotRising: "Request numbers must increase."
+        case .votesOutOfDate: "The quorum votes changed in the meantime. Check them and try again."
+        case .votesInProgress: "Another change of the quorum votes is in progress. Try again."
+        case .votesWithoutMajority: "The nodes that are online would not have quorum with the new votes. Start more nodes first."
+        case .twoWitnesses: "Replace a witness in two steps: remove the vote of the old witness, then give the new witness a vote."
+        case .notNeeded: "This partition already has quorum. You do not need to force it."
+        case .notAMember: "The requesting node is no longer a member of the cluster."
+        case .passedOver: "A later change from this node was accepted first. Nothing was changed. Try again."
         }
     }
 }

@@ -62,7 +62,7 @@ extension LogMessage: ByteCoded {
         case 10: body = .acknowledged(epoch: try reader.read(), index: try reader.read(), witness: try reader.read())
         case 11:
             let request: RequestID = try reader.read()
-            guard let reason = Refusal(rawValue: try reader.read()) else { throw .outOfRange("the reason of a refusal") }
+            guard let reason = Refusal(rawValue: try reader.read()) else { throw .outOfRange("a rejection reason") }
             body = .refused(request, reason)
         case 12: body = .turnedAway(try reader.read(), tableVersion: try reader.read())
         case 13: body = .force(try reader.read())

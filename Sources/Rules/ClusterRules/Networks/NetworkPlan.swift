@@ -50,7 +50,7 @@ public struct NetworkPlan: Hashable, Sendable {
         for (name, networks) in Dictionary(grouping: wishes.networks, by: \.uplink).sorted(by: { $0.key ?? "" < $1.key ?? "" }) {
             guard let name else { continue }
             guard let uplink = interfaces[name] else {
-                refuse(networks, "It has no interface \(name). Give the uplink the same name on all hosts.")
+                refuse(networks, "The host has no interface \(name). Give the uplink the same name on all hosts.")
                 continue
             }
             inspect(uplink)
@@ -126,7 +126,7 @@ public struct NetworkPlan: Hashable, Sendable {
         } else {
             refuse(
                 [network],
-                "\(own.name) takes the frames of VLAN \(id) from \(uplink). Put it into a bridge, which is used then, or remove it.")
+                "\(own.name) receives the traffic of VLAN \(id) on \(uplink). Add it to a bridge for Apus to use, or remove it.")
         }
         return true
     }
@@ -144,7 +144,7 @@ public struct NetworkPlan: Hashable, Sendable {
                 guard filtersVLANs || network.vlan == nil else {
                     refuse(
                         [network],
-                        "The bridge \(holder.name) has \(uplink.name) and keeps no VLANs apart. Make it VLAN-aware, or take it away.")
+                        "The bridge \(holder.name) contains \(uplink.name) and is not VLAN-aware. Make it VLAN-aware, or remove it.")
                     continue
                 }
                 ways[network.name] = Way(
@@ -152,7 +152,7 @@ public struct NetworkPlan: Hashable, Sendable {
                     tag: network.vlan == native ? nil : network.vlan)
             }
         case _ where uplink.master != nil && holder.name != own:
-            refuse(networks, "\(uplink.name) is a part of \(holder.name). Name that as the uplink.")
+            refuse(networks, "\(uplink.name) is a member of \(holder.name). Use \(holder.name) as the uplink.")
         default:
             if uplink.master == nil, let obstacle = obstacle(to: uplink, isTaken: isTaken) { return refuse(networks, obstacle) }
             take(uplink, into: own, vlans: vlans, withAddresses: isTaken)
@@ -164,19 +164,19 @@ public struct NetworkPlan: Hashable, Sendable {
 
     /// Why an uplink is not put into a bridge.
     private func obstacle(to uplink: HostInterface, isTaken: Bool) -> String? {
-        let otherwise = "give it a VLAN-aware bridge with the host's own tools, which is used then."
+        let otherwise = "add it to a VLAN-aware bridge with the network tools of the host. Apus then uses that bridge."
         if let manager = uplink.manager, manager != .ifupdown {
-            return
-                "\(manager.rawValue) manages \(uplink.name), and would take it out of a bridge again. Have it leave \(uplink.name) alone, or \(otherwise)"
+            return "\(manager.rawValue) manages \(uplink.name) and would remove it from the bridge. "
+                + "Set \(uplink.name) to unmanaged, or \(otherwise)"
         }
         if uplink.hasDynamicAddress {
-            return "\(uplink.name) has an address by DHCP or from a router, which cannot be taken along. Instead, \(otherwise)"
+            return "\(uplink.name) has a DHCP or SLAAC address, which cannot be moved to a bridge. Instead, \(otherwise)"
         }
         let above = interfaces.values.filter { if case .vlan(uplink.name, _) = $0.kind { true } else { false } }
         let carriers = [uplink] + above + above.compactMap { $0.master.flatMap { interfaces[$0] } }
         guard !isTaken, uplink.manager != nil || carriers.contains(where: { !$0.addresses.isEmpty }) else { return nil }
-        return
-            "\(uplink.name) carries addresses of the host, so it is touched only by an order at this node: apus node network --take \(uplink.name)"
+        return "\(uplink.name) has host IP addresses, so Apus does not reconfigure it automatically. "
+            + "Run this on the node: apus node network --take \(uplink.name)"
     }
 
     private mutating func take(_ uplink: HostInterface, into bridge: String, vlans: Set<Int>, withAddresses: Bool) {

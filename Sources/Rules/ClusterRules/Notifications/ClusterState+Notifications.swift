@@ -28,7 +28,7 @@ extension ClusterState {
         var summary = notification(
             of: ClusterEvent(
                 id: last.id, time: last.time, node: nil, kind: .noted, severity: gravest.severity, cause: nil,
-                sentence: "\(scope) events could not be told when they happened. The gravest: \(gravest.sentence)"))
+                sentence: "\(scope) events could not be delivered in time. Most severe: \(gravest.sentence)"))
         summary?.events = events
         return summary
     }

@@ -76,8 +76,8 @@ public struct QuorumStanding: Hashable, Sendable {
         let words = missing.map { name($0, state) }
         let wait =
             words.isEmpty
-            ? "Set the votes right." : "Nothing runs here until enough of \(joined(words, "and")) \(words.count == 1 ? "is" : "are") back."
-        return "No quorum: \(votesPresent) of \(votesTotal) votes here, \(votesNeeded) needed. \(wait)"
+            ? "Correct the quorum votes." : "VMs cannot run here until enough votes return. Missing: \(joined(words, "and"))."
+        return "No quorum: \(votesPresent) of \(votesTotal) votes present, \(votesNeeded) needed. \(wait)"
     }
 
     private func tolerance(_ state: ClusterState, withoutVotes: [NodeID]) -> String {
@@ -87,21 +87,19 @@ public struct QuorumStanding: Hashable, Sendable {
             let stops = joined(fatal.map { name($0, state) }, "or")
             let safe = (withoutVotes.map(Voter.node) + voters.filter { !fatal.contains($0) }).map { name($0, state) }
             if nodes.isEmpty, hasWitness {
-                return "The witness alone decides: any node may fail while another one reaches it; if the witness goes, the cluster stops."
+                return "Can tolerate node failures while one node can reach the witness. The cluster stops if the witness fails."
             }
             guard !safe.isEmpty else {
-                return "Nothing more may fail: if \(stops) goes, the cluster stops."
+                return "Cannot tolerate another failure. The cluster stops if \(stops) fails."
             }
-            // Names keep their letter case.
-            let words = joined(safe, "or")
-            return "\(words.hasPrefix("the ") ? "T" + words.dropFirst() : words) may fail; if \(stops) goes, the cluster stops."
+            return "Can tolerate the failure of \(joined(safe, "or")). The cluster stops if \(stops) fails."
         }
         let more = state.quorum.isDynamic && state.quorum.model != .diskOnly
-        let after = more && nodes.count > 2 ? " The votes are counted anew after each loss, so more may follow one after another." : ""
+        let after = more && nodes.count > 2 ? " With dynamic quorum, more nodes can fail one at a time." : ""
         if mayFailAtOnce == 1 {
-            return (hasWitness ? "One more node, or the witness, may fail." : "One more node may fail.") + after
+            return (hasWitness ? "Can tolerate the failure of one node or the witness." : "Can tolerate the failure of one node.") + after
         }
-        return "Any \(mayFailAtOnce) of the nodes\(hasWitness ? " and the witness" : "") may fail at once." + after
+        return "Can tolerate \(mayFailAtOnce) simultaneous failures of nodes\(hasWitness ? " or the witness" : "")." + after
     }
 
     private func name(_ voter: Voter, _ state: ClusterState) -> String {

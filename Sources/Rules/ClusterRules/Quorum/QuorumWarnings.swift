@@ -6,20 +6,22 @@ extension ClusterState {
         var warnings: [String] = []
         if let forced = forcedQuorum, nodes.values.contains(where: { !forced.nodes.contains($0.id) && $0.presence != .up }) {
             warnings.append(
-                "Quorum was forced by \(forced.by) and not every node is back: what the others changed meanwhile is dropped when they return."
+                "Quorum was forced by \(forced.by) and some nodes have not rejoined. Their changes are discarded when they rejoin."
             )
         }
         if quorum.model == .diskOnly {
-            warnings.append("Disk Only: the cluster stops when the witness disk does, however many nodes are up. Use it for repairs only.")
+            warnings.append(
+                "With Disk Only, the cluster stops if the witness disk fails, even if all nodes are up. Use it only for repairs.")
         }
         if nodes.count == 1 {
-            warnings.append("One node is no failover cluster. Add another with `apus node add`.")
+            warnings.append("A cluster with one node cannot fail over. Add another node with `apus node add`.")
         }
         if nodes.count > 1, nodes.count.isMultiple(of: 2), witness.witness == .none {
             warnings.append(
                 nodes.count == 2 && !quorum.isDynamic
-                    ? "Two nodes without a witness: when either fails, both stop. Set a witness with `apus cluster quorum set --witness`."
-                    : "An even number of nodes without a witness: half of them decides whether the cluster goes on. "
+                    ? "The cluster has two nodes and no witness, so it stops if either node fails. "
+                        + "Set a witness with `apus cluster quorum set --witness`."
+                    : "The cluster has an even number of nodes and no witness, so it may stop if half of the nodes fail. "
                         + "Set a witness with `apus cluster quorum set --witness`.")
         }
         if nodes.count > 1, !nodes.count.isMultiple(of: 2), witness.witness == .none, quorum.isDynamic, hasLevel(Self.isolationLevel) {
@@ -29,21 +31,25 @@ extension ClusterState {
         }
         if nodes.count > 1, !nodes.count.isMultiple(of: 2), quorum.model.countsWitness, quorum.model != .diskOnly, !quorum.isDynamic {
             warnings.append(
-                "An odd number of nodes and a witness make an even number of votes: half of them cannot go on. Use Node Majority.")
+                "An odd number of nodes plus a witness gives an even number of votes, and a tie has no quorum. Use Node Majority.")
         }
         if case .fileShare = witness.witness {
             warnings.append(
-                "A file share is as good as its server, which must not be one of the nodes, and has to be mounted without caches "
-                    + "(NFS: noac,lookupcache=none; SMB: cache=none). Prefer a witness disk where there is a shared one.")
+                "A file share witness depends on its server, which must not be a cluster node. Mount the share without caching "
+                    + "(NFS: noac,lookupcache=none; SMB: cache=none). Prefer a witness disk if you have shared storage.")
         }
         switch witness.condition {
         case .present: break
-        case .lost: if witness.witness != .none { warnings.append("The witness is lost. See `apus disk list`, and the array's own log.") }
+        case .lost:
+            if witness.witness != .none {
+                warnings.append("The witness is unreachable. See `apus disk list` and the log of the storage array.")
+            }
         case .maintenance:
-            warnings.append("The witness is in maintenance. End it with `apus cluster quorum set --witness-maintenance off`.")
+            warnings.append("The witness is in maintenance mode. End it with `apus cluster quorum set --witness-maintenance off`.")
         }
         if !quorum.isDynamic, nodes.count > 2 {
-            warnings.append("Dynamic quorum is off: nodes that stop one after another keep their votes, and the cluster stops at half.")
+            warnings.append(
+                "Dynamic quorum is off. Stopped nodes keep their votes, so the cluster stops when half of the votes are missing.")
         }
         return warnings
     }

@@ -129,8 +129,8 @@ public enum VoteRules {
         let gained = gains + (table.witness > state.votes.witness ? ["the witness"] : [])
         let lost = losses + (table.witness < state.votes.witness ? ["the witness"] : [])
         let parts = [
-            lost.isEmpty ? nil : "\(joined(lost, "and")) \(lost.count == 1 ? "has" : "have") no vote now",
-            gained.isEmpty ? nil : "\(joined(gained, "and")) \(gained.count == 1 ? "has" : "have") one",
+            lost.isEmpty ? nil : "\(joined(lost, "and")) lost \(lost.count == 1 ? "its vote" : "their votes")",
+            gained.isEmpty ? nil : "\(joined(gained, "and")) gained a vote",
         ]
         let text = parts.compactMap { $0 }.joined(separator: ", ")
         return text.isEmpty ? "the list of members changed" : text

@@ -25,7 +25,8 @@ public struct WitnessWatch: Hashable, Sendable {
         let since = absentSince ?? now
         absentSince = since
         guard state.witness.condition == .present, now - since >= Self.patience else { return nil }
-        return .witnessLost(reason: reason ?? "No node holds it and could write it for \(Self.patience.components.seconds) s.")
+        return .witnessLost(
+            reason: reason ?? "No node has been able to reserve and write the witness for \(Self.patience.components.seconds) s.")
     }
 
     /// The epoch is over, or another node leads: it begins to count anew.

@@ -49,13 +49,13 @@ struct MachineSearch {
         let missing = Set(disks.compactMap { volumes.missing[$0] }).sorted()
         guard missing.isEmpty else { throw .missing(missing) }
         guard disks.allSatisfy({ volumes.volume(formerlyOn: $0) != nil }) else {
-            throw .uncertain("the backup does not say where its disks are")
+            throw .uncertain("the backup does not record the location of its disks")
         }
-        guard machine.isIncomplete != true else { throw .uncertain("it was being made or deleted when the backup was made") }
+        guard machine.isIncomplete != true else { throw .uncertain("it was being created or deleted at the time of the backup") }
         guard machine.reverting == nil, machine.moves?.values.allSatisfy(\.isDone) ?? true else {
-            throw .uncertain("its disks were being moved or reverted when the backup was made")
+            throw .uncertain("its disks were being moved or reverted at the time of the backup")
         }
-        guard state.machines[former.name] == nil else { throw .uncertain("this cluster has another machine of its name") }
+        guard state.machines[former.name] == nil else { throw .uncertain("this cluster has another VM with the same name") }
         let record = try record(of: machine)
 
         var found = former
@@ -66,7 +66,7 @@ struct MachineSearch {
         if let variables = found.machine.firmwareVariables {
             let name = VirtualMachine.extentName(former.name, VirtualMachine.firmwareVariablesName)
             guard volumes.rooms(named: name).contains(where: { $0.named.extent == variables }) else {
-                throw .uncertain("its UEFI variables are not where they were")
+                throw .uncertain("its UEFI variables are no longer at the recorded location")
             }
         }
         if found.machine.moves?.isEmpty == true { found.machine.moves = nil }
@@ -91,7 +91,8 @@ struct MachineSearch {
         var more = volumes.rooms(named: name)
         let known = more.filter { own.contains($0.named.extent) }
         guard known.count == own.count else {
-            throw .uncertain("its disk \(disk) is not where it was: it was moved, the machine was renamed, or its room is somebody else's")
+            throw .uncertain(
+                "its disk \(disk) is not at the recorded location: the disk was moved, the VM was renamed, or the space was reused")
         }
         more.removeAll { own.contains($0.named.extent) }
         // What it left behind when it was moved is taken back as soon as the machine is there, if nobody else has it.
@@ -115,7 +116,7 @@ struct MachineSearch {
             // The disk of another machine begins with an image of its own.
             && (isThin ? !more.contains(where: \.beginsImage) : !mayHaveNewcomers)
         guard isOwn, let grown = Self.inOrder(more, after: known) else {
-            throw .uncertain("its disk \(disk) has grown since the backup, or another machine has its name, and which is not certain")
+            throw .uncertain("either its disk \(disk) has grown since the backup, or another VM has the same name")
         }
         found.machine.moreExtents = found.machine.moreExtents ?? [:]
         found.machine.moreExtents?[disk, default: []] += grown

@@ -61,7 +61,7 @@ public struct RestorePlan: Hashable, Sendable {
         case .success(var machine):
             adapt(&machine, to: probe)
             guard !probe.isRoomTaken(of: machine.machine) else {
-                left[former.name] = "another machine of this cluster has its room"
+                left[former.name] = "another VM of this cluster uses its disk space"
                 return
             }
             // So that no later one gets the same room or slot.

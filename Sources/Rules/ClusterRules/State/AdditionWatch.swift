@@ -30,9 +30,9 @@ public struct AdditionWatch: Hashable, Sendable {
             if let node, node.presence != .stopped { return .endOperation(id: operation.id, problem: nil) }
             guard now - since >= Self.patience else { continue }
             let driver = state.name(of: operation.driver)
-            if let node { return .evictNode(node: node.id, reason: "\(driver), which was adding it, ended meanwhile.") }
+            if let node { return .evictNode(node: node.id, reason: "\(driver) stopped while it was adding the node.") }
             return .endOperation(
-                id: operation.id, problem: "The node service of \(driver) ended meanwhile. Order it again, with a new token.")
+                id: operation.id, problem: "The node service of \(driver) stopped. Add the node again with a new join token.")
         }
         return nil
     }

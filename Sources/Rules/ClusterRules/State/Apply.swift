@@ -107,7 +107,8 @@ public func apply(
     case .removeNetwork(let name): try state.removeNetwork(name, at: place)
     case .changeBackups(let change): try state.changeBackups(change, at: place)
     case .raiseLevel(let level): try state.raiseLevel(to: level, at: place)
-    case .noteEvent(let note): state.tell(.noted, note.severity, note.node, note.sentence, cause: note.cause, at: place)
+    case .noteEvent(let note):
+        state.recordEvent(.note, note.severity, node: note.node, with: ["text": note.sentence], reason: note.cause, at: place)
 
     case .setReceiver(let receiver): try state.setReceiver(receiver, at: place)
     case .removeReceiver(let name): try state.removeReceiver(name, at: place)
@@ -116,28 +117,34 @@ public func apply(
 }
 
 extension ClusterState {
-    /// Adds a line about the cluster as a whole to the history.
-    mutating func tell(_ kind: ClusterEvent.Kind, _ sentence: String, cause: String? = nil, at place: CommandPlace) {
-        tell(kind, .information, nil, sentence, cause: cause, at: place)
-    }
-    mutating func tell(
-        _ kind: ClusterEvent.Kind, _ severity: ClusterEvent.Severity, _ sentence: String, cause: String? = nil, at place: CommandPlace
-    ) {
-        tell(kind, severity, nil, sentence, cause: cause, at: place)
-    }
-    mutating func tell(
-        _ kind: ClusterEvent.Kind, _ severity: ClusterEvent.Severity, _ node: NodeID?, of machine: VMName? = nil, _ sentence: String,
-        cause: String? = nil, at place: CommandPlace
+    /// Adds an event to the event log.
+    ///
+    /// The names of `node` and `vm` become fields, and so does `reason`, which is text from the command. Fields that are nil are omitted.
+    /// Fields are replicated state: pass names, numbers and raw values, never display text.
+    mutating func recordEvent(
+        _ code: EventCode, _ severity: ClusterEvent.Severity = .information, node: NodeID? = nil, vm: VMName? = nil,
+        with details: [String: String?] = [:], reason: String? = nil, at place: CommandPlace
     ) {
         lastEventID += 1
-        let causes = [cause, place.requestedBy.map { "asked for by \($0)" }].compactMap { $0 }.filter { !$0.isEmpty }
-        // Older versions would keep less of it, and all copies must be the same.
-        let hasSubjects = hasLevel(3)
-        history.append(
-            ClusterEvent(
-                id: lastEventID, time: place.time, node: node, machine: hasSubjects ? machine : nil,
-                user: hasSubjects ? place.requestedBy : nil, kind: kind, severity: severity,
-                cause: causes.isEmpty ? nil : causes.joined(separator: "; "), sentence: sentence))
+        var fields = details.compactMapValues(\.self)
+        fields["node"] = node.map { name(of: $0) }
+        fields["vm"] = vm?.rawValue
+        fields["reason"] = reason?.isEmpty == true ? nil : reason
+        if hasLevel(Self.eventCodeLevel) {
+            history.append(
+                ClusterEvent(
+                    id: lastEventID, time: place.time, node: node, machine: vm, user: place.requestedBy, severity: severity, code: code,
+                    fields: fields))
+        } else {
+            let text = LegacyEventText(code: code, fields: fields, level: level ?? 1)
+            // Older versions would keep less of it, and all copies must be the same.
+            let hasSubjects = hasLevel(3)
+            history.append(
+                ClusterEvent(
+                    id: lastEventID, time: place.time, node: node, machine: hasSubjects ? vm : nil,
+                    user: hasSubjects ? place.requestedBy : nil, kind: code.kind, severity: severity,
+                    cause: text.cause(requestedBy: place.requestedBy), sentence: text.sentence))
+        }
         if history.count > Self.historyLimit { history.removeFirst(history.count - Self.historyLimit) }
     }
 
@@ -146,4 +153,9 @@ extension ClusterState {
         if let former = evicted[node] { throw .nodeEvicted(former.name, reason: former.reason) }
         throw .unknownNode(node)
     }
+}
+
+extension Sequence<String> {
+    /// The items as the value of a list field of an event.
+    var eventField: String { joined(separator: ", ") }
 }

@@ -20,9 +20,9 @@ public enum UnusableEntry: Error, Hashable, CustomStringConvertible {
         switch self {
         case .coding(let error): error.description
         case .gap(let expected, let found):
-            "Entry \(found) of the log came where \(expected) was due. The node fetches the configuration from another one."
+            "Expected configuration log entry \(expected), but received \(found). The node fetches the configuration from another node."
         case .votesDiffer(let index):
-            "Entry \(index) of the log carries other votes than its command. The node stops here; report this."
+            "The votes of configuration log entry \(index) do not match its command. The node stops applying the log. Report this as a bug."
         }
     }
 }

@@ -5,7 +5,7 @@ extension ClusterState {
     mutating func changeBackups(_ change: BackupChange, at place: CommandPlace) throws(CommandRejection) {
         switch change {
         case .setKey(let key):
-            guard backups == nil else { throw .invalidSetting("The cluster has a key for its backups already. See: apus backup key") }
+            guard backups == nil else { throw .invalidSetting("The cluster already has a backup key. See: apus backup key") }
             backups = PlannedBackups(key: key)
         case .setPlan(let plan, let login, let adoptedOwners):
             try setBackupPlan(plan, login, at: place)
@@ -17,20 +17,20 @@ extension ClusterState {
             rememberRepository(at: try backupPlan(name).plan.repository)
             backups?.plans[name] = nil
             forgetBackups(by: name)
-            tell(.noted, "\(name) backs up nothing any more. What it has made stays where it is.", at: place)
+            recordEvent(.backupPlanRemoved, with: ["plan": name.rawValue], at: place)
         case .beginRun(let name, let due): try beginBackups(by: name, due: due, at: place)
         case .recordBackup(let name, let machine, let madeAt, let problem, let unfrozen):
             try recordBackup(of: machine, by: name, madeAt: madeAt, problem: problem, unfrozen: unfrozen, at: place)
         case .recordConfiguration(let name, let problem):
             let former = try backupPlan(name).configuration
             backups?.plans[name]?.configuration = BackupRecord(madeAt: problem == nil ? place.time : former?.madeAt, problem: problem)
-            if let problem { tell(.noted, .warning, "\(name) has made no backup of the configuration.", cause: problem, at: place) }
+            if let problem { recordEvent(.configurationBackupFailed, .warning, with: ["plan": name.rawValue], reason: problem, at: place) }
         case .recordVerification(let name, let machine, let problem): try recordVerification(of: machine, by: name, problem, at: place)
         case .endRestore(let name, let origin):
             let inLog = try machine(name)
-            guard inLog.machine.origin == origin else { throw .invalidSetting("\(name) needs nothing of that backup.") }
+            guard inLog.machine.origin == origin else { throw .invalidSetting("\(name) is not being restored from that backup.") }
             machines[name]?.machine.origin = nil
-            tell(.noted, .information, inLog.owner, of: name, "\(name) is restored: its disks have all of the backup.", at: place)
+            recordEvent(.vmRestored, node: inLog.owner, vm: name, at: place)
         case .endRun(let name, let problem): try endBackups(by: name, problem, at: place)
         }
     }
@@ -50,10 +50,10 @@ extension ClusterState {
 
     private mutating func setBackupPlan(_ plan: BackupPlan, _ login: BackupLogin?, at place: CommandPlace) throws(CommandRejection) {
         if let mistake = plan.mistake { throw .invalidSetting(mistake) }
-        guard let backups else { throw .invalidSetting("There is no key for backups yet. Make the plan again: apus backup add") }
+        guard let backups else { throw .invalidSetting("The cluster has no backup key yet. Create the plan again: apus backup add") }
         let former = backups.plans[plan.name]
         guard former != nil || backups.plans.count < BackupPlan.mostInCluster else {
-            throw .invalidSetting("A cluster has at most \(BackupPlan.mostInCluster) backup plans.")
+            throw .invalidSetting("A cluster can have at most \(BackupPlan.mostInCluster) backup plans.")
         }
         // What lies elsewhere is no backup of this plan.
         if let former, former.plan.repository != plan.repository {
@@ -64,16 +64,16 @@ extension ClusterState {
         var record = self.backups?.plans[plan.name] ?? BackupPlanRecord(plan: plan, since: place.time)
         (record.plan, record.since) = (plan, place.time)
         self.backups?.plans[plan.name] = record
-        tell(.noted, "\(plan.name) backs up \(plan.scope) to \(plan.repository), \(plan.schedule) (\(plan.timeZone)).", at: place)
+        recordEvent(.backupPlanSet, with: plan.eventFields, at: place)
     }
 
     private mutating func beginBackups(by name: BackupPlanName, due: WallTime, at place: CommandPlace) throws(CommandRejection) {
         let record = try backupPlan(name)
         if let run = record.run {
-            guard run.endedAt != nil else { throw .invalidSetting("\(name) is making backups already. See: apus backup show \(name)") }
+            guard run.endedAt != nil else { throw .invalidSetting("Backup plan \(name) is already running. See: apus backup show \(name)") }
             // Two nodes that lead one after the other may both have found that it was time.
             let wasClockAhead = hasLevel(Self.repositoryLevel) && run.due.isAhead(of: place.time)
-            guard run.due < due || wasClockAhead else { throw .invalidSetting("\(name) has made these backups already.") }
+            guard run.due < due || wasClockAhead else { throw .invalidSetting("Backup plan \(name) has already completed this run.") }
         }
         let left = machines.values.filter { $0.machine.isIncomplete != true && record.plan.includes($0.machine.definition) }.map(\.name)
         backups?.plans[name]?.run = BackupRun(due: due, beganAt: place.time, left: left.sorted())
@@ -85,7 +85,8 @@ extension ClusterState {
         let record = try backupPlan(name)
         let inLog = try self.machine(machine)
         let former = inLog.backups?[name]
-        let problem = madeAt == nil ? problem ?? "It is not known why." : nil
+        let unknown = hasLevel(Self.eventCodeLevel) ? "unknown" : LegacyEventText.unknownBackupProblem
+        let problem = madeAt == nil ? problem ?? unknown : nil
         var own = former ?? BackupRecord()
         own.problem = problem
         if let madeAt { (own.madeAt, own.unfrozen) = (madeAt, unfrozen) }
@@ -96,14 +97,13 @@ extension ClusterState {
             backups?.plans[name]?.run = run
         }
         if let problem {
-            tell(.noted, .warning, inLog.owner, of: machine, "\(name) has made no backup of \(machine).", cause: problem, at: place)
+            recordEvent(.backupFailed, .warning, node: inLog.owner, vm: machine, with: ["plan": name.rawValue], reason: problem, at: place)
         } else if former?.problem != nil {
-            tell(.noted, .information, inLog.owner, of: machine, "\(name) has made a backup of \(machine) again.", at: place)
+            recordEvent(.backupRecovered, node: inLog.owner, vm: machine, with: ["plan": name.rawValue], at: place)
         }
         // Once, and not every night.
         if let unfrozen, unfrozen != former?.unfrozen {
-            let sentence = "The backup of \(machine) has its disks as after a power cut: its file systems were not frozen."
-            tell(.noted, .information, inLog.owner, of: machine, sentence, cause: unfrozen, at: place)
+            recordEvent(.backupNotFrozen, node: inLog.owner, vm: machine, reason: unfrozen, at: place)
         }
     }
 
@@ -111,21 +111,23 @@ extension ClusterState {
         of machine: VMName, by name: BackupPlanName, _ problem: String?, at place: CommandPlace
     ) throws(CommandRejection) {
         let inLog = try self.machine(machine)
-        guard inLog.backups?[name]?.madeAt != nil else { throw .invalidSetting("\(name) has made no backup of \(machine).") }
+        guard inLog.backups?[name]?.madeAt != nil else { throw .invalidSetting("Backup plan \(name) has no backup of \(machine).") }
         machines[machine]?.backups?[name]?.verification = .init(at: place.time, problem: problem)
-        let sentence = "The backup of \(machine) by \(name) " + (problem == nil ? "starts, and its guest answers." : "is not verified.")
-        tell(.noted, problem == nil ? .information : .warning, inLog.owner, of: machine, sentence, cause: problem, at: place)
+        recordEvent(
+            problem == nil ? .backupVerified : .backupNotVerified, problem == nil ? .information : .warning, node: inLog.owner, vm: machine,
+            with: ["plan": name.rawValue], reason: problem, at: place)
     }
 
     private mutating func endBackups(by name: BackupPlanName, _ problem: String?, at place: CommandPlace) throws(CommandRejection) {
-        guard let run = try backupPlan(name).run, run.endedAt == nil else { throw .invalidSetting("\(name) is making no backups.") }
+        guard let run = try backupPlan(name).run, run.endedAt == nil else { throw .invalidSetting("Backup plan \(name) is not running.") }
         backups?.plans[name]?.run?.endedAt = place.time
         backups?.plans[name]?.run?.left = []
         backups?.plans[name]?.run?.problem = problem
-        let count = run.doneCount == 1 ? "1 machine" : "\(run.doneCount) machines"
-        let rest = run.failed.isEmpty ? "" : " There is none of \(run.failed.map(\.rawValue).joined(separator: ", "))."
-        tell(.noted, run.failed.isEmpty ? .information : .warning, "\(name) has made backups of \(count).\(rest)", at: place)
-        if let problem { tell(.noted, .warning, "Old backups of \(name) were not removed.", cause: problem, at: place) }
+        let failed = run.failed.isEmpty ? nil : run.failed.map(\.rawValue).eventField
+        recordEvent(
+            .backupRunFinished, run.failed.isEmpty ? .information : .warning,
+            with: ["plan": name.rawValue, "count": String(run.doneCount), "failed": failed], at: place)
+        if let problem { recordEvent(.backupPruneFailed, .warning, with: ["plan": name.rawValue], reason: problem, at: place) }
     }
 
     /// Plans name machines as their operators do.
@@ -135,5 +137,15 @@ extension ClusterState {
             backups?.plans[name]?.plan.machines = record.plan.machines.map(renamed)
             backups?.plans[name]?.run?.left = renamed(record.run?.left ?? []).sorted()
         }
+    }
+}
+
+extension BackupPlan {
+    fileprivate var eventFields: [String: String?] {
+        [
+            "plan": name.rawValue, "vms": machines?.map(\.rawValue).eventField, "tag": tag?.rawValue, "repository": repository,
+            "time": time,
+            "intervalMinutes": intervalMinutes?.description, "timeZone": timeZone,
+        ]
     }
 }

@@ -13,10 +13,7 @@ extension ClusterState {
         let planned = definition == machine.machine.definition ? nil : definition
         guard planned != machine.planned else { return }
         machines[name]?.planned = planned
-        tell(
-            .machineChanged, .information, machine.owner, of: name,
-            planned == nil ? "Nothing of \(name) waits for its next start any more." : "\(name) changes when it is started the next time.",
-            at: place)
+        recordEvent(planned == nil ? .vmChangesCleared : .vmChangesPending, node: machine.owner, vm: name, at: place)
     }
 
     mutating func renameMachine(_ name: VMName, to new: VMName, at place: CommandPlace) throws(CommandRejection) {
@@ -30,7 +27,7 @@ extension ClusterState {
         machines[new] = machine
         recordNaming(of: new, at: place)
         renameInBackups(name, to: new)
-        tell(.machineChanged, .information, machine.owner, of: new, "\(name) is called \(new) now.", at: place)
+        recordEvent(.vmRenamed, node: machine.owner, vm: new, with: ["previousName": name.rawValue], at: place)
     }
 
     // MARK: Deleted machines
@@ -46,20 +43,20 @@ extension ClusterState {
                 DeletedMachine(
                     machine: machine.machine, epoch: epoch, policy: machine.policy, deletedAt: place.time, deletedBy: place.requestedBy)
             ]
-        tell(.machineRemoved, .information, machine.owner, of: name, "\(name) was deleted.", at: place)
+        recordEvent(.vmDeleted, node: machine.owner, vm: name, at: place)
     }
 
     mutating func restoreMachine(
         _ id: UUID, as name: VMName, owner: NodeID, macAddresses: [String: MACAddress], at place: CommandPlace
     ) throws(CommandRejection) {
-        let node = try member(owner)
+        _ = try member(owner)
         guard let deleted = deletedMachines?.first(where: { $0.machine.definition.id == id }), deleted.isDiscarded != true,
             deleted.epoch < .max
         else { throw .notRestorable }
         guard machines[name] == nil else { throw .machineNameUsed(name) }
         var machine = deleted.machine
         machine.definition.name = name
-        var message = "\(name), which was deleted, is there again, on \(node.name)."
+        var replaced: [String] = []
         for (index, interface) in deleted.machine.definition.interfaces.enumerated() {
             guard let mac = macAddresses[interface.name] else { continue }
             machine.definition.interfaces[index].mac = mac
@@ -67,13 +64,13 @@ extension ClusterState {
             let network = machine.definition.cloudInit?.network
             machine.definition.cloudInit?.network = network?.replacingOccurrences(
                 of: interface.mac.description, with: interface.name, options: .caseInsensitive)
-            message += " Network adapter \(interface.name) has the new MAC address \(mac)."
+            replaced.append("\(interface.name)=\(mac)")
         }
         machine.definition.emptyDrives { images?[$0]?.digest == nil }
         machines[name] = ClusterMachine(machine: machine, owner: owner, epoch: deleted.epoch + 1, desired: .stopped, policy: deleted.policy)
         recordNaming(of: name, at: place)
         dropDeletedMachines { $0.machine.definition.id == id }
-        tell(.machineAdded, .information, owner, of: name, message, at: place)
+        recordEvent(.vmUndeleted, node: owner, vm: name, with: ["macAddresses": replaced.isEmpty ? nil : replaced.eventField], at: place)
     }
 
     mutating func discardMachine(_ id: UUID) throws(CommandRejection) {

@@ -24,16 +24,15 @@ extension ClusterState {
         guard node.presence == .lost else { throw .notLost(node.name) }
         nodes[id]?.presence = .fenced
         nodes[id]?.clearLossDetails()
-        tell(.nodeConfirmedOff, .warning, id, "\(node.name) is off by an operator's word; nothing proved it.", cause: reason, at: place)
+        recordEvent(.nodeConfirmedOff, .warning, node: id, reason: reason, at: place)
         noteFence(of: node, at: place)
     }
 
     mutating func setFenceDevice(_ device: FenceDevice?, of id: NodeID, at place: CommandPlace) throws(CommandRejection) {
-        let node = try member(id)
+        _ = try member(id)
         if let mistake = device?.mistake { throw .invalidSetting(mistake) }
         nodes[id]?.fenceDevice = device
-        let sentence = device.map { "\(node.name) can be switched off by \($0.agent)." } ?? "\(node.name) has no fence device any more."
-        tell(.fencingChanged, .information, id, sentence, at: place)
+        recordEvent(device == nil ? .fenceDeviceRemoved : .fenceDeviceSet, node: id, with: ["agent": device?.agent], at: place)
     }
 
     /// Not told in the history: it is said each time that the node comes up.
@@ -41,14 +40,16 @@ extension ClusterState {
         // Whoever is lost cannot take back what the others count on.
         let node = try member(id)
         guard node.presence == .up else { throw .nodeIsDown(node.name, node.presence) }
-        if let seconds, !WatchdogSettings.seconds.contains(seconds) { throw .invalidSetting("A watchdog cannot wait for \(seconds) s.") }
+        if let seconds, !WatchdogSettings.seconds.contains(seconds) {
+            throw .invalidSetting("A watchdog timeout of \(seconds) s is out of range.")
+        }
         nodes[id]?.watchdogSeconds = seconds
     }
 
     mutating func setFencingOrder(_ levels: [FencingLevel], at place: CommandPlace) throws(CommandRejection) {
-        guard Set(levels).count == levels.count else { throw .invalidSetting("A level of fencing is named twice. Name each once.") }
+        guard Set(levels).count == levels.count else { throw .invalidSetting("A fencing level is listed twice. Specify each level once.") }
         let order = FencingLevel.order(beginningWith: levels)
         fencingOrder = order
-        tell(.fencingChanged, "Lost nodes are fenced by \(order.map(\.rawValue).joined(separator: ", then ")).", at: place)
+        recordEvent(.fencingOrderSet, with: ["levels": order.map(\.rawValue).eventField], at: place)
     }
 }

@@ -5,7 +5,7 @@ extension ClusterState {
         if let identity { throw .alreadyFormed(identity.name) }
         // Built aside: a founding that turns out wrong half way must leave nothing behind.
         var next = self
-        guard !founding.nodes.isEmpty else { throw .invalidFounding("it has no nodes. Name at least one.") }
+        guard !founding.nodes.isEmpty else { throw .invalidFounding("it has no nodes. Specify at least one node.") }
         next.identity = ClusterIdentity(id: founding.id, name: founding.name, createdAt: place.time)
         for node in founding.nodes.sorted(by: { $0.id < $1.id }) {
             try next.checkJoining(node)
@@ -13,7 +13,7 @@ extension ClusterState {
         }
         guard founding.votes.total > 0, founding.votes.witness >= 0,
             founding.votes.nodes.allSatisfy({ next.nodes[$0.key] != nil && $0.value >= 0 })
-        else { throw .invalidFounding("its votes are not those of its nodes. Work them out again.") }
+        else { throw .invalidFounding("its quorum votes do not match its nodes. Try again.") }
         for disk in founding.disks {
             guard next.disks[disk.id] == nil else { throw .diskKnown(disk.id) }
             next.disks[disk.id] = disk
@@ -33,14 +33,14 @@ extension ClusterState {
             next.certificates[certificate.facts.serial] = certificate
         }
         let names = next.nodes.values.sorted { $0.id < $1.id }.map(\.name.rawValue).joined(separator: ", ")
-        next.tell(.clusterCreated, "The cluster \(founding.name) was created with \(names).", at: place)
+        next.recordEvent(.clusterCreated, with: ["cluster": founding.name.rawValue, "nodes": names], at: place)
         self = next
     }
 
     mutating func destroyCluster(_ reason: String, at place: CommandPlace) {
         let name = identity?.name.rawValue ?? ""
         destroyedAt = place.time
-        tell(.clusterDestroyed, .warning, "The cluster \(name) was destroyed.", cause: reason, at: place)
+        recordEvent(.clusterDestroyed, .warning, with: ["cluster": name], reason: reason, at: place)
     }
 
     /// What must hold for a node that joins, whoever else is there.
@@ -49,13 +49,14 @@ extension ClusterState {
         guard self.node(named: node.name) == nil else { throw .nodeNameUsed(node.name) }
         let rings = node.addresses.rings
         guard (1...2).contains(rings.count), Set(rings).count == rings.count, rings.allSatisfy({ !$0.isEmpty }) else {
-            throw .invalidAddresses(node.name, problem: "one or two different addresses on cluster networks are needed.")
+            throw .invalidAddresses(node.name, problem: "a node needs one or two distinct cluster network addresses.")
         }
         for other in nodes.values.sorted(by: { $0.id < $1.id }) {
             // Corosync wants every ring on every node (corosync.conf(5), nodelist).
             guard other.addresses.rings.count == rings.count else {
                 throw .invalidAddresses(
-                    node.name, problem: "the other nodes have \(other.addresses.rings.count) on cluster networks; give as many.")
+                    node.name,
+                    problem: "specify as many cluster network addresses as the other nodes have (\(other.addresses.rings.count)).")
             }
             if let taken = rings.first(where: { other.addresses.rings.contains($0) }) {
                 throw .invalidAddresses(node.name, problem: "\(taken) belongs to \(other.name).")

@@ -21,14 +21,14 @@ extension ClusterState {
         }
         let wasWhole = images?[name]?.digest != nil
         images = (images ?? [:]).merging([name: image]) { $1 }
-        if image.digest != nil, !wasWhole { tell(.imageAdded, "The image \(name) was added.", at: place) }
+        if image.digest != nil, !wasWhole { recordEvent(.imageAdded, with: ["image": name.rawValue], at: place) }
     }
 
     mutating func removeImage(_ name: ImageName, at place: CommandPlace) throws(CommandRejection) {
         guard images?[name] != nil else { throw .unknownImage(name) }
         try checkIsUnused(name)
         images?[name] = nil
-        tell(.imageRemoved, "The image \(name) was removed.", at: place)
+        recordEvent(.imageRemoved, with: ["image": name.rawValue], at: place)
     }
 
     private func checkIsUnused(_ name: ImageName) throws(CommandRejection) {

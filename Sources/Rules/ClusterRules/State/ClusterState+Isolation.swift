@@ -9,10 +9,7 @@ extension ClusterState {
         nodes[id]?.lossIndex = place.index
         nodes[id]?.isLate = true
         nodes[id]?.awaitedUntil = WallTime(milliseconds: place.time.rawValue + ClusterNode.longestLateness)
-        tell(
-            .nodeLost, .warning, id,
-            "\(node.name) has not rejoined the cluster. It is not fenced for \(ClusterNode.longestLateness / 1_000) s.",
-            cause: "All nodes had lost quorum.", at: place)
+        recordEvent(.nodeLate, .warning, node: id, with: ["seconds": String(ClusterNode.longestLateness / 1_000)], at: place)
     }
 
     mutating func setIsolated(_ id: NodeID, _ isIsolated: Bool, loss: UInt64?, at place: CommandPlace) throws(CommandRejection) {
@@ -22,11 +19,9 @@ extension ClusterState {
         guard isIsolated != (node.isIsolated == true) else { return }
         nodes[id]?.isIsolated = isIsolated ? true : nil
         if isIsolated {
-            tell(
-                .nodeIsolated, .warning, id, "\(node.name) is isolated. Its VMs keep running.",
-                cause: "Its storage heartbeat continues.", at: place)
+            recordEvent(.nodeIsolated, .warning, node: id, at: place)
         } else {
-            tell(.nodeLost, .error, id, "\(node.name) has failed.", cause: "Its storage heartbeat has stopped.", at: place)
+            recordEvent(.nodeFailed, .error, node: id, at: place)
         }
     }
 
@@ -34,7 +29,7 @@ extension ClusterState {
         let node = try member(id)
         guard node.presence == .lost else { throw .notLost(node.name) }
         nodes[id]?.isFenceRequested = true
-        tell(.nodeFenceRequested, .warning, id, "Fencing of \(node.name) was requested.", at: place)
+        recordEvent(.nodeFenceRequested, .warning, node: id, at: place)
     }
 
     mutating func setResilience(_ change: ResilienceSettings, removesIsolationLimit: Bool, at place: CommandPlace) throws(CommandRejection)
@@ -48,17 +43,12 @@ extension ClusterState {
         settings.usesMigrationNetwork = change.usesMigrationNetwork ?? before.usesMigrationNetwork
         guard settings != before else { return }
         quorum.resilience = settings == ResilienceSettings() ? nil : settings
-        let sentences = [
-            "Isolation limit: \(isolationLimitSeconds.map { "\($0) s" } ?? "none").",
-            "Token timeout: \(settings.tokenMilliseconds ?? ResilienceSettings.defaultTokenMilliseconds) ms.",
-            "Fallback to the migration network: \(settings.usesMigrationNetwork == false ? "off" : "on").", pauseLimitSentence,
+        let fields = [
+            "isolationLimitSeconds": isolationLimitSeconds?.description,
+            "tokenMilliseconds": String(settings.tokenMilliseconds ?? ResilienceSettings.defaultTokenMilliseconds),
+            "migrationNetwork": String(settings.usesMigrationNetwork != false), "pauseLimitSeconds": pauseLimitSeconds?.description,
         ]
-        tell(.quorumChanged, sentences.joined(separator: " "), at: place)
-    }
-
-    var pauseLimitSentence: String {
-        pauseLimitSeconds.map { "VMs that are paused without quorum are stopped after \($0) s." }
-            ?? "VMs that are paused without quorum are not stopped."
+        recordEvent(.resilienceSet, with: fields, at: place)
     }
 }
 

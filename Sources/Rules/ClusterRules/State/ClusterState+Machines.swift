@@ -20,7 +20,7 @@ extension ClusterState {
     mutating func addMachine(
         _ machine: VirtualMachine, owner: NodeID, epoch: UInt64, at place: CommandPlace
     ) throws(CommandRejection) {
-        let node = try member(owner)
+        _ = try member(owner)
         guard machines[machine.name] == nil, !machines.values.contains(where: { $0.machine.definition.id == machine.definition.id }) else {
             throw .machineNameUsed(machine.name)
         }
@@ -33,7 +33,7 @@ extension ClusterState {
         machines[machine.name] = ClusterMachine(machine: machine, owner: owner, epoch: epoch, desired: .stopped)
         recordNaming(of: machine.name, at: place)
         if machine.isIncomplete != true {
-            tell(.machineAdded, .information, owner, of: machine.name, "\(machine.name) was created on \(node.name).", at: place)
+            recordEvent(.vmCreated, node: owner, vm: machine.name, at: place)
         }
     }
 
@@ -56,10 +56,10 @@ extension ClusterState {
         if old.planned == new.definition { machines[new.name]?.planned = nil }
         switch (old.machine.isIncomplete == true, new.isIncomplete == true) {
         case (true, false):
-            tell(.machineAdded, .information, old.owner, of: new.name, "\(new.name) was created on \(name(of: old.owner)).", at: place)
+            recordEvent(.vmCreated, node: old.owner, vm: new.name, at: place)
         // Room that a disk is about to get is told of when the disk has it.
         case (false, false) where hasLevel(4) && new.definition == old.machine.definition: break
-        case (false, false): tell(.machineChanged, .information, old.owner, of: new.name, "\(new.name) was changed.", at: place)
+        case (false, false): recordEvent(.vmChanged, node: old.owner, vm: new.name, at: place)
         // Its deletion, or what is left of its creation, is told when it is gone.
         case (_, true): break
         }
@@ -70,7 +70,7 @@ extension ClusterState {
         guard machine.epoch == epoch else { throw .staleEpoch(name, proposed: epoch, current: machine.epoch) }
         guard machine.desired == .stopped else { throw .machineNotStopped(name) }
         machines[name] = nil
-        tell(.machineRemoved, .information, machine.owner, of: name, "\(name) was deleted.", at: place)
+        recordEvent(.vmDeleted, node: machine.owner, vm: name, at: place)
         // Any node may have a definition of it from an earlier ownership.
     }
 
@@ -81,7 +81,7 @@ extension ClusterState {
         if machine.desired != .running {
             if let rival = rival(of: name) { throw .sharesRoom(name, with: rival) }
             machines[name]?.desired = .running
-            tell(.machineStarted, .information, machine.owner, of: name, "\(name) is to run on \(self.name(of: machine.owner)).", at: place)
+            recordEvent(.vmStarted, node: machine.owner, vm: name, at: place)
         }
     }
 
@@ -89,7 +89,7 @@ extension ClusterState {
         let machine = try machine(name)
         if machine.desired != .stopped {
             machines[name]?.desired = .stopped
-            tell(.machineStopped, .information, machine.owner, of: name, "\(name) is to be stopped.", at: place)
+            recordEvent(.vmStopped, node: machine.owner, vm: name, at: place)
         }
     }
 
@@ -121,23 +121,22 @@ extension ClusterState {
         let drainedFrom = isDrained && hasLevel(2) ? change.from : nil
         machines[change.machine]?.drainedFrom = drainedFrom
         machines[change.machine]?.isReturning = nil
-        let route = "from \(name(of: change.from)) to \(destination.name)"
+        let source = ["source": name(of: change.from)]
         switch change.cause {
         case .migration:
-            tell(.machineMoved, .information, change.to, of: change.machine, "\(change.machine) moved \(route).", at: place)
+            recordEvent(.vmMigrated, node: change.to, vm: change.machine, with: source, at: place)
             // Both ends of a migration wait for exactly this entry; they need no order.
             return
         case .failover:
             if hasLevel(2) { machines[change.machine]?.failovers = (machine.failovers ?? []).suffix(99) + [place.time] }
-            tell(.machineMoved, .warning, change.to, of: change.machine, "\(change.machine) failed over \(route).", at: place)
+            let isReassigned = hasLevel(Self.eventCodeLevel) && machine.desired == .stopped
+            recordEvent(
+                isReassigned ? .vmReassigned : .vmFailedOver, isReassigned ? .information : .warning, node: change.to, vm: change.machine,
+                with: source, at: place)
         case .reconciliation where change.from == change.to:
-            tell(
-                .machineReconciled, .information, change.to, of: change.machine,
-                "\(destination.name) renewed its claim to \(change.machine).", at: place)
+            recordEvent(.vmOwnershipRenewed, node: change.to, vm: change.machine, at: place)
         case .reconciliation:
-            tell(
-                .machineMoved, .warning, change.to, of: change.machine, "\(change.machine) was found to belong to \(destination.name).",
-                at: place)
+            recordEvent(.vmOwnerCorrected, .warning, node: change.to, vm: change.machine, at: place)
         }
     }
 
@@ -145,7 +144,7 @@ extension ClusterState {
         let machine = try machine(name)
         if let mistake = policy.mistake { throw .invalidSetting(mistake) }
         machines[name]?.policy = policy == MachinePolicy() ? nil : policy
-        tell(.machineChanged, .information, machine.owner, of: name, "Where and when \(name) runs was changed.", at: place)
+        recordEvent(.vmPolicyChanged, node: machine.owner, vm: name, at: place)
     }
 
     mutating func recordReconciliation(
@@ -157,7 +156,7 @@ extension ClusterState {
             if machines[finding.machine]?.owner == id { machines[finding.machine]?.problem = finding.problem }
             guard let sentence = finding.sentence else { continue }
             let severity = finding.severity ?? (finding.problem == nil ? .information : .warning)
-            tell(.machineReconciled, severity, id, of: finding.machine, sentence, cause: finding.problem, at: place)
+            recordEvent(.vmNote, severity, node: id, vm: finding.machine, with: ["text": sentence], reason: finding.problem, at: place)
         }
     }
 }

@@ -7,26 +7,31 @@ extension ClusterState {
         var all = machineNetworks ?? [:]
         all[network.name] = nil
         guard all.count < ClusterNetwork.mostInCluster else {
-            throw .invalidSetting("A cluster has at most \(ClusterNetwork.mostInCluster) networks.")
+            throw .invalidSetting("A cluster can have at most \(ClusterNetwork.mostInCluster) networks.")
         }
         if network.uplink != nil, let same = all.values.first(where: { $0.uplink == network.uplink && $0.vlan == network.vlan }) {
-            throw .invalidSetting("\(network.place) is the network \(same.name) already.")
+            throw .invalidSetting("Network \(same.name) already uses this connection (\(network.place)).")
         }
         if network.uplink == nil, machineNetworks?[network.name]?.uplink != nil, let user = users(of: network.name).first {
-            throw .invalidSetting("\(user) is in \(network.name), and would be cut off without an uplink. Give it another network first.")
+            throw .invalidSetting("\(user) uses network \(network.name) and needs its uplink. Connect the VM to another network first.")
         }
         all[network.name] = network
         machineNetworks = all
-        tell(.noted, "The network \(network.name) is \(network.place)\(network.isIsolated == true ? ", isolated" : "").", at: place)
+        recordEvent(
+            .networkSet,
+            with: [
+                "network": network.name.rawValue, "uplink": network.uplink, "vlan": network.vlan?.description,
+                "isolated": String(network.isIsolated == true),
+            ], at: place)
     }
 
     mutating func removeNetwork(_ name: NetworkName, at place: CommandPlace) throws(CommandRejection) {
         guard machineNetworks?[name] != nil else { throw Self.unknown(name) }
         if let user = users(of: name).first {
-            throw .invalidSetting("\(user) is in the network \(name). Give all of them another one first: apus network show \(name)")
+            throw .invalidSetting("\(user) uses network \(name). Connect its VMs to another network first. See: apus network show \(name)")
         }
         machineNetworks?[name] = nil
-        tell(.noted, "The network \(name) was removed.", at: place)
+        recordEvent(.networkRemoved, with: ["network": name.rawValue], at: place)
     }
 
     /// The machines with an adapter in a network, now or from their next start on, by name.
@@ -40,13 +45,13 @@ extension ClusterState {
             guard let name = adapter.network else { continue }
             guard let network = machineNetworks?[name] else { throw Self.unknown(name) }
             if adapter.vlans != nil, network.uplink == nil {
-                throw .invalidSetting("\(name) has no uplink, so it has no VLANs for \(definition.name).")
+                throw .invalidSetting("Network \(name) has no uplink, so it cannot provide VLANs to \(definition.name).")
             }
         }
     }
 
     private static func unknown(_ name: NetworkName) -> CommandRejection {
-        .invalidSetting("There is no network \(name). See: apus network list")
+        .invalidSetting("Network \(name) does not exist. See: apus network list")
     }
 }
 

@@ -5,10 +5,10 @@ extension ClusterState {
         let allowed = MemoryPromise.allowed
         guard allowed.contains(percent) else {
             throw .invalidSetting(
-                "Guests may be promised \(allowed.lowerBound) to \(allowed.upperBound) % of a host's memory, not \(percent) %.")
+                "The memory overcommit limit must be between \(allowed.lowerBound)% and \(allowed.upperBound)%, not \(percent)%.")
         }
         memoryPercent = percent == MemoryPromise.usual ? nil : percent
-        tell(.memoryChanged, "Guests may be promised \(percent) % of each host's memory.", at: place)
+        recordEvent(.memoryOvercommitSet, with: ["percent": String(percent)], at: place)
     }
 
     mutating func addNode(_ node: NewNode, at place: CommandPlace) throws(CommandRejection) {
@@ -16,7 +16,7 @@ extension ClusterState {
         // Not up yet, and harmless: it has never run anything.
         insert(node, presence: .stopped, at: place)
         followNodeCount()
-        tell(.nodeAdded, .information, node.id, "\(node.name) joined the cluster.", at: place)
+        recordEvent(.nodeAdded, node: node.id, at: place)
     }
 
     mutating func evictNode(_ id: NodeID, _ reason: String, at place: CommandPlace) throws(CommandRejection) {
@@ -37,7 +37,7 @@ extension ClusterState {
         // It had the keys of the cluster.
         if hasLevel(7), authority != nil { areKeysDue = true }
         followNodeCount()
-        tell(.nodeEvicted, .warning, id, "\(node.name) was evicted from the cluster.", cause: reason, at: place)
+        recordEvent(.nodeEvicted, .warning, node: id, reason: reason, at: place)
         if hasLevel(6) { forgetInPolicies(node, at: place) }
     }
 
@@ -45,11 +45,9 @@ extension ClusterState {
         for name in machines.keys.sorted() {
             guard let before = machines[name]?.policy, machines[name]?.policy?.forget(where: { $0 == node.name }) == true else { continue }
             let isFree = !before.possibleOwners.isEmpty && machines[name]?.policy?.possibleOwners.isEmpty == true
-            tell(
-                .machineChanged, isFree ? .warning : .information, machines[name]?.owner, of: name,
-                isFree
-                    ? "\(name) may run on every node now: \(node.name) was its only possible owner."
-                    : "\(node.name) is no owner of \(name) any more.", at: place)
+            recordEvent(
+                isFree ? .vmPolicyUnrestricted : .vmPolicyNodeRemoved, isFree ? .warning : .information, node: machines[name]?.owner,
+                vm: name, with: ["evictedNode": node.name.rawValue], at: place)
         }
     }
 
@@ -66,7 +64,7 @@ extension ClusterState {
         nodes[id]?.clearLossDetails()
         // Whoever came back has given way by then; what was forced is history.
         if let forced = forcedQuorum, nodes.values.allSatisfy({ forced.nodes.contains($0.id) || $0.presence == .up }) { forcedQuorum = nil }
-        tell(.nodeUp, .information, id, "\(node.name) is up.", at: place)
+        recordEvent(.nodeUp, node: id, at: place)
     }
 
     mutating func nodeDown(
@@ -74,7 +72,7 @@ extension ClusterState {
     ) throws(CommandRejection) {
         let node = try member(id)
         switch presence {
-        case .up: throw .invalidSetting("A node that is down cannot be up. Say whether it stopped, was lost or was fenced.")
+        case .up: throw .invalidSetting("The state of a node that is down must be stopped, lost or fenced.")
         case .stopped, .lost: guard node.presence == .up else { throw .nodeIsDown(node.name, node.presence) }
         case .fenced:
             // A node that is up must first be given up: others may be talking to it.
@@ -86,13 +84,13 @@ extension ClusterState {
         nodes[id]?.clearLossDetails()
         switch presence {
         case .lost:
-            tell(.nodeLost, .error, id, "\(node.name) is lost.", cause: reason, at: place)
+            recordEvent(.nodeUnreachable, .error, node: id, reason: reason, at: place)
             // Nothing of it starts elsewhere yet: until it is fenced it may still be writing.
             noteLoss(of: node, at: place)
         case .fenced:
-            tell(.nodeFenced, .warning, id, "\(node.name) is taken for unable to write to the disks.", cause: reason, at: place)
+            recordEvent(.nodeFenced, .warning, node: id, reason: reason, at: place)
             noteFence(of: node, at: place)
-        default: tell(.nodeStopped, .information, id, "\(node.name) stopped.", cause: reason, at: place)
+        default: recordEvent(.nodeStopped, node: id, reason: reason, at: place)
         }
     }
 
@@ -123,9 +121,7 @@ extension ClusterState {
         // A first loss far in the future comes from a wrong clock, so its age is unknown. Older versions count it.
         if hasLevel(Self.repositoryLevel), first.rawValue - place.time.rawValue > Self.lossWindow { return }
         nodes[node.id]?.quarantinedAt = place.time
-        tell(
-            .nodeQuarantined, .error, node.id, "\(node.name) gets no machines until you agree: apus node resume \(node.name)",
-            cause: "It was lost \(Self.lossLimit) times within an hour.", at: place)
+        recordEvent(.nodeQuarantined, .error, node: node.id, with: ["failures": String(Self.lossLimit)], at: place)
     }
     /// A node that is lost so often within ``lossWindow`` gets no machines any more.
     private static let lossLimit = 3
@@ -139,10 +135,7 @@ extension ClusterState {
         nodes[id]?.presence = .lost
         nodes[id]?.lossIndex = place.index
         nodes[id]?.awaitedUntil = WallTime(milliseconds: place.time.rawValue + ClusterNode.longestAbsence)
-        tell(
-            .nodeLost, .warning, id,
-            "\(node.name) is not back yet. Its machines wait for it for two minutes. If it stays off, say so: apus node confirm-off \(node.name)",
-            cause: "All nodes were off.", at: place)
+        recordEvent(.nodeAwaited, .warning, node: id, with: ["seconds": String(ClusterNode.longestAbsence / 1_000)], at: place)
     }
 
     mutating func pauseNode(
@@ -161,17 +154,17 @@ extension ClusterState {
         }
         nodes[id]?.service = drain ? .draining : .paused
         if drain {
-            tell(.nodeDraining, .information, id, "\(node.name) is being drained.", cause: reason, at: place)
+            recordEvent(.nodeDraining, node: id, reason: reason, at: place)
             return
         }
-        tell(.nodePaused, .information, id, "\(node.name) is paused: nothing new is placed on it.", cause: reason, at: place)
+        recordEvent(.nodePaused, node: id, reason: reason, at: place)
     }
 
     mutating func nodeDrained(_ id: NodeID, at place: CommandPlace) throws(CommandRejection) {
         let node = try member(id)
         guard node.service == .draining else { throw .notDraining(node.name) }
         nodes[id]?.service = .paused
-        tell(.nodePaused, .information, id, "\(node.name) is drained and paused.", at: place)
+        recordEvent(.nodeDrained, node: id, at: place)
     }
 
     mutating func resumeNode(_ id: NodeID, failback: Bool, at place: CommandPlace) throws(CommandRejection) {
@@ -185,6 +178,6 @@ extension ClusterState {
         }
         nodes[id]?.quarantinedAt = nil
         nodes[id]?.losses = nil
-        tell(.nodeResumed, .information, id, "\(node.name) takes machines again.", at: place)
+        recordEvent(.nodeResumed, node: id, at: place)
     }
 }

@@ -8,9 +8,9 @@ extension ClusterState {
         guard chosen.fits(witness.witness) else { throw .modelNeedsWitness(chosen, witness.witness) }
         quorum.model = chosen
         quorum.isModelAutomatic = isAutomatic
-        tell(
-            .quorumChanged, chosen == .diskOnly ? .warning : .information,
-            "The quorum model is \(chosen)\(isAutomatic ? ", as the number of nodes asks for" : "").", at: place)
+        recordEvent(
+            .quorumModelSet, chosen == .diskOnly ? .warning : .information,
+            with: ["model": chosen.rawValue, "automatic": String(isAutomatic)], at: place)
         // The votes follow by an entry of their own, which the log counts under both tables.
     }
 
@@ -20,19 +20,16 @@ extension ClusterState {
         try Self.check(secondsUntilStop: secondsUntilStop)
         quorum.isDynamic = isDynamic
         quorum.secondsUntilStop = secondsUntilStop
-        guard !hasLevel(Self.isolationLevel) else {
-            return tell(.quorumChanged, "Dynamic quorum is \(isDynamic ? "on" : "off"). \(pauseLimitSentence)", at: place)
-        }
-        tell(
-            .quorumChanged,
-            "Dynamic quorum is \(isDynamic ? "on" : "off"); without quorum, machines stop after \(secondsUntilStop) s of pause.", at: place)
+        recordEvent(
+            .quorumOptionsSet, with: ["dynamic": String(isDynamic), "pauseLimitSeconds": pauseLimitSeconds?.description], at: place)
     }
 
     static func check(secondsUntilStop: Int) throws(CommandRejection) {
         let allowed = QuorumSettings.allowedSecondsUntilStop
         guard allowed.contains(secondsUntilStop) else {
             throw .invalidSetting(
-                "Machines without quorum may stay paused for \(allowed.lowerBound) to \(allowed.upperBound) s, not \(secondsUntilStop) s.")
+                "The pause limit for VMs without quorum must be \(allowed.lowerBound) to \(allowed.upperBound) s, not \(secondsUntilStop) s."
+            )
         }
     }
 
@@ -42,7 +39,8 @@ extension ClusterState {
             throw .staleVotes(proposed: table.version, current: votes.version)
         }
         votes = table
-        tell(.votesChanged, "The votes are now: \(describe(table)).", cause: reason, at: place)
+        let nodeVotes = table.nodes.sorted { $0.key < $1.key }.map { "\(name(of: $0.key))=\($0.value)" }
+        recordEvent(.votesChanged, with: ["votes": nodeVotes.eventField, "witnessVotes": String(table.witness)], reason: reason, at: place)
     }
 
     mutating func recordForcedQuorum(
@@ -51,13 +49,11 @@ extension ClusterState {
         // Further than one: that is how the log tells a forced table (decision 0004).
         guard table.version > votes.version else { throw .staleVotes(proposed: table.version, current: votes.version) }
         votes = table
-        let who = place.requestedBy ?? place.proposer.map { name(of: $0) } ?? "an unknown operator"
+        let unknown = hasLevel(Self.eventCodeLevel) ? "unknown" : LegacyEventText.unknownOperator
+        let who = place.requestedBy ?? place.proposer.map { name(of: $0) } ?? unknown
         forcedQuorum = ForcedQuorum(by: who, at: place.time, reason: reason, nodes: present.sorted())
         let names = present.sorted().map { name(of: $0) }.joined(separator: ", ")
-        tell(
-            .quorumForced, .error, place.proposer,
-            "Quorum was forced on \(names). Changes made by the other nodes meanwhile are dropped when they return.", cause: reason,
-            at: place)
+        recordEvent(.quorumForced, .error, node: place.proposer, with: ["nodes": names], reason: reason, at: place)
     }
 
     mutating func setWitness(_ witness: Witness, number: UInt64, at place: CommandPlace) throws(CommandRejection) {
@@ -65,12 +61,12 @@ extension ClusterState {
         guard votes.witness == 0 else { throw .witnessStillVotes(self.witness.witness) }
         try check(witness)
         guard (witness == .none) == (number == 0) else {
-            throw .invalidSetting("A witness has a number, drawn when it is initialised. Initialise it with `apus disk init`, then set it.")
+            throw .invalidSetting("The witness is not initialized. Initialize it with `apus disk init`, then set it.")
         }
         if !quorum.isModelAutomatic, !quorum.model.fits(witness) { throw .modelNeedsWitness(quorum.model, witness) }
         self.witness = WitnessStatus(witness: witness, number: number, condition: .present, since: place.time)
         followNodeCount()
-        tell(.witnessSet, "The cluster has now \(witness == .none ? "no witness" : "the \(witness)").", at: place)
+        recordEvent(witness == .none ? .witnessRemoved : .witnessSet, with: witness.eventFields, at: place)
     }
 
     func check(_ witness: Witness) throws(CommandRejection) {
@@ -81,7 +77,7 @@ extension ClusterState {
             guard disk.use == .witness else { throw .diskInUse(id, by: "a Cluster Shared Volume") }
         case .fileShare(let path):
             guard path.hasPrefix("/") else {
-                throw .invalidSetting("\"\(path)\" is no absolute path. Name the folder under which every node has mounted the share.")
+                throw .invalidSetting("\"\(path)\" is not an absolute path. Specify the directory where every node mounts the share.")
             }
         }
     }
@@ -97,10 +93,9 @@ extension ClusterState {
         }
         witness.condition = isOn ? .maintenance : .present
         witness.since = place.time
-        tell(
-            .witnessMaintenance, isOn ? .warning : .information,
-            isOn ? "The \(witness.witness) is in maintenance and is to lose its vote." : "The \(witness.witness) is back from maintenance.",
-            cause: reason, at: place)
+        recordEvent(
+            isOn ? .witnessMaintenanceStarted : .witnessMaintenanceEnded, isOn ? .warning : .information, with: witness.witness.eventFields,
+            reason: reason, at: place)
     }
 
     mutating func witnessLost(_ reason: String, at place: CommandPlace) throws(CommandRejection) {
@@ -108,7 +103,7 @@ extension ClusterState {
         guard witness.condition == .present else { throw .witnessNot(.present, is: witness.condition) }
         witness.condition = .lost
         witness.since = place.time
-        tell(.witnessLost, .error, "No node reaches the \(witness.witness).", cause: reason, at: place)
+        recordEvent(.witnessUnreachable, .error, with: witness.witness.eventFields, reason: reason, at: place)
     }
 
     mutating func witnessReturned(at place: CommandPlace) throws(CommandRejection) {
@@ -116,7 +111,7 @@ extension ClusterState {
         guard witness.condition == .lost else { throw .witnessNot(.lost, is: witness.condition) }
         witness.condition = .present
         witness.since = place.time
-        tell(.witnessReturned, "The \(witness.witness) is back.", at: place)
+        recordEvent(.witnessReturned, with: witness.witness.eventFields, at: place)
     }
 
     /// An automatic model is worked out anew when the number of nodes or the witness changes.
@@ -124,30 +119,24 @@ extension ClusterState {
         if quorum.isModelAutomatic { quorum.model = .recommended(nodes: nodes.count, witness: witness.witness) }
     }
 
-    /// "node1 1, node2 1, witness 0", in the order of the numbers.
-    func describe(_ table: VoteTable) -> String {
-        (table.nodes.sorted { $0.key < $1.key }.map { "\(name(of: $0.key)) \($0.value)" } + ["witness \(table.witness)"])
-            .joined(separator: ", ")
-    }
-
     /// Less than ``clearTextDelay``, because clocks of nodes differ.
     private static let shortestInClear = Duration.seconds(30)
 
     mutating func raiseLevel(to new: Int, at place: CommandPlace) throws(CommandRejection) {
         guard new > level ?? 1, new <= ClusterCoding.version else {
-            throw .invalidSetting("The cluster has level \(level ?? 1), not \(new).")
+            throw .invalidSetting("The configuration level cannot be raised from \(level ?? 1) to \(new).")
         }
         let wasInClear = !hasLevel(Self.sealingLevel) && witness.witness != .none && !isYounger(than: Self.shortestInClear, at: place.time)
         if new >= Self.sealingLevel, authority != nil, wasInClear || !hasLevel(Self.sealingLevel) && !evicted.isEmpty { areKeysDue = true }
         level = new
         startTokenPeriods(at: place)
-        tell(.noted, "All nodes understand level \(new) of the configuration; older versions of Apus cannot join any more.", at: place)
+        recordEvent(.levelRaised, with: ["level": String(new)], at: place)
     }
 
     mutating func addDisk(_ disk: ClusterDisk, at place: CommandPlace) throws(CommandRejection) {
         guard disks[disk.id] == nil else { throw .diskKnown(disk.id) }
         disks[disk.id] = disk
-        tell(.diskAdded, "The cluster uses the disk \(disk.id).", at: place)
+        recordEvent(.diskAdded, with: ["disk": disk.id.rawValue], at: place)
     }
 
     mutating func removeDisk(_ id: DiskID, at place: CommandPlace) throws(CommandRejection) {
@@ -161,7 +150,17 @@ extension ClusterState {
         // What was deleted and is not there any more cannot be had back.
         dropDeletedMachines { $0.machine.disks.contains(id) }
         disks[id] = nil
-        tell(.diskRemoved, "The cluster does not use the disk \(id) any more.", at: place)
+        recordEvent(.diskRemoved, with: ["disk": id.rawValue], at: place)
+    }
+}
+
+extension Witness {
+    fileprivate var eventFields: [String: String?] {
+        switch self {
+        case .none: [:]
+        case .disk(let id): ["disk": id.rawValue]
+        case .fileShare(let path): ["share": path]
+        }
     }
 }
 

@@ -6,9 +6,9 @@ extension ClusterState {
         if let mistake = receiver.mistake { throw .invalidSetting(mistake) }
         let former = receivers?[receiver.name]
         guard former != nil || receivers?.count ?? 0 < NotificationReceiver.mostInCluster else {
-            throw .invalidSetting("A cluster has at most \(NotificationReceiver.mostInCluster) receivers of notifications.")
+            throw .invalidSetting("A cluster can have at most \(NotificationReceiver.mostInCluster) notification receivers.")
         }
-        tell(.notificationsChanged, "\(receiver.name) is told of \(receiver.scope), \(receiver.place).", at: place)
+        recordEvent(.receiverSet, with: receiver.eventFields, at: place)
         // One that is new hears of what comes, not of what was.
         receivers = receivers ?? [:]
         receivers?[receiver.name] = ReceiverRecord(receiver: receiver, sentUpTo: former?.sentUpTo ?? lastEventID)
@@ -18,7 +18,7 @@ extension ClusterState {
         guard receivers?[name] != nil else { throw .unknownReceiver(name) }
         receivers?[name] = nil
         if receivers?.isEmpty == true { receivers = nil }
-        tell(.notificationsChanged, "\(name) is told of nothing any more.", at: place)
+        recordEvent(.receiverRemoved, with: ["receiver": name.rawValue], at: place)
     }
 
     /// A receiver that was removed meanwhile is passed over.
@@ -28,27 +28,22 @@ extension ClusterState {
             receivers?[report.receiver]?.sentUpTo = max(former.sentUpTo, min(report.sentUpTo, lastEventID))
             receivers?[report.receiver]?.problem = report.problem
             if let problem = report.problem, former.problem == nil {
-                tell(.receiverLost, .warning, "\(report.receiver) cannot be told of events; trying on.", cause: problem, at: place)
+                recordEvent(.receiverFailed, .warning, with: ["receiver": report.receiver.rawValue], reason: problem, at: place)
             } else if report.problem == nil, former.problem != nil {
-                tell(.receiverReturned, "\(report.receiver) is told of events again.", at: place)
+                recordEvent(.receiverRecovered, with: ["receiver": report.receiver.rawValue], at: place)
             }
         }
     }
 }
 
 extension NotificationReceiver {
-    fileprivate var scope: String {
-        switch leastSeverity {
-        case .information: "every event"
-        case .warning: "warnings and errors"
-        case .error: "errors"
-        }
-    }
-    fileprivate var place: String {
+    fileprivate var eventFields: [String: String?] {
+        var fields = ["receiver": name.rawValue, "severity": leastSeverity.rawValue]
         switch channel {
-        // Whoever knows all of a URL may be able to call it.
-        case .webhook(let webhook): "at \(webhook.url.split { "/?".contains($0) }.dropFirst().first ?? "")"
-        case .mail(let settings): "by mail to \(settings.recipients.joined(separator: ", "))"
+        // Only the host: the full URL may be enough to call the webhook.
+        case .webhook(let webhook): fields["host"] = String(webhook.url.split { "/?".contains($0) }.dropFirst().first ?? "")
+        case .mail(let settings): fields["recipients"] = settings.recipients.eventField
         }
+        return fields
     }
 }

@@ -9,13 +9,14 @@ extension ClusterState {
         guard let backups else { throw .invalidSetting("The cluster has no backup key yet. Add the repository again.") }
         let isNew = !backups.locations.contains(location)
         guard !isNew || backups.locations.count < Self.mostRepositories else {
-            throw .invalidSetting("A cluster has at most \(Self.mostRepositories) backup repositories. See: apus backup repository remove")
+            throw .invalidSetting(
+                "A cluster can have at most \(Self.mostRepositories) backup repositories. See: apus backup repository remove")
         }
         var record = repository
         if let former = backups.repositories?[location], former.id == nil || former.id == repository.id { record.check = former.check }
         store(record, at: location)
         setLogin(login, of: location)
-        if isNew { tell(.noted, "The backup repository \(location) was added.", at: place) }
+        if isNew { recordEvent(.repositoryAdded, with: ["repository": location], at: place) }
     }
 
     mutating func removeRepository(at location: String, _ place: CommandPlace) throws(CommandRejection) {
@@ -28,18 +29,19 @@ extension ClusterState {
         }
         backups?.repositories?[location] = nil
         backups?.logins?[location] = nil
-        tell(.noted, "The backup repository \(location) was removed from the cluster. Its data was not deleted.", at: place)
+        recordEvent(.repositoryRemoved, with: ["repository": location], at: place)
     }
 
     mutating func recordCheck(_ check: RepositoryCheck, of location: String, _ place: CommandPlace) throws(CommandRejection) {
         try requireRepository(at: location)
         var record = backups?.repositories?[location] ?? BackupRepository(id: nil)
-        if let findings = check.findings {
-            if findings != record.check?.findings {
-                tell(.noted, .warning, "The backup repository \(location) failed its check.", cause: findings, at: place)
+        if let findings = LegacyEventText.findings(of: check) {
+            if findings != record.check.flatMap(LegacyEventText.findings) {
+                let reason = hasLevel(Self.eventCodeLevel) ? check.problem : findings
+                recordEvent(.repositoryCheckFailed, .warning, with: check.eventFields(repository: location), reason: reason, at: place)
             }
         } else if record.check?.hasPassed == false {
-            tell(.noted, "The backup repository \(location) passed its check again.", at: place)
+            recordEvent(.repositoryCheckPassed, with: ["repository": location], at: place)
         }
         record.check = check
         store(record, at: location)
@@ -67,5 +69,17 @@ extension ClusterState {
     private mutating func store(_ record: BackupRepository, at location: String) {
         let records = backups?.repositories ?? [:]
         backups?.repositories = records.merging([location: record]) { $1 }
+    }
+}
+
+extension RepositoryCheck {
+    fileprivate func eventFields(repository: String) -> [String: String?] {
+        let vms = Set(damaged.compactMap(\.machine?.rawValue)).sorted()
+        let limit = 10
+        return [
+            "repository": repository, "damaged": damaged.isEmpty ? nil : String(damaged.count),
+            "vms": vms.isEmpty ? nil : vms.prefix(limit).eventField, "moreVMs": vms.count > limit ? String(vms.count - limit) : nil,
+            "configuration": String(damaged.contains { $0.machine == nil }),
+        ]
     }
 }

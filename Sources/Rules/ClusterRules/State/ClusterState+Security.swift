@@ -11,7 +11,7 @@ extension ClusterState {
         authority = new
         guard !isSame else { return }
         areKeysDue = nil
-        tell(.certificateIssued, "The cluster has a new certificate authority. Nodes renew their certificates by themselves.", at: place)
+        recordEvent(.authorityRenewed, at: place)
     }
 
     mutating func recordCertificate(_ new: IssuedCertificate, at place: CommandPlace) throws(CommandRejection) {
@@ -31,7 +31,7 @@ extension ClusterState {
             }
         }
         guard let node = certificate.node else {
-            tell(.certificateIssued, "A certificate was issued for \(certificate.subject).", at: place)
+            recordEvent(.certificateIssued, with: ["subject": certificate.subject], at: place)
             return
         }
         let previous = nodes[node]?.certificate.serial
@@ -44,7 +44,7 @@ extension ClusterState {
         } else if hasLevel(7) {
             forgetOldCertificates(of: node)
         }
-        tell(.certificateIssued, .information, node, "\(name(of: node)) has a new certificate.", at: place)
+        recordEvent(.nodeCertificateIssued, node: node, at: place)
     }
 
     /// Older versions would keep less of it, and all copies must be the same.
@@ -64,17 +64,17 @@ extension ClusterState {
     mutating func setCorosyncKey(_ key: Secret, at place: CommandPlace) throws(CommandRejection) {
         // corosync-keygen(8) makes 256 bytes; totem takes 128 to 4,096.
         guard let bytes = Data(base64Encoded: key.exposed), (128...4_096).contains(bytes.count) else {
-            throw .invalidSetting("A key for Corosync has 128 to 4096 bytes, as base64.")
+            throw .invalidSetting("A Corosync key must have 128 to 4096 bytes, encoded as Base64.")
         }
         corosyncKey = key
-        tell(.certificateIssued, "The links between the nodes have a new key.", at: place)
+        recordEvent(.corosyncKeyChanged, at: place)
     }
 
     mutating func beginOperation(_ operation: PendingOperation, at place: CommandPlace) throws(CommandRejection) {
         // One of a kind at a time.
         guard !operations.values.contains(where: { $0.id == operation.id || $0.kind == operation.kind }) else { throw .operationKnown }
         operations[operation.id.uuidString] = operation
-        tell(.operationBegan, .information, operation.subject, "\(describe(operation)) began.", at: place)
+        recordEvent(.operationStarted, node: operation.subject, with: ["operation": operation.kind.rawValue], at: place)
     }
 
     mutating func advanceOperation(_ id: UUID, _ step: String) throws(CommandRejection) {
@@ -85,16 +85,8 @@ extension ClusterState {
     mutating func endOperation(_ id: UUID, _ problem: String?, at place: CommandPlace) throws(CommandRejection) {
         guard let operation = operations[id.uuidString] else { throw .unknownOperation }
         operations[id.uuidString] = nil
-        tell(
-            .operationEnded, problem == nil ? .information : .error, operation.subject,
-            "\(describe(operation)) \(problem == nil ? "is done" : "failed").", cause: problem, at: place)
-    }
-
-    private func describe(_ operation: PendingOperation) -> String {
-        let subject = operation.subject.map { name(of: $0) }
-        return switch operation.kind {
-        case .addNode: "Adding \(subject ?? "a node")"
-        case .replaceWitness: "Replacing the witness"
-        }
+        recordEvent(
+            problem == nil ? .operationCompleted : .operationFailed, problem == nil ? .information : .error, node: operation.subject,
+            with: ["operation": operation.kind.rawValue], reason: problem, at: place)
     }
 }

@@ -9,12 +9,11 @@ extension ClusterState {
         self.users = users
         startTokenPeriods(at: place)
         guard let user = users[change.name] else { return }
-        let role = user.role.noun + (user.tags.map { " for machines with the tag \($0.map(\.rawValue).joined(separator: " or "))" } ?? "")
-        let sentence = isNew ? "\(user.name) may sign in, as \(role)." : "\(user.name) was changed, and is \(role)."
+        let fields = ["user": user.name.rawValue, "role": user.role.rawValue, "tags": user.tags?.map(\.rawValue).eventField]
         switch change.secondFactor {
-        case .set where !isNew: tell(.userChanged, "\(user.name) signs in with a second factor from now on.", at: place)
-        case .remove: tell(.userChanged, .warning, "The second factor of \(user.name) was taken away.", at: place)
-        default: tell(.userChanged, sentence, at: place)
+        case .set where !isNew: recordEvent(.twoFactorEnabled, with: ["user": user.name.rawValue], at: place)
+        case .remove: recordEvent(.twoFactorDisabled, .warning, with: ["user": user.name.rawValue], at: place)
+        default: recordEvent(isNew ? .userAdded : .userChanged, with: fields, at: place)
         }
     }
 
@@ -31,39 +30,39 @@ extension ClusterState {
     }
 
     mutating func takeProof(_ proof: SecondFactor.Proof, of name: UserName, at place: CommandPlace) throws(CommandRejection) {
-        guard users?[name]?.secondFactor?.take(proof) == true else { throw .invalidSetting("This code was used already.") }
+        guard users?[name]?.secondFactor?.take(proof) == true else { throw .invalidSetting("This code has already been used.") }
         guard case .word = proof, let left = users?[name]?.secondFactor?.words.count else { return }
-        tell(.userChanged, .warning, "\(name) signed in with a recovery word; \(left) are left.", at: place)
+        recordEvent(.recoveryCodeUsed, .warning, with: ["user": name.rawValue, "remaining": String(left)], at: place)
     }
 
     mutating func removeUser(_ name: UserName, at place: CommandPlace) throws(CommandRejection) {
         guard users?.removeValue(forKey: name) != nil else { throw .unknownUser(name) }
-        tell(.userChanged, "\(name) may not sign in any more.", at: place)
+        recordEvent(.userRemoved, with: ["user": name.rawValue], at: place)
     }
 
     mutating func addAccessToken(_ token: AccessToken, of name: UserName, at place: CommandPlace) throws(CommandRejection) {
         guard var user = users?[name] else { throw .unknownUser(name) }
         user.tokens.removeAll { $0.label == token.label || $0.expiresAt.map { $0 < place.time } == true }
         guard user.tokens.count < ClusterUser.mostTokens else {
-            throw .invalidSetting("\(name) has \(ClusterUser.mostTokens) tokens, the most that a user has. Remove one that is not needed.")
+            throw .invalidSetting("\(name) has \(ClusterUser.mostTokens) API tokens, which is the maximum. Remove a token first.")
         }
         user.tokens.append(token)
         users?[name] = user
-        tell(.userChanged, "\(name) has a token \(token.label), good for \(token.role.noun).", at: place)
+        recordEvent(.tokenCreated, with: ["user": name.rawValue, "label": token.label.rawValue, "role": token.role.rawValue], at: place)
     }
 
     mutating func removeAccessToken(_ label: TokenLabel, of name: UserName, at place: CommandPlace) throws(CommandRejection) {
         guard let index = users?[name]?.tokens.firstIndex(where: { $0.label == label }) else {
-            throw users?[name] == nil ? .unknownUser(name) : .invalidSetting("\(name) has no token \(label). See: apus user list")
+            throw users?[name] == nil ? .unknownUser(name) : .invalidSetting("\(name) has no API token \(label). See: apus user list")
         }
         users?[name]?.tokens.remove(at: index)
-        tell(.userChanged, "The token \(label) of \(name) is good for nothing any more.", at: place)
+        recordEvent(.tokenRevoked, with: ["user": name.rawValue, "label": label.rawValue], at: place)
     }
 
     mutating func setSignOn(_ provider: SignOnProvider?, at place: CommandPlace) throws(CommandRejection) {
         if let mistake = provider?.mistake { throw .invalidSetting(mistake) }
         signOn = provider
-        tell(.userChanged, provider.map { "People of \($0.issuer) may sign in." } ?? "Nobody signs in by a provider any more.", at: place)
+        recordEvent(provider == nil ? .ssoDisabled : .ssoEnabled, with: ["issuer": provider?.issuer], at: place)
     }
 
     mutating func endSession(_ id: UUID, until end: WallTime, at place: CommandPlace) {
@@ -75,15 +74,4 @@ extension ClusterState {
         endedSessions = ended
     }
     private static let mostEndedSessions = 1_000
-}
-
-extension UserRole {
-    /// With its article.
-    fileprivate var noun: String {
-        switch self {
-        case .reader: "a reader"
-        case .operator: "an operator"
-        case .administrator: "an administrator"
-        }
-    }
 }

@@ -9,8 +9,7 @@ extension ClusterState {
             guard let label = volumes[disk] else { throw .unknownDisk(disk) }
             guard isDraining != (disks[disk]?.isDraining == true) else { return }
             disks[disk]?.isDraining = isDraining ? true : nil
-            tell(
-                .diskChanged, isDraining ? "Volume \(label) is being drained." : "Volume \(label) accepts VMs and images again.", at: place)
+            recordEvent(isDraining ? .volumeDraining : .volumeResumed, with: ["volume": label], at: place)
         case .moveOwnership(let id, let epoch, let slot): try moveOwnership(of: id, epoch: epoch, to: slot)
         case .beginTransfer(let transfer): try begin(transfer)
         case .commitTransfer(let id): try commitTransfer(id)
@@ -79,7 +78,7 @@ extension ClusterState {
 
     private mutating func commitTransfer(_ id: UUID) throws(CommandRejection) {
         guard let index = transfers?.firstIndex(where: { $0.id == id }), let transfer = transfers?[index] else {
-            throw .invalidSetting("The transfer was cancelled.")
+            throw .invalidSetting("The transfer was canceled.")
         }
         guard !transfer.isCommitted else { return }
         let (old, new) = (extents(of: transfer.subject), transfer.extents.map(\.extent))

@@ -64,82 +64,79 @@ public enum CommandRejection: Error, Hashable, Sendable, CustomStringConvertible
         switch self {
         case .notFormed: "There is no cluster yet. Create one with `apus cluster create`."
         case .alreadyFormed(let name): "The nodes already form the cluster \(name). Destroy it first, or add nodes to it."
-        case .destroyed: "The cluster was destroyed; nothing can be changed any more. Create a new one with `apus cluster create`."
-        case .invalidFounding(let problem): "The cluster cannot begin like this: \(problem)"
-        case .unknownNode(let node): "No member has the number \(node). See `apus node list`."
+        case .destroyed: "The cluster was destroyed and cannot be changed. Create a new cluster with `apus cluster create`."
+        case .invalidFounding(let problem): "The cluster cannot be created: \(problem)"
+        case .unknownNode(let node): "No cluster member has the node ID \(node). See `apus node list`."
         case .nodeNumberUsed(let node, let highest):
-            "The number \(node) was given before; the next free one is \(Int(highest) + 1). Another node joined in the meantime: try again."
-        case .nodeNameUsed(let name): "\(name) is a member already. Give the new node another host name, or evict the old one."
+            "Another node joined in the meantime and took node ID \(node). The next free ID is \(Int(highest) + 1). Try again."
+        case .nodeNameUsed(let name): "\(name) is already a member. Give the new node another host name, or evict the existing node."
         case .invalidAddresses(let name, let problem): "\(name) cannot join with these addresses: \(problem)"
         case .nodeEvicted(let name, let reason): "\(name) was evicted (\(reason)). Reset it, then add it again with `apus node add`."
         case .nodeIsUp(let name): "\(name) is up. Stop it first with `apus node stop \(name)`."
         case .nodeIsDown(let name, let presence):
-            "\(name) is \(presence == .stopped ? "stopped" : "lost"). Start it, or wait until it is back."
-        case .notLost(let name): "\(name) is not lost, so there is nothing to fence."
-        case .fencedBefore(let name): "\(name) came back after it was fenced and was lost again. It is fenced anew."
+            "\(name) is \(presence == .stopped ? "stopped" : "unreachable"). Start it, or wait until it rejoins."
+        case .notLost(let name): "\(name) does not need fencing: it is up, stopped or already fenced."
+        case .fencedBefore(let name): "\(name) rejoined after it was fenced and then failed again. It will be fenced again."
         case .nodeMayStillWrite(let name): "\(name) may still write to the shared disks. Wait until it is fenced, or stop it cleanly."
         case .nodeStillVotes(let name):
-            "\(name) still has a vote. It is taken before the node is removed; try again when `apus cluster quorum` shows none."
+            "\(name) still has a vote, which must be removed first. Try again when `apus cluster quorum` shows no vote for it."
         case .nodeOwnsMachines(let name, let machines):
-            "\(name) still owns \(machines.map(\.rawValue).joined(separator: ", ")). While it is up, move each with `apus vm migrate`, "
-                + "or delete it with `apus vm delete`."
-        case .lastNode(let name): "\(name) is the last node. End the cluster with `apus cluster destroy` instead."
+            "\(name) still owns \(machines.map(\.rawValue).joined(separator: ", ")). While the node is up, migrate each VM with "
+                + "`apus vm migrate`, or delete it with `apus vm delete`."
+        case .lastNode(let name): "\(name) is the last node. Destroy the cluster with `apus cluster destroy` instead."
         case .notDraining(let name): "\(name) is not being drained."
         case .notPaused(let name): "\(name) is not paused."
         case .staleVotes(let proposed, let current):
-            "The votes changed in the meantime (table \(current), this change would be table \(proposed)). They are worked out anew."
+            "The quorum votes changed in the meantime (current version \(current), proposed \(proposed)). They will be recalculated."
         case .invalidSetting(let problem): problem
         case .modelNeedsWitness(let model, let witness):
-            "\(model) does not fit \(witness). Set the witness with `apus cluster quorum set --witness`, or choose another model."
+            "\(model) cannot be used with \(witness). Set the witness with `apus cluster quorum set --witness`, or choose another model."
         case .witnessStillVotes(let witness):
-            "The \(witness) still has a vote. It is taken before the witness is replaced; try again when `apus cluster quorum` shows none."
+            "The \(witness) still has a vote, which must be removed first. Try again when `apus cluster quorum` shows no vote for it."
         case .noWitness: "The cluster has no witness. Set one with `apus cluster quorum set --witness`."
         case .witnessNot(let wanted, let found): "The witness is \(Self.word(found)), not \(Self.word(wanted))."
         case .unknownDisk(let disk): "The cluster does not use the disk \(disk). See `apus disk list`."
-        case .diskKnown(let disk): "The cluster uses the disk \(disk) already."
-        case .diskInUse(let disk, let user): "The disk \(disk) is used by \(user). Move that away first."
-        case .unknownMachine(let name): "There is no virtual machine \(name). See `apus vm list`."
-        case .machineNameUsed(let name): "There is a virtual machine \(name) already, or one with its identifier. Choose another name."
+        case .diskKnown(let disk): "The cluster already uses the disk \(disk)."
+        case .diskInUse(let disk, let user): "The disk \(disk) is used by \(user). Free the disk first."
+        case .unknownMachine(let name): "VM \(name) does not exist. See `apus vm list`."
+        case .machineNameUsed(let name): "A VM with the name \(name) or with the same ID already exists. Choose another name."
         case .machineChangesIdentity(let name):
-            "\(name) would get another identifier or ownership slot. Delete it and create a new one instead."
+            "The ID and the ownership slot of \(name) cannot be changed. Delete the VM and create a new one instead."
         case .machineNotStopped(let name): "\(name) is not stopped. Stop it first with `apus vm stop \(name)`."
-        case .machineIncomplete(let name): "\(name) is being made or deleted. See `apus vm show \(name)`."
+        case .machineIncomplete(let name): "\(name) is being created or deleted. See `apus vm show \(name)`."
         case .roomTaken(let name, let other):
-            "The room that \(name) was to get belongs to \(other) already. Try again: it gets other room then."
+            "The space selected for \(name) is already allocated to \(other). Try again to allocate other space."
         case .notRestorable:
-            "That machine cannot be had back: it was restored already, or its room was needed. See `apus vm list --deleted`."
-        case .unknownImage(let name): "There is no image \(name), or not all of it yet. See `apus image list`."
+            "The VM cannot be undeleted: it was already undeleted, or its space was reused. See `apus vm list --deleted`."
+        case .unknownImage(let name): "Image \(name) does not exist or is incomplete. See `apus image list`."
         case .imageNameUsed(let name):
-            "There is an image \(name) already. Choose another name, or remove that one first with `apus image remove \(name)`."
-        case .imageRoomTaken(let name):
-            "The room that the image \(name) was to get belongs to somebody else already. Try again: it gets other room then."
+            "Image \(name) already exists. Choose another name, or remove the image first with `apus image remove \(name)`."
+        case .imageRoomTaken(let name): "The space selected for image \(name) is already allocated. Try again to allocate other space."
         case .imageInUse(let name, let machine):
-            "The image \(name) is in a CD-ROM drive of \(machine). Empty that first: `apus vm set \(machine) cdrom=empty`."
+            "Image \(name) is in a CD-ROM drive of \(machine). Eject it first: `apus vm set \(machine) cdrom=empty`."
         case .sharesRoom(let name, let other):
-            "\(name) and \(other) have the same room on a shared disk, and \(other) is to run: both would write over each other's data. "
-                + "Stop \(other) first, look which of the two has its data, and delete the other one with `apus vm delete`."
+            "\(name) and \(other) use the same space on a shared disk, and \(other) is started. They would overwrite each other's data. "
+                + "Stop \(other), check which VM still has its data, and delete the other with `apus vm delete`."
         case .notOwner(let machine, let claimed, let owner):
-            "\(machine) belongs to \(owner), not to \(claimed) any more. Ask again with the owner that `apus vm show \(machine)` gives."
+            "\(machine) is now owned by \(owner), not by \(claimed). Try again with the owner that `apus vm show \(machine)` shows."
         case .staleEpoch(let machine, let proposed, let current):
-            "\(machine) changed hands in the meantime (epoch \(current), this change was for \(proposed)). Ask again."
-        case .unknownUser(let name): "There is no user \(name). See: apus user list"
-        case .unknownReceiver(let name): "There is no receiver \(name) of notifications. See `apus events notify`."
-        case .authorityRenewed:
-            "Another node has renewed the certificate authority meanwhile. Nothing is left to do."
-        case .unknownBackupPlan(let name): "There is no backup plan \(name). See: apus backup list"
+            "The ownership of \(machine) changed in the meantime (current epoch \(current), proposed \(proposed)). Try again."
+        case .unknownUser(let name): "User \(name) does not exist. See: apus user list"
+        case .unknownReceiver(let name): "Notification receiver \(name) does not exist. See `apus events notify`."
+        case .authorityRenewed: "Another node has already renewed the certificate authority (CA). No action is needed."
+        case .unknownBackupPlan(let name): "Backup plan \(name) does not exist. See: apus backup list"
         case .certificateKnown(let serial):
-            "A certificate with the serial \(serial) was given out already. Issue it anew with another serial."
-        case .unknownOperation: "The operation is over already, or never began."
-        case .operationKnown:
-            "The operation has begun already, or another one of its kind is under way. Wait for its end: `apus cluster status`."
+            "A certificate with the serial number \(serial) was already issued. Issue the certificate with another serial number."
+        case .unknownOperation: "The operation has already finished or was never started."
+        case .operationKnown: "An operation of this kind is already in progress. Wait until it finishes. See `apus cluster status`."
         }
     }
 
     private static func word(_ condition: WitnessStatus.Condition) -> String {
         switch condition {
         case .present: "present"
-        case .maintenance: "in maintenance"
-        case .lost: "lost"
+        case .maintenance: "in maintenance mode"
+        case .lost: "unreachable"
         }
     }
 }

@@ -49,8 +49,8 @@ extension ClusterState {
         for overlap in overlaps(in: machines.values.map(\.machine)) {
             for (name, other) in [(overlap.first, overlap.second), (overlap.second, overlap.first)] where problems[name] == nil {
                 problems[name] =
-                    "\(name) and \(other) were given the same room on a shared disk, so one has written over the other's data. Look which of "
-                    + "the two has its data, and delete the other one with `apus vm delete`."
+                    "\(name) and \(other) were allocated the same space on a shared disk, so one has overwritten the data of the other. "
+                    + "Check which VM still has its data, and delete the other with `apus vm delete`."
             }
         }
         return problems

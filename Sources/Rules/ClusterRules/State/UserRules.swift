@@ -10,12 +10,12 @@ extension [UserName: ClusterUser] {
         let since = change.credentialSince ?? time
         let tags = change.tags.map { Array(Set($0)).sorted() } ?? self[change.name]?.tags ?? []
         guard tags.isEmpty || (change.role ?? self[change.name]?.role) != .administrator else {
-            throw .invalidSetting("An administrator's role holds for everything, not for the machines with a tag alone.")
+            throw .invalidSetting("The administrator role cannot be limited to VMs with a tag.")
         }
         let credential = change.credential ?? self[change.name]?.credential
         if credential?.isPassword == false, change.secondFactor != nil || change.needsSecondFactor == true {
             throw .invalidSetting(
-                "\(change.name) signs in with a password that is not the cluster's. Whoever keeps it asks for more where that is wanted.")
+                "\(change.name) signs in through the host or an identity provider. Configure two-factor authentication there.")
         }
         if var user = self[change.name] {
             user.role = change.role ?? user.role
@@ -27,7 +27,7 @@ extension [UserName: ClusterUser] {
         }
         guard let role = change.role, let credential = change.credential else { throw .unknownUser(change.name) }
         guard count < ClusterUser.mostUsers else {
-            throw .invalidSetting("There are \(ClusterUser.mostUsers) users, the most that there can be. Remove one that is not needed.")
+            throw .invalidSetting("There are already \(ClusterUser.mostUsers) users, which is the maximum. Remove a user first.")
         }
         var user = ClusterUser(name: change.name, role: role, credential: credential, credentialSince: since)
         user.tags = tags.isEmpty ? nil : tags

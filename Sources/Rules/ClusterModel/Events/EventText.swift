@@ -1,0 +1,201 @@
+/// Formats events for display. This text is not replicated state, so you can reword it freely.
+struct EventText {
+    private let code: String
+    private let values: [String: String]
+    private var f: EventFields { EventFields(values) }
+
+    init(code: String, fields: [String: String]) { (self.code, values) = (code, fields) }
+
+    /// The message. A code from a newer version is shown with its fields.
+    var sentence: String {
+        if let known = EventCode(rawValue: code) { return sentence(of: known) }
+        let details = values.filter { $0.key != "reason" }.sorted { $0.key < $1.key }.map { "\($0.key): \($0.value)" }
+        return details.isEmpty ? "Event \(code)." : "Event \(code) (\(details.joined(separator: ", ")))."
+    }
+
+    /// Why the event happened and who requested it; nil if neither is known.
+    func cause(requestedBy user: String?) -> String? {
+        guard let user else { return reason }
+        return reason.map { "\($0) (requested by \(user))" } ?? "requested by \(user)"
+    }
+
+    private var reason: String? {
+        switch EventCode(rawValue: code) {
+        case .nodeAwaited: "All nodes were off."
+        case .nodeLate: "All nodes had lost quorum."
+        case .nodeFailed: "Its storage heartbeat has stopped."
+        case .nodeIsolated: "Its storage heartbeat continues."
+        case .nodeQuarantined: "The node failed \(f.failures) times within an hour."
+        case .repositoryCheckFailed: checkFindings
+        default: f["reason"]
+        }
+    }
+
+    private func sentence(of code: EventCode) -> String {
+        switch code {
+        case .clusterCreated: "Cluster \(f.cluster) was created with \(f.nodes)."
+        case .clusterDestroyed: "Cluster \(f.cluster) was destroyed."
+        case .levelRaised: "The configuration level is now \(f.level). Nodes with older versions of Apus can no longer join."
+        case .memoryOvercommitSet: "The memory overcommit limit is now \(f.percent)% of each host's memory."
+        case .note: f.text
+        case .nodeAdded: "\(f.node) joined the cluster."
+        case .nodeEvicted: "\(f.node) was evicted from the cluster."
+        case .nodeUp: "\(f.node) is up."
+        case .nodeStopped: "\(f.node) stopped."
+        case .nodeUnreachable: "\(f.node) is unreachable."
+        case .nodeAwaited:
+            "\(f.node) is not back yet. Its VMs fail over after \(f.seconds) s. If it stays off, run: apus node confirm-off \(f.node)"
+        case .nodeLate: "\(f.node) has not rejoined the cluster. Fencing is delayed by \(f.seconds) s."
+        case .nodeFailed: "\(f.node) has failed."
+        case .nodeIsolated: "\(f.node) is isolated. Its VMs keep running."
+        case .nodeFenceRequested: "Fencing of \(f.node) was requested."
+        case .nodeFenced: "\(f.node) was fenced."
+        case .nodeConfirmedOff: "An administrator confirmed that \(f.node) is powered off. Apus did not verify this."
+        case .nodeQuarantined: "\(f.node) is quarantined and accepts no VMs. To end the quarantine, run: apus node resume \(f.node)"
+        case .nodeDraining: "\(f.node) is being drained."
+        case .nodePaused: "\(f.node) is paused and accepts no new VMs."
+        case .nodeDrained: "\(f.node) is drained and paused."
+        case .nodeResumed: "\(f.node) was resumed and accepts VMs again."
+        case .fenceDeviceSet: "The fence device of \(f.node) was set. It uses the agent \(f.agent)."
+        case .fenceDeviceRemoved: "The fence device of \(f.node) was removed."
+        case .fencingOrderSet: "The fencing order is now: \(f.levels)."
+        case .quorumModelSet: "The quorum model is now \(model)\(f.isTrue("automatic") ? " (selected automatically)" : "")."
+        case .quorumOptionsSet: "Dynamic quorum is \(onOff("dynamic")). \(pauseLimit)"
+        case .resilienceSet: resilience
+        case .votesChanged: "The quorum votes are now: \((f.list("votes") + ["witness=\(f.witnessVotes)"]).joined(separator: ", "))."
+        case .quorumForced:
+            "Quorum was forced on \(f.nodes). Changes that the other nodes make in the meantime are discarded when they rejoin."
+        case .witnessSet: "The cluster now uses the \(witness)."
+        case .witnessRemoved: "The cluster now has no witness."
+        case .witnessMaintenanceStarted: "The \(witness) is in maintenance mode and will lose its vote."
+        case .witnessMaintenanceEnded: "The \(witness) is no longer in maintenance mode."
+        case .witnessUnreachable: "The \(witness) is unreachable from all nodes."
+        case .witnessReturned: "The \(witness) is reachable again."
+        case .diskAdded: "Shared disk \(f.disk) was added to the cluster."
+        case .diskRemoved: "Shared disk \(f.disk) was removed from the cluster."
+        case .volumeDraining: "Volume \(f.volume) is being drained."
+        case .volumeResumed: "Volume \(f.volume) accepts VMs and images again."
+        case .imageAdded: "Image \(f.image) was added."
+        case .imageRemoved: "Image \(f.image) was removed."
+        case .networkSet: "Network \(f.network) was configured: \(network)\(f.isTrue("isolated") ? ", isolated" : "")."
+        case .networkRemoved: "Network \(f.network) was removed."
+        case .vmCreated: "\(f.vm) was created on \(f.node)."
+        case .vmUndeleted: "\(f.vm) was undeleted on \(f.node).\(macAddresses)"
+        case .vmDeleted: "\(f.vm) was deleted."
+        case .vmChanged: "The settings of \(f.vm) were changed."
+        case .vmChangesPending: "\(f.vm) has pending changes that take effect at its next start."
+        case .vmChangesCleared: "\(f.vm) no longer has pending changes."
+        case .vmRenamed: "\(f.previousName) was renamed to \(f.vm)."
+        case .vmPolicyChanged: "The high availability policy of \(f.vm) was changed."
+        case .vmPolicyNodeRemoved: "\(f.evictedNode) was removed from the high availability policy of \(f.vm)."
+        case .vmPolicyUnrestricted: "\(f.vm) can now run on any node, because its only possible owner, \(f.evictedNode), was evicted."
+        case .vmStarted: "\(f.vm) started on \(f.node)."
+        case .vmStopped: "\(f.vm) stopped."
+        case .vmMigrated: "\(f.vm) migrated from \(f.source) to \(f.node)."
+        case .vmFailedOver: "\(f.vm) failed over from \(f.source) to \(f.node)."
+        case .vmReassigned: "\(f.vm) was reassigned from \(f.source) to \(f.node). It remains stopped."
+        case .vmOwnerCorrected: "The owner of \(f.vm) was corrected to \(f.node)."
+        case .vmOwnershipRenewed: "\(f.node) renewed its ownership of \(f.vm)."
+        case .vmNote: f.text
+        case .vmRestored: "The restore of \(f.vm) is complete. Its disks no longer depend on the backup."
+        case .backupPlanSet: "Backup plan \(f.plan) backs up \(backupScope) to \(f.repository), \(backupSchedule) (\(f.timeZone))."
+        case .backupPlanRemoved: "Backup plan \(f.plan) was removed. Existing backups are kept."
+        case .backupFailed: "Backup plan \(f.plan) failed to back up \(f.vm)."
+        case .backupRecovered: "Backup plan \(f.plan) backed up \(f.vm) successfully after an earlier failure."
+        case .backupNotFrozen: "The backup of \(f.vm) is only crash-consistent, because the guest file systems were not frozen."
+        case .backupVerified: "The backup of \(f.vm) by plan \(f.plan) was verified: the VM boots and the guest responds."
+        case .backupNotVerified: "The backup of \(f.vm) by plan \(f.plan) could not be verified."
+        case .backupRunFinished:
+            "Backup plan \(f.plan) backed up \(plural(f.count, "VM")).\(f["failed"].map { " Not backed up: \($0)." } ?? "")"
+        case .backupPruneFailed: "Backup plan \(f.plan) failed to remove expired backups."
+        case .configurationBackupFailed: "Backup plan \(f.plan) failed to back up the cluster configuration."
+        case .repositoryAdded: "Backup repository \(f.repository) was added."
+        case .repositoryRemoved: "Backup repository \(f.repository) was removed from the cluster. Its data was not deleted."
+        case .repositoryCheckFailed: "Backup repository \(f.repository) failed its integrity check."
+        case .repositoryCheckPassed: "Backup repository \(f.repository) passed its integrity check again."
+        case .authorityRenewed: "The cluster has a new certificate authority (CA). Nodes renew their certificates automatically."
+        case .certificateIssued: "A certificate was issued for \(f.subject)."
+        case .nodeCertificateIssued: "\(f.node) has a new certificate."
+        case .corosyncKeyChanged: "The encryption key of the Corosync links was replaced."
+        case .userAdded: "User \(f.user) was added with the role \(f.role)\(tags)."
+        case .userChanged: "User \(f.user) was changed and has the role \(f.role)\(tags)."
+        case .userRemoved: "User \(f.user) was removed."
+        case .twoFactorEnabled: "Two-factor authentication was enabled for \(f.user)."
+        case .twoFactorDisabled: "Two-factor authentication was disabled for \(f.user)."
+        case .recoveryCodeUsed: "\(f.user) signed in with a recovery code and has \(plural(f.remaining, "code")) left."
+        case .tokenCreated: "API token \(f.label) with the role \(f.role) was created for \(f.user)."
+        case .tokenRevoked: "API token \(f.label) of \(f.user) was revoked."
+        case .ssoEnabled: "Single sign-on was enabled with the identity provider \(f.issuer)."
+        case .ssoDisabled: "Single sign-on was disabled."
+        case .receiverSet: "Receiver \(f.receiver) is notified of \(severities) \(channel)."
+        case .receiverRemoved: "Receiver \(f.receiver) was removed."
+        case .receiverFailed: "Notifications cannot be delivered to \(f.receiver). Apus keeps retrying."
+        case .receiverRecovered: "Notifications are delivered to \(f.receiver) again."
+        case .operationStarted: "\(operation) started."
+        case .operationCompleted: "\(operation) completed."
+        case .operationFailed: "\(operation) failed."
+        case .updateStarted: "A rolling update of \(f["nodes"] ?? "all hosts")\(f["release"].map { " to Debian \($0)" } ?? "") started."
+        case .updateCompleted: "All hosts are up to date."
+        case .updateFailed: "The rolling update stopped before it was complete.\(pausedNode)"
+        case .nodeUpdated: "\(f.node) is up to date."
+        }
+    }
+
+    // MARK: Parts of messages
+
+    private func plural(_ count: String, _ noun: String) -> String { "\(count) \(noun)\(count == "1" ? "" : "s")" }
+    private func onOff(_ name: String) -> String { f.isTrue(name) ? "on" : "off" }
+    private var model: String { QuorumModel(rawValue: f.model)?.description ?? f.model }
+    private var witness: String { f["share"].map { "witness file share \($0)" } ?? "witness disk \(f.disk)" }
+    private var pauseLimit: String {
+        f["pauseLimitSeconds"].map { "VMs that are paused without quorum are stopped after \($0) s." }
+            ?? "VMs that are paused without quorum are not stopped."
+    }
+    private var resilience: String {
+        """
+        Isolation limit: \(f["isolationLimitSeconds"].map { "\($0) s" } ?? "none"). Token timeout: \(f.tokenMilliseconds) ms. \
+        Fallback to the migration network: \(onOff("migrationNetwork")). \(pauseLimit)
+        """
+    }
+    private var network: String {
+        guard let uplink = f["uplink"] else { return "no uplink" }
+        return f["vlan"].map { "VLAN \($0) on \(uplink)" } ?? "untagged on \(uplink)"
+    }
+    private var macAddresses: String {
+        f.pairs("macAddresses").map { " Network adapter \($0.key) has the new MAC address \($0.value)." }.joined()
+    }
+    private var backupScope: String {
+        (f["vms"] ?? (f["tag"] == nil ? "all VMs" : "VMs")) + (f["tag"].map { " with the tag \($0)" } ?? "")
+    }
+    private var backupSchedule: String {
+        guard let minutes = f["intervalMinutes"].flatMap({ Int($0) }) else { return "every day at \(f.time)" }
+        return "every \(minutes.isMultiple(of: 60) ? "\(minutes / 60) h" : "\(minutes) min") from \(f.time)"
+    }
+    private var checkFindings: String {
+        let subjects = (f.isTrue("configuration") ? ["the cluster configuration"] : []) + f.list("vms")
+        let names = subjects.joined(separator: ", ") + (f["moreVMs"].map { " and \($0) more" } ?? "")
+        let damage = f["damaged"].map { "\(plural($0, "backup")) \($0 == "1" ? "is" : "are") damaged: \(names)." }
+        let sentences = [damage, f["reason"]].compactMap(\.self)
+        return sentences.isEmpty ? "A pack file is damaged." : sentences.joined(separator: " ")
+    }
+    private var tags: String { f["tags"] == nil ? "" : " for VMs with the tag \(f.list("tags").joined(separator: " or "))" }
+    private var severities: String {
+        switch ClusterEvent.Severity(rawValue: f.severity) {
+        case .information: "all events"
+        case .warning: "warnings and errors"
+        case .error: "errors"
+        case nil: f.severity
+        }
+    }
+    private var channel: String { f["recipients"].map { "by email to \($0)" } ?? "by webhook at \(f.host)" }
+    private var operation: String {
+        switch PendingOperation.Kind(rawValue: f.operation) {
+        case .addNode: "The operation to add \(f["node"] ?? "a node")"
+        case .replaceWitness: "The operation to replace the witness"
+        case nil: "The operation \(f.operation)"
+        }
+    }
+    private var pausedNode: String {
+        f.isTrue("paused") ? " \(f.node) accepts no VMs until you run: apus node resume \(f.node) --failback" : ""
+    }
+}
