@@ -28,7 +28,7 @@ lab() { local verb=$1; shift; timeout 300 "$apus" lab "$verb" --prefix $prefix "
 timeout 200 "$apus" lab up --prefix $prefix --nodes 3 --apusd "$bin/apusd" >/dev/null
 # The node that nothing happens to.
 APUS_SOCKET=$("$apus" lab path --prefix $prefix n3); export APUS_SOCKET
-# A ring of 8192 records, as Docs/lab.md describes them.
+# A ring of 8192 records, as Docs/testing.md describes them.
 slots=8192 ring=$((8192 * 512))
 Lab/guest/image.sh "$work/guest.img" apus.journal=100:/dev/vda:1048576:$ring
 printf 'name: web\nmemory: 128 MiB\ndisks: [{ name: root, size: 64 MiB }]\n' >"$work/web.yaml"

@@ -58,7 +58,7 @@ extension MigrationTests {
             try hold.release()
             let record = try await machine.record(of: accepted[0], within: 20)
             #expect(record.outcome == .cancelled && record.owner == Stage.n1, "\(record)")
-            #expect(record.message == "The migration was canceled. web10 is still running on n1.")
+            #expect(record.message == "The migration was canceled. web10 runs on n1 as before.")
             let error = await #expect(throws: APIError.self) { try await machine.client().cancelMigration(of: machine.name) }
             #expect(error?.message == "web10 is not being migrated.")
             try await machine.quiet()

@@ -84,7 +84,7 @@ enum PeerName: Sendable, CustomStringConvertible {
             .unreachable,
             """
             \(self) does not respond: \(reason). Check that the host is up and connected to the cluster network. \
-            See troubleshooting.md: A node is not seen.
+            See troubleshooting.md: A node is unreachable.
             """)
     }
 

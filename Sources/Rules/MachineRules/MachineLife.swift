@@ -78,7 +78,7 @@ public struct MachineLife: Hashable, Sendable {
         // Another node may own a VM that is leaving or arriving, and the lease says nothing about that.
         case .isolated: return isHeldForQuorum && qemu == .paused && !isLeaving && !isArriving ? .resume : .wait
         case .lost: return runs ? .pause : .wait
-        case .givenUp(let seconds): return qemu == nil ? .wait : .end("This node has had no quorum for \(seconds) s.")
+        case .givenUp(let seconds): return qemu == nil ? .wait : .end("This node has been without quorum for \(seconds) s.")
         case .open: break
         }
         if isHeldForQuorum { return afterQuorum }

@@ -40,7 +40,7 @@ struct FirstClusterTests {
     private func play(_ steps: [PlayedPage.Step], in folder: URL) async throws {
         var token = ""
         for step in steps {
-            let command = step.command.replacing("WORD", with: token)
+            let command = step.command.replacing("TOKEN", with: token)
             // Who looks may look again; an order is given once.
             let isLook = step.command.contains(/^apus \w+ (list|status|console)|^apus events/)
             var output = ""

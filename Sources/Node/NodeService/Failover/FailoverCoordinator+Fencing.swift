@@ -69,8 +69,8 @@ extension FailoverCoordinator {
             guard fences[node]?.isTold == false, ContinuousClock.now - since >= telling, await isLost(node) else { return }
             logger.error("cannot fence a failed node", metadata: ["node": "\(name)", "reason": "\(error)"])
             let sentence =
-                "The VMs of \(name) cannot fail over because \(name) is not fenced and may still write to the volumes. See "
-                + "troubleshooting.md: A machine does not fail over. If you are sure that \(name) is powered off, confirm it with: "
+                "The VMs of \(name) cannot fail over because \(name) is not fenced and may still write to the volumes. "
+                + "See troubleshooting.md: A VM does not fail over. If you are sure that \(name) is powered off, confirm it with: "
                 + "apus node confirm-off \(name)"
             // Otherwise it is told with the next try.
             fences[node]?.isTold = await note(sentence, of: node, because: "\(error)", .error)

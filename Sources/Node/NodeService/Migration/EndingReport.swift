@@ -45,7 +45,7 @@ package struct EndingReport {
             isRunning = standstill == nil
             message =
                 standstill.map { "\(failure) \(order.vm) stays on \(source), which tries to resume it: \($0)" }
-                ?? "\(failure) \(order.vm) is still running on \(source)."
+                ?? "\(failure) \(order.vm) runs on \(source) as before."
         case .sourceDied(let reason):
             outcome = .failed
             owner = source

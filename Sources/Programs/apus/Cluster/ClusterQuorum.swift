@@ -212,7 +212,7 @@ enum ClusterText {
                     ("Configuration", report.configuration),
                     ("CPU", processor.map { "\($0.level.name)\(features), on every node" }),
                 ]), "", self.nodes(report),
-            ].joined(separator: "\n") + warnings(report) + (report.isOpen ? "" : "\n\nSee troubleshooting.md: The cluster is closed.")
+            ].joined(separator: "\n") + warnings(report) + (report.isOpen ? "" : "\n\nSee troubleshooting.md: The cluster has no quorum.")
     }
 
     private static func state(_ report: ClusterStatusReport) -> String {

@@ -12,7 +12,7 @@ struct GuestShape: Sendable {
     /// The downtime that both tools may cause. The default is QEMU's and Apus's.
     var maxDowntimeMilliseconds = 300
 
-    /// Words for the guest on its kernel's command line (Docs/lab.md).
+    /// Words for the guest on its kernel's command line (Docs/testing.md).
     var options: [String] {
         (dirty.map { ["apus.dirty=\($0.megabytes):\($0.perSecond)"] } ?? []) + (servesLoad ? ["apus.load=/dev/vda"] : [])
     }

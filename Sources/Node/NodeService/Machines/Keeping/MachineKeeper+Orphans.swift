@@ -29,7 +29,7 @@ extension MachineKeeper {
         remember(
             .failed, owner: node, isRunning: runs,
             "The node service on \(node) stopped during the migration. "
-                + "\(name) \(runs ? "is still running on \(node)" : "remains assigned to \(node)").")
+                + "\(name) \(runs ? "runs on \(node) as before" : "remains assigned to \(node)").")
         if let destination = stored.destination, let peer = peers.client(of: destination, waiting: .seconds(1)) {
             do { try await peer.discardIncoming(migration, reason: "The VM remains on the source node.") } catch { return }
         }
