@@ -271,7 +271,7 @@ struct ValidationWizard {
     ///   - open: Opens a page in the browser, or says where it is.
     func view(_ run: ValidationRun, page: String?, open: (String) throws -> Void = Browser.show) {
         title("View Report")
-        while let answer = prompt.ask("Enter p to open the HTML report or t to show it as text, or press Enter to quit:")?.lowercased() {
+        while let answer = prompt.ask("Enter p for the HTML report, t for text, or press Enter to quit:")?.lowercased() {
             switch answer {
             case "p", "page", "y", "yes":
                 do { try open(try Self.localPage(of: run, page)) } catch { prompt.say(Self.sentence(of: error)) }
