@@ -3,51 +3,51 @@
 type Acceleration = 'kvm' | 'tcg'
 
 interface AccessTokenReply {
-  authority: string  // with which nodes prove who they are, PEM
+  authority: string  // CA certificate for verifying the nodes, in PEM format.
   expires?: string
-  token: string  // for the header Authorization: Bearer, at the port of a node's console; told this once
+  token: string  // API token for the Authorization: Bearer header on the web console port. It is returned only in this response.
 }
 
 interface BackupKey {
   key: string
-  repositories?: Record<string, string>  // the keys of the repositories that use another key, by location
+  repositories?: Record<string, string>  // Keys of the repositories that use a different key, by location.
 }
 
 interface BackupPlan {
-  intervalMinutes?: number  // the time between runs, at least 15 and a divisor of a day; absent for one run a day
-  isAppendOnly?: boolean  // true where the server lets nodes delete nothing, so that they remove no old backups
-  isVerified?: boolean  // false when its backups are not started every week
+  intervalMinutes?: number  // Minutes between runs: at least 15, and a divisor of a day. Absent for one run a day.
+  isAppendOnly?: boolean  // True if the server does not allow nodes to delete data. The nodes then do not prune old backups.
+  isVerified?: boolean  // If false, the backups are not verified by a weekly test boot.
   keep: { days: number, hours?: number, months: number, weeks: number, years: number }
-  machines?: string[]  // absent for all
-  minute: number  // when it begins every day, in minutes after midnight
+  machines?: string[]  // VMs to back up. Absent for all VMs.
+  minute: number  // Daily start time, in minutes after midnight.
   name: string
-  repository: string  // an absolute path that is the same on every node, or an address that starts with rest:, s3: or sftp:
-  tag?: string  // only machines that have it
-  timeZone: string  // whose clocks count, for instance Europe/Berlin; in requests also empty: the node's
+  repository: string  // An absolute path that is the same on every node, or an address that starts with rest:, s3: or sftp:.
+  tag?: string  // Back up only the VMs with this tag.
+  timeZone: string  // Time zone of the schedule, for example Europe/Berlin. In a request, an empty value selects the node's time zone.
 }
 
 interface BackupPlanPreview {
-  deleted: KeptBackup[]  // the backups that the next run would delete because of the change
-  foreignCount: number  // backups that other clusters made under the plan's name; they are not pruned
+  deleted: KeptBackup[]  // The backups that the next run would delete because of the change.
+  foreignCount: number  // Number of backups that other clusters created under the plan's name. They are not pruned.
 }
 
 interface BackupPlanStatus {
   configurationBackedUpAt?: string
-  configurationProblem?: string  // why the last run made no backup of the cluster's configuration
-  machines: { backedUpAt?: string, isLate: boolean, name: string, problem?: string, unfrozen?: string, verificationProblem?: string, verifiedAt?: string }[]  // those that it backs up now
-  nextAt?: string  // when it begins the next time
+  configurationProblem?: string  // Why the last run did not back up the cluster configuration.
+  machines: { backedUpAt?: string, isLate: boolean, name: string, problem?: string, unfrozen?: string, verificationProblem?: string, verifiedAt?: string }[]  // VMs that the plan currently includes.
+  nextAt?: string  // Start time of the next run.
   plan: BackupPlan
   repository?: RepositoryStatus
-  run?: { beganAt: string, doneCount: number, endedAt?: string, leftCount: number, problem?: string }  // the last one, or the one under way
+  run?: { beganAt: string, doneCount: number, endedAt?: string, leftCount: number, problem?: string }  // The run in progress, or the last run.
 }
 
 interface BackupVerification {
-  answeredBy?: string  // its agent, or a port; absent when there was a problem
+  answeredBy?: string  // Source of the response: the guest agent or a port. Absent if the verification failed.
   backup: KeptBackup
   node: string
   problem?: string
-  screen?: string  // what its screen showed in the end, as PNG
-  seconds: number  // until its guest answered, or was given up
+  screen?: string  // Screenshot at the end of the verification, in PNG format.
+  seconds: number  // Time until the guest responded or the verification timed out.
   verifiedAt: string
 }
 
@@ -59,33 +59,35 @@ interface BalanceMove {
 }
 
 interface CDROMDrive {
-  image?: string  // what is in it; absent while it is empty
+  image?: string  // Image in the drive. Absent if the drive is empty.
 }
 
 interface CapacityWarning {
-  fullAt: string  // at the pace of the last months
-  volume?: string  // its label; absent: the memory that the hosts may promise to machines
+  fullAt: string  // Estimated time when it is full, based on the growth of recent months.
+  volume?: string  // Volume label. Absent if the warning is about the memory that the hosts can commit to VMs.
 }
 
 interface ClusterChange {
   id: string
   kind: 'create-cluster' | 'add-node' | 'evict-node' | 'stop-node' | 'start-node' | 'pause-node' | 'drain-node' | 'resume-node' | 'confirm-node-off' | 'fence-node' | 'destroy-cluster' | 'set-witness' | 'shut-down-cluster' | 'restore-cluster'
-  message?: string  // what was done, or why not and what to do
-  outcome?: 'done' | 'failed'  // absent while it goes on
+  message?: string  // The result, or why the operation failed and what to do.
+  outcome?: 'done' | 'failed'  // Absent while the operation is in progress.
   steps: { at: string, text: string }[]
-  subject: string  // the name of the cluster or node it is about
+  subject: string  // Name of the affected cluster or node.
 }
 
 interface ClusterEvent {
   cause?: string
+  code?: string  // Stable identifier of the message, such as node-fenced. Absent in events from before configuration level 13.
+  fields?: Record<string, string>  // Values that the message refers to, such as node, vm and reason.
   id: number
   kind: 'cluster-created' | 'cluster-destroyed' | 'node-added' | 'node-evicted' | 'node-up' | 'node-stopped' | 'node-lost' | 'node-isolated' | 'node-fence-requested' | 'node-fenced' | 'node-confirmed-off' | 'fencing-changed' | 'node-paused' | 'node-draining' | 'node-resumed' | 'node-quarantined' | 'networks-changed' | 'memory-changed' | 'disk-added' | 'disk-removed' | 'disk-changed' | 'quorum-changed' | 'votes-changed' | 'quorum-forced' | 'witness-set' | 'witness-lost' | 'witness-returned' | 'witness-maintenance' | 'machine-added' | 'machine-changed' | 'machine-removed' | 'machine-started' | 'machine-stopped' | 'machine-moved' | 'machine-reconciled' | 'image-added' | 'image-removed' | 'certificate-issued' | 'user-changed' | 'notifications-changed' | 'receiver-lost' | 'receiver-returned' | 'operation-began' | 'operation-ended' | 'noted'
   machine?: string
   node?: number
   sentence: string
   severity: ClusterEventSeverity
-  time: number  // milliseconds since 1970, by the clock of the node that told it
-  user?: string  // who asked for it
+  time: number  // Milliseconds since 1970, by the clock of the node that reported the event.
+  user?: string  // User who requested the operation.
 }
 
 type ClusterEventSeverity = 'information' | 'warning' | 'error'
@@ -93,7 +95,7 @@ type ClusterEventSeverity = 'information' | 'warning' | 'error'
 interface ClusterMemberLine {
   id: number
   isCoordinator: boolean
-  isPresent: boolean  // seen by the node that was asked
+  isPresent: boolean  // Whether the responding node sees this node.
   machines: number
   name: string
   state: NodeState
@@ -101,34 +103,34 @@ interface ClusterMemberLine {
 }
 
 interface ClusterNetwork {
-  isIsolated?: boolean  // true when its guests may not speak to each other
+  isIsolated?: boolean  // If true, the guests in the network cannot communicate with each other.
   name: string
   note?: string
-  uplink?: string  // the interface by which it leaves each host; absent for a network that each node has for itself
-  vlan?: number  // 2 to 4094; absent for what comes without a tag
+  uplink?: string  // Uplink interface on each host. Absent for a network that is local to each node.
+  vlan?: number  // VLAN ID, 2 to 4094. Absent for untagged traffic.
 }
 
 interface ClusterStatusReport {
   cluster: string
   configuration: string
   failoverObstacles?: ({ cause: 'policy' | 'possible-owners' | 'incompatible' | 'capacity', machine: string, reason: string })[]
-  index: number  // the last change that this node knows
+  index: number  // Index of the last configuration log entry that this node knows.
   isDynamic: boolean
-  isIsolated?: boolean  // whether the node that was asked has no quorum and keeps its VMs running
+  isIsolated?: boolean  // Whether the responding node has no quorum and keeps its VMs running.
   isModelAutomatic: boolean
-  isOpen: boolean  // whether its partition may run machines and change things
-  isolationLimitSeconds?: number  // how long a node may stay isolated before it is fenced; absent for no limit
-  leader?: string  // the node that gives changes their order
-  memoryPercent?: number  // how much of its memory each host may promise to guests
+  isOpen: boolean  // Whether the node's partition has quorum, and so can run VMs and change the configuration.
+  isolationLimitSeconds?: number  // How long a node can stay isolated before it is fenced. Absent for no limit.
+  leader?: string  // Node that determines the order of configuration changes.
+  memoryPercent?: number  // Memory overcommit limit: the percentage of its memory that each host can commit to VMs.
   model: QuorumModel
-  node: string  // the one that was asked
+  node: string  // The responding node.
   nodes: ClusterMemberLine[]
-  secondsUntilStop: number  // how long VMs stay paused without quorum before they are stopped, unless stopsPausedVMs is false
-  shortages?: NodeShortage[]  // machines that would stay down if a node were lost
+  secondsUntilStop: number  // How long VMs stay paused without quorum before they are stopped, unless stopsPausedVMs is false.
+  shortages?: NodeShortage[]  // VMs that could not restart if a node failed.
   stopsPausedVMs?: boolean
-  tokenMilliseconds?: number  // Corosync's token timeout for two nodes
-  tolerance: string  // what may fail next
-  usesMigrationNetwork?: boolean  // whether the cluster may fall back to the migration network
+  tokenMilliseconds?: number  // Corosync's token timeout for two nodes.
+  tolerance: string  // Further failures that the cluster can tolerate.
+  usesMigrationNetwork?: boolean  // Whether the cluster can fall back to the migration network.
   votesNeeded: number
   votesPresent: number
   votesTotal: number
@@ -138,37 +140,37 @@ interface ClusterStatusReport {
 
 interface ClusterTask {
   canCancel?: boolean
-  endedAt?: string  // absent while it goes on
-  fraction?: number  // 0 to 1
-  id: string  // of the migration, the validation or the change; of the machine for a creation
+  endedAt?: string  // Absent while the task is in progress.
+  fraction?: number  // Progress, from 0 to 1.
+  id: string  // ID of the migration, validation or cluster operation. For a VM creation, the ID of the VM.
   kind: 'migration' | 'creation' | 'drain' | 'validation' | 'change'
-  node?: string  // has it in hand
+  node?: string  // Node that runs the task.
   outcome?: 'done' | 'failed' | 'cancelled'
   problem?: string
   requestedBy?: string
   startedAt: string
   step?: string
-  subject: string  // the machine, node or cluster
+  subject: string  // Name of the VM, node or cluster.
   title: string
 }
 
 interface ClusterUpdateStatus {
   isUnderWay: boolean
-  lastEvent: number  // the newest event; what follows tells how it goes
-  nodes: string[]  // still to be done; the first is in hand, while it goes on
-  problem?: string  // why it ended before all were done
+  lastEvent: number  // ID of the newest event. Later events report the progress.
+  nodes: string[]  // Remaining nodes. While the update is in progress, the first one is being updated.
+  problem?: string  // Why the update stopped before all nodes were updated.
 }
 
 interface ClusterWitnessLine {
   condition: 'present' | 'maintenance' | 'lost'
   description: string
-  holder?: string  // as the asked node read last
+  holder?: string  // Node that holds the witness, as last read by the responding node.
   problem?: string
   votes: number
 }
 
 interface DeletedMachineStatus {
-  byteCount: number  // of all its disks
+  byteCount: number  // Total size of the VM's disks.
   definition: VMDefinition
   deletedAt: string
   deletedBy?: string
@@ -179,97 +181,97 @@ type Departure = 'live' | 'quick' | 'stop'
 interface DestinationPlan {
   node: string
   plan?: MigrationPlan
-  refusal?: string  // why nothing can be predicted
+  refusal?: string  // Why no estimate is available.
 }
 
 type FencingLevel = 'reservations' | 'agent' | 'watchdog'
 
 interface FencingNode {
-  agent?: string  // absent when nothing can switch it off
-  hasPassword: boolean  // the password itself is never told
+  agent?: string  // Absent if the node has no fence device.
+  hasPassword: boolean  // Whether a password is set. The password is never returned.
   name: string
   options: Record<string, string>
-  watchdogSeconds?: number  // its own watchdog resets it after so long without quorum
+  watchdogSeconds?: number  // Seconds without quorum after which the node's watchdog resets it.
 }
 
 interface FencingReport {
   nodes: FencingNode[]
-  order: FencingLevel[]  // every level, the first that is tried first
+  order: FencingLevel[]  // All fencing levels, in the order in which they are tried.
 }
 
 interface FileUpload {
   byteCount: number
   id: string
-  path: string  // for POST /v1/images at the same node, once all of it is there
-  receivedByteCount: number  // what is there, from the beginning of the file
+  path: string  // Path to pass to POST /v1/images on the same node when the upload is complete.
+  receivedByteCount: number  // Number of bytes received, counted from the start of the file.
 }
 
 interface HostEvidence {
   node: string
-  parts: { name: string, text: string }[]  // logs and settings, without secrets
+  parts: { name: string, text: string }[]  // Logs and settings, without secrets.
 }
 
 interface ImageStatus {
   addedAt: string
-  byteCount: number  // of the disk that the image holds
-  digest?: string  // SHA-256 of these bytes, in hexadecimal digits; absent while it is not whole
+  byteCount: number  // Size of the disk in the image.
+  digest?: string  // SHA-256 of the disk contents, in hexadecimal. Absent while the image is incomplete.
   name: string
-  note?: string  // how far it is, while it is not whole
-  usedBy: string[]  // machines that have it in a drive
+  note?: string  // Progress, while the image is incomplete.
+  usedBy: string[]  // VMs that have the image in a CD-ROM drive.
   volume: string
 }
 
 interface KeptBackup {
-  date: string  // when the machine was as it has it
-  id: string  // restic's
+  date: string  // Point in time of the backup.
+  id: string  // ID of the restic snapshot.
   isDamaged?: boolean
-  machine: string  // as it was called then
+  machine: string  // Name of the VM at the time of the backup.
   machineID?: string
   plan: string
   repository?: string
 }
 
 interface KeptReport {
-  began: number  // milliseconds since 1970
-  byteCount: number  // of its JSON
-  cluster?: string  // absent when the nodes belonged to none yet
+  began: number  // Milliseconds since 1970.
+  byteCount: number  // Size of the JSON report.
+  cluster?: string  // Absent if the nodes were not in a cluster yet.
   id: string
   nodes: string[]
-  sentence: string  // the verdict in one line
+  sentence: string  // One-line summary of the result.
   verdict: Verdict
 }
 
 type LoadFigure = 'cpu' | 'memory' | 'disks' | 'network' | 'room'
 
 interface LoadHistory {
-  beginsAt: string  // of the first value
+  beginsAt: string  // Time of the first value.
   curves: { figure: LoadFigure, values: number[] }[]
   stepSeconds: number
 }
 
 interface MachineLoad {
-  cpu: number  // 0 to 1: the part of its vCPUs that is in use
+  cpu: number  // Utilization of the vCPUs, from 0 to 1.
   name: string
-  readBytesPerSecond: number  // from its disks; 0 with a fixed list of nodes, as the next one
-  receivedBytesPerSecond: number  // by the guest
+  readBytesPerSecond: number  // Disk read rate. With a fixed list of nodes, this value and writeBytesPerSecond are 0.
+  receivedBytesPerSecond: number  // Network traffic that the guest receives.
   sentBytesPerSecond: number
   writeBytesPerSecond: number
 }
 
 interface MachinePolicy {
-  apart?: string  // machines with the same word run on different nodes
-  departure?: Departure  // how it leaves a node that is drained; absent for live
-  failback?: { from: number, to: number }  // hours of the day in which it goes back to the node it prefers; absent for never
-  failureLimit?: { count: number, hours: number }  // after so many failovers it is left for an administrator
-  possibleOwners: string[]  // the only nodes it may be placed on; empty for all
-  preferredOwners: string[]  // the best first
+  apart?: string  // Anti-affinity group: VMs with the same value run on different nodes.
+  departure?: Departure  // How the VM leaves a node that is drained. Absent for live migration.
+  failback?: { from: number, to: number }  // Hours of the day during which the VM fails back to its preferred owner. Absent for no failback.
+  failureLimit?: { count: number, hours: number }  // After this many failovers within this many hours, the VM stays stopped until an administrator acts.
+  possibleOwners: string[]  // The only nodes that can run the VM. Empty for all nodes.
+  preferredOwners: string[]  // Preferred owner nodes, most preferred first.
   priority: Priority
-  startsByItself: boolean  // started elsewhere when its node is lost
-  together?: string  // machines with the same word run on one node
+  startsByItself: boolean  // Whether the VM restarts on another node when its node fails.
+  together?: string  // Affinity group: VMs with the same value run on the same node.
 }
 
 interface MachineSnapshot {
-  disks?: string[]  // the disks that it has, by their names, also those that were taken out since
+  disks?: string[]  // Names of the disks in the snapshot, including disks that were detached later.
   name: string
   takenAt: string
 }
@@ -280,7 +282,7 @@ interface Membership {
   cluster?: string
   clusterID?: string
   node: string
-  note: string  // what this means, or what to do
+  note: string  // Explanation of the state, or what to do.
   state: 'free' | 'fixed' | 'member' | 'stopped' | 'evicted'
 }
 
@@ -298,7 +300,7 @@ interface MigrationPlan {
   predictedBlackoutMilliseconds?: number
   predictedPasses?: number
   predictedTotalMilliseconds?: number
-  refusals: string[]  // what stands in the way; empty when the migration may start
+  refusals: string[]  // Problems that prevent the migration. Empty if the migration can start.
   source: string
   summary: string
   willConverge: boolean
@@ -308,8 +310,8 @@ interface MigrationProgress {
   bytesPerSecond: number
   dirtyBytesPerSecond: number
   elapsedMilliseconds: number
-  note?: string  // what was just decided, and why
-  pass: number  // passes over memory so far, the current one included
+  note?: string  // The latest decision and its reason.
+  pass: number  // Number of passes over memory so far, including the current pass.
   phase: MigrationPhase
   predictedBlackoutMilliseconds?: number
   remainingBytes: number
@@ -319,110 +321,110 @@ interface MigrationProgress {
 }
 
 interface MigrationRecord {
-  blackoutMilliseconds?: number  // from the guest's stop to its resumption
+  blackoutMilliseconds?: number  // Downtime (blackout): the time from pausing the guest to resuming it.
   forwardedFrames: number
   id: string
   isRunning: boolean
   message: string
   order: { autoConverge: boolean, bandwidthBitsPerSecond?: number, compression?: boolean, destination: string, kind: MigrationKind, maxBlackoutMilliseconds: number, postCopy: boolean, source?: string, vm: string }
   outcome: MigrationOutcome
-  owner?: string  // the node that may run the machine now
+  owner?: string  // Node that is now allowed to run the VM.
   passes: number
   source: string
   startedAt: string
-  totalMilliseconds: number  // from the order to the end
+  totalMilliseconds: number  // Time from the request to the end of the migration.
   transferredBytes: number
-  visibleGapMilliseconds?: number  // longest silence a network peer saw
+  visibleGapMilliseconds?: number  // Longest interruption that a network peer observed.
 }
 
 interface MigrationStatus {
   id: string
   order: { autoConverge: boolean, bandwidthBitsPerSecond?: number, compression?: boolean, destination: string, kind: MigrationKind, maxBlackoutMilliseconds: number, postCopy: boolean, source?: string, vm: string }
   progress: MigrationProgress
-  record?: MigrationRecord  // set once it ended
+  record?: MigrationRecord  // Set when the migration has finished.
   source: string
 }
 
 interface NetworkReach {
   bondProblem?: string
-  bridge?: string  // that machines are plugged into; absent when there is a problem
-  bytesPerSecond?: number  // what the node's machines send and receive in it
+  bridge?: string  // Bridge that VMs connect to. Absent if there is a problem.
+  bytesPerSecond?: number  // Traffic that the node's VMs send and receive in the network.
   hostVLANs?: number[]
-  isUnlinked?: boolean  // true when its uplink has no link now
+  isUnlinked?: boolean  // True if the uplink currently has no link.
   problem?: string
 }
 
 interface NetworkStatus {
-  machines: string[]  // those with an adapter in it
+  machines: string[]  // VMs that have an adapter in the network.
   network: ClusterNetwork
-  nodes: Record<string, NetworkReach>  // what each has of it, by its name
+  nodes: Record<string, NetworkReach>  // Status of the network on each node, by node name.
 }
 
 interface NodeFacts {
-  acceleration: Acceleration  // found by starting a tiny guest
-  accelerationEvidence: string  // why this acceleration is used
-  accelerationProblem?: string  // why KVM does not work on a node that requires it; such a node accepts no VMs
-  accelerations?: Acceleration[]  // accelerators with which the node can receive a running VM
-  acceptsPostCopy: boolean  // whether its kernel lets QEMU receive by post-copy
+  acceleration: Acceleration  // Accelerator, detected by starting a minimal guest.
+  accelerationEvidence: string  // Why this accelerator is used.
+  accelerationProblem?: string  // Why KVM does not work on a node that requires it. Such a node accepts no VMs.
+  accelerations?: Acceleration[]  // Accelerators with which the node can receive a running VM.
+  acceptsPostCopy: boolean  // Whether the host kernel allows QEMU to receive post-copy migrations.
   apusVersion: string
-  bridgeDelays?: Record<string, number>  // seconds until a machine that moves here is heard on a bridge, where spanning tree is on
+  bridgeDelays?: Record<string, number>  // For each bridge with spanning tree enabled, the seconds until a VM that migrates to this node is reachable.
   bridges: string[]
   certificateWarning?: string
-  cpuAddressBits?: number  // width of the host's physical addresses
-  cpuFeatures?: string[]  // what a guest's processor can have here, as QEMU calls it
+  cpuAddressBits?: number  // Width of the host's physical addresses.
+  cpuFeatures?: string[]  // CPU features that are available to guests on this node, by their QEMU names.
   cpuModels: string[]
-  cpuVendor?: string  // GenuineIntel or AuthenticAMD
+  cpuVendor?: string  // GenuineIntel or AuthenticAMD.
   disks: string[]
-  isCompared?: boolean  // whether what runs there was compared with the cluster's configuration
-  layouts?: number[]  // sets of devices that it can build; absent for 1 only
+  isCompared?: boolean  // Whether the VMs running on the node have been reconciled with the cluster configuration.
+  layouts?: number[]  // Device layouts that the node supports. Absent if it supports only layout 1.
   machineTypes: string[]
   machinesRunning: number
-  memoryAvailableMiB: number  // what a new machine can have, without what those there have not touched yet and a reserve
-  memoryPromisedMiB?: number  // what the machines that run there were promised, with what QEMU needs
+  memoryAvailableMiB: number  // Memory available for a new VM. Excludes a host reserve and committed memory that VMs have not used yet.
+  memoryPromisedMiB?: number  // Memory committed to the running VMs, including QEMU overhead.
   memoryTotalMiB: number
-  missingPackages?: ('ovmf' | 'swtpm')[]  // Debian packages that machines of some kinds need, and that are not installed there
-  networks?: Record<string, NetworkReach>  // what it has of the networks of the cluster, by their names
+  missingPackages?: ('ovmf' | 'swtpm')[]  // Debian packages that some types of VMs need and that are not installed on the node.
+  networks?: Record<string, NetworkReach>  // Status of the VM networks on the node, by network name.
   node: string
   qemuVersion: string
-  unlinkedBridges?: string[]  // bridges whose way out of the node has no link
-  vhostNetProblem?: string  // why VMs under KVM get no vhost-net
+  unlinkedBridges?: string[]  // Bridges whose uplink has no link.
+  vhostNetProblem?: string  // Why VMs under KVM cannot use vhost-net.
 }
 
 interface NodeLoad {
-  cpu: number  // 0 to 1: the part of its processors that is in use
-  history: number[]  // processor load, one a minute, the last 60, the newest last
-  machines: MachineLoad[]  // those that run there, sorted by name
+  cpu: number  // CPU utilization of the node, from 0 to 1.
+  history: number[]  // CPU utilization for each of the last 60 minutes, newest last.
+  machines: MachineLoad[]  // VMs that are running on the node, sorted by name.
   memoryBytes: number
   memoryUsedBytes: number
   node: string
 }
 
 interface NodeShortage {
-  count: number  // how many there are
-  machines: string[]  // at most 10
+  count: number  // Total number of VMs.
+  machines: string[]  // Names of the VMs, at most 10.
   node: string
-  reason?: string  // why no other node can run the first of these VMs; absent if only memory is missing
+  reason?: string  // Why no other node can run the first of these VMs. Absent if the only cause is insufficient memory.
 }
 
 type NodeState = 'up' | 'down' | 'paused' | 'draining' | 'quarantined' | 'evicted' | 'isolated'
 
 interface NodeStatus {
   address: string
-  facts?: NodeFacts  // absent when the node did not answer
+  facts?: NodeFacts  // Absent if the node did not respond.
   isCoordinator: boolean
   name: string
-  problem?: string  // why it did not answer
-  state?: NodeState  // as the cluster's configuration has it
+  problem?: string  // Why the node did not respond.
+  state?: NodeState  // State of the node in the cluster configuration.
 }
 
 interface NotificationReceiver {
   channel: { webhook: { secret?: string, url: string } } | { mail: { encryption: MailEncryption, password?: string, port: number, recipients: string[], sender: string, server: string, user?: string } }
-  leastSeverity: ClusterEventSeverity  // it is told of events that are at least as severe
+  leastSeverity: ClusterEventSeverity  // Minimum severity of the events to send.
   name: string
 }
 
 interface PriorValidation {
-  run?: string  // absent: the validation was left out
+  run?: string  // Absent if validation was skipped.
 }
 
 type Priority = 'high' | 'normal' | 'low'
@@ -430,23 +432,23 @@ type Priority = 'high' | 'normal' | 'low'
 type QuorumModel = 'node-majority' | 'node-and-disk-majority' | 'node-and-file-share-majority' | 'disk-only'
 
 interface ReceiverAnswer {
-  answer?: string  // what the other side said; absent when it did not take it
-  node: string  // the one that sent the test
+  answer?: string  // Response of the receiver. Absent if it did not accept the test.
+  node: string  // Node that sent the test.
   problem?: string
 }
 
 interface ReceiverStatus {
-  hasSecret: boolean  // the secret or password itself is never told
-  problem?: string  // why it has not been reached for a while
-  receiver: NotificationReceiver  // without its secret or password
-  sentUpTo: number  // events up to this number were sent, or were before its time
+  hasSecret: boolean  // Whether a secret or password is set. Its value is never returned.
+  problem?: string  // Why delivery to the receiver has been failing.
+  receiver: NotificationReceiver  // The receiver, without its secret or password.
+  sentUpTo: number  // Events up to this ID were sent, or occurred before the receiver was added.
 }
 
 interface RepositoryStatus {
   checkedAt?: string
-  checkedPart?: number  // the part of the data that the last check read, of 28; absent if it read all data
+  checkedPart?: number  // The part of the data, out of 28, that the last check read. Absent if it read all data.
   damaged: { date: string, id: string, machine?: string }[]
-  findings?: string  // what the last check found; absent if it passed
+  findings?: string  // Problems that the last check found. Absent if it passed.
   id?: string
   location: string
   plans: string[]
@@ -460,23 +462,23 @@ interface RestoredFiles {
 }
 
 interface SetBackupPlanRequest {
-  adopts?: boolean  // true lets the plan prune backups that other clusters made under its name
-  key?: string  // the key of the repository, if the cluster does not have it
-  login?: { password: string, user: string }  // for a REST or S3 server
+  adopts?: boolean  // If true, the plan can prune backups that other clusters created under its name.
+  key?: string  // Key of the repository, if the cluster does not have it.
+  login?: { password: string, user: string }  // Credentials for a REST or S3 server.
   plan: BackupPlan
-  replacesRepository?: boolean  // true accepts a new or different repository at a known location
+  replacesRepository?: boolean  // If true, accept a new or different repository at a known location.
 }
 
 interface SharedDiskStatus {
   blockByteCount: number
   byteCount: number
   content: { empty: {} } | { clusterSharedVolume: { id: string, label: string } } | { foreign: { description: string } } | { damaged: { description: string } }
-  deletedByteCount?: number  // held by deleted machines, and free as soon as somebody needs it
-  deletedExtents?: { byteCount: number, byteOffset: number, disk: string }[]  // the extents that belong to deleted VMs
-  extentLimit?: number  // how many extents the volume can hold
+  deletedByteCount?: number  // Space used by deleted VMs. It is freed when it is needed.
+  deletedExtents?: { byteCount: number, byteOffset: number, disk: string }[]  // The extents that belong to deleted VMs.
+  extentLimit?: number  // Maximum number of extents on the volume.
   extents: { extent: { byteCount: number, byteOffset: number, disk: string }, name: string }[]
-  freeByteCount?: number  // only of a Cluster Shared Volume
-  grownByteCount?: number  // the size of the LUN, if it has grown and byteCount has not followed yet
+  freeByteCount?: number  // Free space. Set only for a volume.
+  grownByteCount?: number  // Size of the LUN, if the LUN has grown and byteCount has not been updated yet.
   id: string
   lun: number
   product: string
@@ -492,7 +494,7 @@ interface TokenReply {
   expires: string
   node: string
   port: number
-  token: string  // to be given to the node that shall take this one in; can be used once
+  token: string  // One-time join token. Use it on another node to add this node to a cluster.
 }
 
 interface UserStatus {
@@ -500,66 +502,66 @@ interface UserStatus {
   name: string
   needsSecondFactor?: boolean
   role: 'reader' | 'operator' | 'administrator'
-  signsInWithHost: boolean  // the PAM of the node that is asked decides about the password
+  signsInWithHost: boolean  // Whether PAM on the node that handles the sign-in checks the password.
   signsInWithProvider?: boolean
-  tags?: string[]  // the role holds for machines with one of these alone; absent: for everything
+  tags?: string[]  // Limits the role to VMs with one of these tags. Absent for no limit.
   tokens: ({ expires?: string, label: string, role: 'reader' | 'operator' | 'administrator' })[]
 }
 
 interface VMDefinition {
-  boot?: string[]  // where firmware looks for a system, the best first: names of disks, and cdrom; what is not named follows
-  cdroms?: CDROMDrive[]  // CD-ROM drives; absent for none
-  clock?: 'utc' | 'local'  // what its hardware clock has at the start; absent: what the system expects
-  cloudInit?: { network?: string, passwordHash?: string, sshKeys: string[], user?: string, userData?: string }  // what a cloud image is told at its first start
-  cpuFeatures?: string[]  // added to the model, as QEMU calls them
-  cpuModel: string  // a QEMU CPU model, for instance EPYC-Rome; in requests also best: the best that all nodes have
-  description?: string  // what it is there for, in words
-  disks: VMDisk[]  // in boot order
+  boot?: string[]  // Boot order: disk names and cdrom. Devices that are not listed follow.
+  cdroms?: CDROMDrive[]  // CD-ROM drives. Absent for none.
+  clock?: 'utc' | 'local'  // Time base of the hardware clock at startup. Absent for the default of the guest operating system.
+  cloudInit?: { network?: string, passwordHash?: string, sshKeys: string[], user?: string, userData?: string }  // Settings that cloud-init applies at the first boot of a cloud image.
+  cpuFeatures?: string[]  // CPU features to add to the model, by their QEMU names.
+  cpuModel: string  // QEMU CPU model, for example EPYC-Rome. In a request, best selects the best model that all nodes support.
+  description?: string  // Free-text description of the VM.
+  disks: VMDisk[]  // Disks, in boot order.
   firmware: { bios: {} } | { uefi: {} } | { kernel: { commandLine: string, initrd?: string, path: string } }
-  freezesForBackup?: boolean  // whether the guest agent freezes the guest's file systems for a backup; absent means true
-  guest?: 'windows'  // the system that it is made for, where that wants devices of its own
-  id: string  // SMBIOS system UUID of the machine
+  freezesForBackup?: boolean  // Whether the guest agent freezes the guest file systems for a backup. Absent means true.
+  guest?: 'windows'  // Guest operating system, if it needs specific virtual devices.
+  id: string  // SMBIOS system UUID of the VM.
   interfaces: VMInterface[]
-  machineType: string  // a versioned QEMU machine type, for instance pc-q35-7.2
+  machineType: string  // Versioned QEMU machine type, for example pc-q35-7.2.
   memoryMiB: number
   name: string
   onCrash: 'restart' | 'stop'
-  secureBootKeys?: '2023'  // what its firmware trusts beside Microsoft's keys of 2011; new machines get it by themselves, and keep it
-  tags?: string[]  // by which machines are found; upper-case letters mean the same as lower-case ones
+  secureBootKeys?: '2023'  // Secure Boot keys that the firmware trusts in addition to Microsoft's 2011 keys. New VMs get this setting automatically and keep it.
+  tags?: string[]  // Tags for finding VMs. Tags are not case-sensitive.
   vcpus: number
   vnc: boolean
 }
 
 interface VMDisk {
-  byteCount: number  // a multiple of 1 MiB; of a new disk with an image 0 for the image's size
-  isThin?: boolean  // true: it takes room on its volume only as its guest writes; it stays so
+  byteCount: number  // A multiple of 1 MiB. For a new disk with a source image, 0 selects the size of the image.
+  isThin?: boolean  // If true, the disk is thin-provisioned: it uses volume space only as the guest writes. You cannot change this later.
   name: string
-  port?: number  // which place for such devices it has, where that is not its position in the list
+  port?: number  // Device slot of the disk, if it differs from the position in the list.
 }
 
 interface VMInterface {
-  addresses?: string[]  // the only IP addresses and networks that its guest may send from; absent for any
-  bridge: string  // of the node; empty with a network
-  hasMACFilter?: boolean  // true: what its guest sends from other MAC addresses than the machine's is dropped
+  addresses?: string[]  // IP addresses and networks that the guest is allowed to send from. Absent for any.
+  bridge: string  // Bridge on the node. Empty if network is set.
+  hasMACFilter?: boolean  // If true, frames that the guest sends from a MAC address other than its own are dropped.
   mac: string
   name: string
-  network?: string  // of the cluster
-  port?: number  // which place for such devices it has, where that is not its position in the list
-  queues?: number  // number of queue pairs (multiqueue); absent for one
-  vlans?: string[]  // what its guest gets beside that network, with tags: 20, 30-39
+  network?: string  // Name of a VM network of the cluster.
+  port?: number  // Device slot of the network adapter, if it differs from the position in the list.
+  queues?: number  // Number of queue pairs (multiqueue). Absent for one.
+  vlans?: string[]  // Tagged VLANs that the guest receives in addition to the network, for example 20, 30-39.
 }
 
 type VMRunState = 'stopped' | 'starting' | 'running' | 'paused' | 'io-error' | 'migrating' | 'incoming' | 'crashed' | 'lost' | 'unknown'
 
 interface VMStatus {
-  backedUpAt?: string  // when it was as its newest backup by a plan has it
-  epoch: number  // counts changes of ownership
+  backedUpAt?: string  // Point in time of the newest backup that a backup plan created.
+  epoch: number  // Counter of ownership changes.
   machine: VirtualMachine
   namedAt?: string
-  note?: string  // why the state is what it is
-  owner?: string  // the node that may run it
-  planned?: VMDefinition  // what it becomes when it is started the next time
-  policy?: MachinePolicy  // absent where it is as by default
+  note?: string  // Reason for the current state.
+  owner?: string  // Node that is allowed to run the VM.
+  planned?: VMDefinition  // Definition that takes effect at the next start.
+  policy?: MachinePolicy  // High availability policy. Absent for the default policy.
   processID?: number
   state: VMRunState
 }
@@ -568,38 +570,38 @@ interface ValidationOffer {
   cluster?: string
   diskProblem?: string
   disks: SharedDiskStatus[]
-  node: string  // it carries the validation out
-  nodes: string[]  // members of the cluster, or this node alone
-  tests: string[]  // all that there are
+  node: string  // Node that runs the validation.
+  nodes: string[]  // Members of the cluster, or only this node.
+  tests: string[]  // All available tests.
 }
 
 interface ValidationStatus {
-  cleanedUp: string[]  // what was taken back on the nodes
+  cleanedUp: string[]  // Changes that were undone on the nodes.
   elapsedMilliseconds: number
   id: string
   nodes: string[]
   phase: 'collecting' | 'testing' | 'cleaning-up' | 'ended'
-  problem?: string  // why there is no report
-  report?: string  // the page of the report: a path on the node that carried it out
-  reservation?: string  // what limits the verdict
-  sentence?: string  // the verdict in one line
+  problem?: string  // Why there is no report.
+  report?: string  // Path of the HTML report on the node that ran the validation.
+  reservation?: string  // Limitations of the result, such as skipped or unfinished tests.
+  sentence?: string  // One-line summary of the result.
   tests: { finishedSteps: number, id: string, milliseconds: number, remark?: string, state: TestState, steps: number, title: string, verdict?: Verdict }[]
-  unavailable: string[]  // empty: every test can be carried out
-  verdict?: Verdict  // set once it ended
+  unavailable: string[]  // Empty if all tests can run.
+  verdict?: Verdict  // Set when the validation has finished.
 }
 
 type Verdict = 'not-applicable' | 'pass' | 'warning' | 'cancelled' | 'failure'
 
 interface VirtualMachine {
   definition: VMDefinition
-  detached?: VMDisk[]  // disks that were taken out, with what is on them
-  extents: Record<string, { byteCount: number, byteOffset: number, disk: string }>  // where each disk begins, by the disk's name; of most it is all
+  detached?: VMDisk[]  // Detached disks, which keep their data.
+  extents: Record<string, { byteCount: number, byteOffset: number, disk: string }>  // First extent of each disk, by disk name. Most disks have only one extent.
   firmwareVariables?: { byteCount: number, byteOffset: number, disk: string }
-  isIncomplete?: boolean  // true while it is being made or deleted, else absent
-  moreExtents?: Record<string, { byteCount: number, byteOffset: number, disk: string }[]>  // where disks go on that have grown
-  moves?: Record<string, { extents: { byteCount: number, byteOffset: number, disk: string }[], isDone: boolean }>  // disks that are being moved to another volume, by their names
-  origin?: { id: string, repository: string }  // the backup that has what its disks do not have yet
+  isIncomplete?: boolean  // True while the VM is being created or deleted. Otherwise absent.
+  moreExtents?: Record<string, { byteCount: number, byteOffset: number, disk: string }[]>  // Additional extents of disks that have grown.
+  moves?: Record<string, { extents: { byteCount: number, byteOffset: number, disk: string }[], isDone: boolean }>  // Disks that are being moved to another volume, by disk name.
+  origin?: { id: string, repository: string }  // Backup that supplies the data that has not been restored to the disks yet.
   ownershipSlot: { disk: string, index: number }
-  partialSnapshot?: string  // a snapshot that is being taken or deleted, and counts for nothing
-  reverting?: string  // the snapshot that its disks are being made
+  partialSnapshot?: string  // Snapshot that is being created or deleted and cannot be used.
+  reverting?: string  // Snapshot that the disks are being reverted to.
 }
