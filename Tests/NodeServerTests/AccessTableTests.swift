@@ -21,7 +21,8 @@ struct AccessTableTests {
             return (role, "| \(role.rawValue) | \(endpoint.summary) | `\(endpoint)` | \(endpoint.isForSomeMachines ? "yes" : "") |")
         }
         let lines = UserRole.allCases.flatMap { role in calls.filter { $0.role == role }.map(\.line) }
-        return (["| Minimum role | Operation | Endpoint | Allowed for tag-limited users |", "|---|---|---|---|"] + lines).joined(separator: "\n")
+        return (["| Minimum role | Operation | Endpoint | Allowed for tag-limited users |", "|---|---|---|---|"] + lines).joined(
+            separator: "\n")
     }
 
     @Test("The manual has it as it is")
