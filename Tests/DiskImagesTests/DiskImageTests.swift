@@ -219,7 +219,7 @@ import Testing
                 "qemu-img create -q -f qcow2 image 5M; printf '\\377\\377\\377\\377' | dd of=image bs=1 seek=36 conv=notrunc status=none",
                 "qcow2"
             ),
-            ("qemu-img convert -f raw -O qcow2 disk.raw image; truncate -s 70000 image", "missing"),
+            ("qemu-img convert -f raw -O qcow2 disk.raw image; truncate -s 70000 image", "damaged or incomplete"),
             // A partition table for 16 MiB.
             (
                 "(head -c 512 /dev/zero; printf 'EFI PART'; head -c 40 /dev/zero; printf '\\377\\177'; head -c 5M /dev/zero) >image",

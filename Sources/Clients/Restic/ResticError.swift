@@ -39,7 +39,9 @@ public struct ResticError: Error, Hashable, CustomStringConvertible {
         } else if badLogins.contains(where: { errors.contains($0) }) {
             self.init("The server \(location) rejected the login. Set the login with --user and --password-file.")
         } else if errors.contains("403 Forbidden") || errors.contains("(403)") {
-            self.init("The server \(location) does not permit deletions. Change the plan with --append-only.")
+            self.init(
+                "The server \(location) denied access. If it does not permit deletions, change the plan with --append-only. "
+                    + "Otherwise, check the permissions of the login.")
         } else if errors.contains("unable to start the sftp session") {
             // restic can exit before it has relayed the message of `ssh`.
             let reason = lines.last { $0.hasPrefix("subprocess ssh: ") }.map {

@@ -6,7 +6,7 @@ public enum ClusterCatalogue {
 
     public static let quorum = test(
         "quorum", "Quorum settings", proves: "The quorum model suits the number of nodes, and the cluster can tolerate one more failure.",
-        cure: "Select the model automatically from the number of nodes: apus cluster quorum set --model auto")
+        cure: "Run `apus cluster quorum set --model auto` to select the model from the number of nodes.")
     public static let witness = ValidationTest(
         .cluster, "witness", "Witness", proves: "Every node can reach the witness.",
         needs: [.runningCluster, .witness], cure: "Give the node access to the witness, or choose another witness.")
