@@ -118,7 +118,8 @@ struct LabTests {
         #expect(isClean, "\(Traces(prefix: "ltk", networkNamespaces: namespaces))")
     }
 
-    @Test("The migration network keeps to its limit", .timeLimit(.minutes(1)), arguments: ["1Gbit", "200Mbit"])
+    /// Beside other labs, two cores cannot always fill 1 Gbit/s.
+    @Test("The migration network keeps to its limit", .timeLimit(.minutes(1)), arguments: TestPart.of(["200Mbit", "1Gbit"]))
     func limit(rate: String) async throws {
         let limit = try #require(BitRate(rate))
         try await withLab(try LabDescription(prefix: "ltl", migrationLimit: limit)) { lab in

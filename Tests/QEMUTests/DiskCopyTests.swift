@@ -151,6 +151,8 @@ struct DiskCopyTests {
             try await local.run()
             var target = try Disks(bed, "target", isSlow: true)
             let copying = Task { [local, target] in try await local.copyDisks(to: target.attachments) { _ in } }
+            // QEMU connects to a target on its main loop, so a target that hangs during the setup would block the monitor.
+            while try await local.monitor.execute(.queryJobs).isEmpty { try await Task.sleep(for: .milliseconds(5)) }
             let first = try await Self.write(process, for: .milliseconds(500))
             #expect(first < .seconds(4), "before anything went wrong")
             switch fault {
