@@ -1,7 +1,9 @@
 import BrowserTesting
+import ClusterAPI
 import ClusterModel
 import Foundation
 import Lab
+import LabTesting
 import Logging
 import NodeClient
 import Testing
@@ -24,6 +26,8 @@ extension ConsoleTests {
                 try await node.powerOff()
                 try await browser.see("This node has not responded since")
                 try await browser.see("Connect to another node for the current status.")
+                try await browser.see("Connect to n1")
+                #expect(try await !browser.value("document.body.innerText.includes('Connect to n2')"))
                 try await browser.picture("disconnected")
                 try await browser.click(.link, "Connect to n1")
                 try await browser.see("All events for web1")
@@ -49,8 +53,21 @@ extension ConsoleTests {
                 try await browser.picture("load of a week")
                 try await stage.visit("")
                 try await browser.see("csv1 will be full in", within: .seconds(60))
+                try await checkConsoleSettings(of: stage)
             }
         }
+
+        /// n1 reports the certificate of n2, and n2 reports the console URL from its `node.yaml`.
+        private func checkConsoleSettings(of stage: ConsoleStage) async throws {
+            let (n1, n2) = (try stage.client("n1"), try stage.client("n2"))
+            let isReported = try await eventually(within: 90, every: 500) {
+                try await n1.clusterStatus().warnings.contains { $0.hasPrefix("The web console certificate of n2 expires") }
+            }
+            #expect(isReported)
+            #expect(try await n2.doors().first { $0.node.rawValue == "n2" }?.url == Self.configuredURL)
+        }
+
+        private static let configuredURL = "https://127.0.0.1:17061/"
 
         /// Of its own for the console, good for three days, from its next start on. The browser trusts the key already.
         private func giveCertificate(to node: LabNode) async throws {
@@ -62,6 +79,7 @@ extension ConsoleTests {
             let file = URL(filePath: node.configurationFolder + "/node.yaml")
             var settings = try JSONDecoder().decode(NodeSettings.self, from: Data(contentsOf: file))
             (settings.console.certificate, settings.console.key) = (certificate, key)
+            settings.console.urls = [node.name.rawValue: Self.configuredURL]
             try JSONEncoder().encode(settings).write(to: file)
         }
 
