@@ -123,6 +123,13 @@ struct FormationRulesTests {
         #expect(FormationRules.refusals(of: taken, joining: members, like: Self.answer(1)).count == 1)
     }
 
+    @Test("A 33rd node is rejected", arguments: [31, 32])
+    func nodeLimit(count: Int) {
+        let members = (1...count).map { (name: NodeName(unchecked: "n\($0)"), addresses: Self.answer($0).offer.addresses) }
+        let reasons = FormationRules.refusals(of: Self.answer(count + 1), joining: members, like: Self.answer(1))
+        #expect(reasons.map { $0.contains("at most 32 nodes") } == (count == 32 ? [true] : []))
+    }
+
     @Test("Witness choices are read and written", arguments: ["auto", "none", "disk:naa.6001", "share:/mnt/w"])
     func choices(text: String) throws {
         #expect(WitnessChoice(text)?.description == text)

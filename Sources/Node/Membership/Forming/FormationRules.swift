@@ -47,6 +47,9 @@ public enum FormationRules {
         of newcomer: Answer, joining members: [(name: NodeName, addresses: NodeAddresses)], like first: Answer
     ) -> [String] {
         var reasons = compatibility([first, newcomer])
+        if members.count >= ClusterCreation.mostNodes {
+            reasons.append("A cluster can have at most \(ClusterCreation.mostNodes) nodes. Evict a node before you add another one.")
+        }
         for member in members where member.name != first.offer.node {
             if member.name == newcomer.offer.node { reasons.append(sameName(member.name)) }
             for address in newcomer.offer.addresses.all where member.addresses.all.contains(address) {
