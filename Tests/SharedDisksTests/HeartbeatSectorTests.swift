@@ -11,7 +11,8 @@ struct HeartbeatSectorTests {
         let target = MemoryTarget([1: MemoryTarget.disk(blockByteCount: blockByteCount)])
         let disk = try await SharedDisk.attach(try #require(LogicalUnitNumber(1)), of: target)
         let volume = try await ClusterSharedVolume.initialize(disk, label: "csv1", cluster: "office", force: false)
-        let before = target.bytes()
+        // Data compares with memcmp. An array of this size takes a minute in a debug build.
+        let before = Data(target.bytes())
         let sectors = HeartbeatSectors(on: disk, cluster: UUID(), timeout: .seconds(5))
         let nodes = [1, 2, 896].compactMap { NodeID(rawValue: $0) }
         #expect(try await sectors.heartbeats(of: nodes).isEmpty)
@@ -27,7 +28,7 @@ struct HeartbeatSectorTests {
         for node in nodes { #expect(try await sectors.resetRequest(of: node) == 7) }
         #expect(try await sectors.belong(toVolume: volume.id))
         #expect(try await !sectors.belong(toVolume: UUID()))
-        let after = target.bytes()
+        let after = Data(target.bytes())
         let isRestUntouched = after[..<(10 << 20)] == before[..<(10 << 20)] && after[(17 << 20)...] == before[(17 << 20)...]
         #expect(isRestUntouched)
 
