@@ -28,6 +28,8 @@ func story(
             // A VM can stop while its page connects to the screen. The browser logs the refusal, and noVNC adds a line.
             "/screen' failed: Error during WebSocket handshake: Unexpected response code: 409",
             "Failed when connecting: Connection closed (code: 1006)",
+            // If it stops during the handshake, the node closes the connection instead.
+            "Failed when connecting: Connection closed (code: 1000, reason: The VM was stopped.)",
         ]
     let complaints = try await browser.complaints().filter { line in !usual.contains { line.contains($0) } }
     #expect(complaints.isEmpty)
