@@ -1,4 +1,6 @@
+import ClusterModel
 import Foundation
+import Lab
 import LabTesting
 import Testing
 
