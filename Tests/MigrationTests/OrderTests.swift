@@ -99,10 +99,13 @@ extension MigrationTests {
         func sharedBandwidth() async throws {
             let stage = try Stage.get()
             let machines = [19, 20].map { MovingMachine(lab: stage.lab, clients: stage.clients, number: $0) }
+            // Both guests boot first. One that has just started uses so little memory that its migration ends too early.
+            try await machines[0].whileThere { try await machines[1].whileThere { try await checkSharedBandwidth(of: machines) } }
+        }
+
+        private func checkSharedBandwidth(of machines: [MovingMachine]) async throws {
             var migrations: [MigrationStatus] = []
             for machine in machines {
-                try await machine.create()
-                _ = try await machine.client().startMachine(machine.name)
                 migrations.append(try await machine.start(machine.order(to: Stage.n2, bandwidth: 8_000_000)))
             }
             for (machine, migration) in zip(machines, migrations) { try await machine.wait(for: .transferring, of: migration) }
@@ -116,11 +119,7 @@ extension MigrationTests {
             let bytesPerSecond = Double(try await sent() - before) / ((ContinuousClock.now - began) / .seconds(1))
             #expect((200_000...1_250_000).contains(bytesPerSecond), "1 MB/s was allowed to both")
             for machine in machines { _ = try await machine.client().cancelMigration(of: machine.name) }
-            for machine in machines {
-                try await machine.quiet()
-                _ = try await machine.client().stopMachine(machine.name, force: true)
-                try await machine.client().deleteMachine(machine.name)
-            }
+            for machine in machines { try await machine.quiet() }
         }
 
         /// Whether the node means to run it, also after a restart.
