@@ -152,7 +152,7 @@ struct DiskCopyTests {
             var target = try Disks(bed, "target", isSlow: true)
             let copying = Task { [local, target] in try await local.copyDisks(to: target.attachments) { _ in } }
             // QEMU connects to a target on its main loop, so a target that hangs during the setup would block the monitor.
-            while try await local.monitor.execute(.queryJobs).isEmpty { try await Task.sleep(for: .milliseconds(5)) }
+            try await local.awaitFirstJob()
             let first = try await Self.write(process, for: .milliseconds(500))
             #expect(first < .seconds(4), "before anything went wrong")
             switch fault {
@@ -176,7 +176,7 @@ struct DiskCopyTests {
             let expected = try disks.files.map { try Data(contentsOf: URL(filePath: $0)) }
             let next = Task { [local, target] in try await local.copyDisks(to: target.attachments) { _ in } }
             // From here on the disks are other than what is copied.
-            while try await local.monitor.execute(.queryJobs).isEmpty { try await Task.sleep(for: .milliseconds(5)) }
+            try await local.awaitFirstJob()
             #expect(try await Self.write(process, for: .seconds(1)) < .seconds(5))
             try await next.value
             let nodes = try await local.monitor.execute(.queryNamedBlockNodes).compactMap(\.nodeName)
@@ -190,6 +190,17 @@ struct DiskCopyTests {
         } catch {
             try await process.kill()
             throw error
+        }
+    }
+}
+
+extension LocalMachine {
+    /// Waits until QEMU has started a block job.
+    fileprivate func awaitFirstJob() async throws {
+        let deadline = ContinuousClock.now + .seconds(30)
+        while try await monitor.execute(.queryJobs).isEmpty {
+            try #require(ContinuousClock.now < deadline, "The copy did not start.")
+            try await Task.sleep(for: .milliseconds(5))
         }
     }
 }
