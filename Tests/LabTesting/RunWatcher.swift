@@ -8,6 +8,7 @@ import Synchronization
 /// Watches every QEMU of a machine, on all nodes, and knows when each of them let the guest run, to the microsecond.
 ///
 /// It reads STOP and RESUME from QEMU's second monitor, with the time QEMU gives them; all nodes of the lab have the same clock.
+/// It polls for SIGSTOP, which QEMU cannot report.
 public final class RunWatcher: Sendable {
     public struct Run: Hashable, Sendable, CustomStringConvertible {
         public var node: NodeName
@@ -16,7 +17,11 @@ public final class RunWatcher: Sendable {
         public var began: Int64
         /// nil while it runs.
         public var ended: Int64?
-        public var description: String { "\(node)/\(process) \(began)...\(ended.map { "\($0)" } ?? "")" }
+        /// When the process was first seen stopped by a signal, unless it has continued since.
+        var suspended: Int64?
+        /// When the guest last ran; nil while it runs.
+        var stopped: Int64? { suspended ?? ended }
+        public var description: String { "\(node)/\(process) \(began)...\(stopped.map { "\($0)" } ?? "")" }
     }
 
     private let machine: UUID
@@ -24,6 +29,7 @@ public final class RunWatcher: Sendable {
     private let nodes: [LabNode]
     private let known = Mutex<[Run]>([])
     private let watched = Mutex<Set<Int32>>([])
+    private let monitors = Mutex<[Int32: QMPClient]>([:])
 
     private init(_ machine: UUID, _ name: VMName, _ nodes: [LabNode]) {
         self.machine = machine
@@ -46,8 +52,8 @@ public final class RunWatcher: Sendable {
     public var runs: [Run] { known.withLock { $0 }.sorted { $0.began < $1.began } }
 
     /// Whether a QEMU on the node lets the guest run at this moment.
-    public func isRunning(on node: NodeName) -> Bool { runs.contains { $0.node == node && $0.ended == nil } }
-    public var isRunning: Bool { runs.contains { $0.ended == nil } }
+    public func isRunning(on node: NodeName) -> Bool { runs.contains { $0.node == node && $0.stopped == nil } }
+    public var isRunning: Bool { runs.contains { $0.stopped == nil } }
 
     /// What is wrong if two QEMUs ever let the guest run at the same time.
     ///
@@ -57,10 +63,37 @@ public final class RunWatcher: Sendable {
         let all = runs
         let limit = Int64(allowed / .microseconds(1))
         for (first, second) in zip(all, all.dropFirst())
-        where first.process != second.process && (first.ended ?? .max) > second.began.addingReportingOverflow(limit).partialValue {
+        where first.process != second.process && (first.stopped ?? .max) > second.began.addingReportingOverflow(limit).partialValue {
             return "Two QEMUs ran the machine at the same time: \(first) and \(second) of \(all)"
         }
         return nil
+    }
+
+    /// The last log lines of each node about quorum and suspended guests, to explain an overlap after the lab is gone.
+    public func logExcerpts() throws -> [String] {
+        try nodes.flatMap { [$0.serviceLog, $0.runtimeFolder + "/heartbeat/apus-heartbeat.log"] }.compactMap { path in
+            // A node without a storage heartbeat has no log of it.
+            guard let log = try FileHandle(forReadingAtPath: path)?.readToEnd() else { return nil }
+            let lines = String(decoding: log, as: UTF8.self).split(separator: "\n")
+            let relevant = lines.filter { line in ["quorum", "suspend", "lease", "ERROR"].contains { line.contains($0) } }
+            return "\(path): \(relevant.suffix(8).map { $0.prefix(170) }.joined(separator: " | "))"
+        }
+    }
+
+    /// Blocks the main loop of a QEMU, as a stalled disk can. The guest keeps running, and QEMU executes no further commands.
+    ///
+    /// - Returns: A FIFO. The main loop continues when a process opens it for reading.
+    public func blockMainLoop(of process: Int32, on node: LabNode) async throws -> String {
+        let fifo = node.folder(of: name) + "/block.fifo"
+        guard let monitor = monitors.withLock({ $0[process] }) else { throw POSIXError(.ESRCH) }
+        guard mkfifo(fifo, 0o600) == 0, chmod(fifo, 0o666) == 0 else { throw POSIXError(POSIXErrorCode(rawValue: errno) ?? .EIO) }
+        do throws(QMPError) {
+            try await monitor.execute(.humanMonitorCommand("pmemsave 0 1 \"/run/apus/machines/\(name)/block.fifo\""), within: .seconds(1))
+        } catch {
+            guard case .timeout = error else { throw error }
+            return fifo
+        }
+        throw POSIXError(.EALREADY)
     }
 
     private func watch() async {
@@ -68,6 +101,7 @@ public final class RunWatcher: Sendable {
             while !Task.isCancelled {
                 for node in nodes {
                     for process in node.processes(of: machine) {
+                        noteSuspension(of: process)
                         guard isReady(process, on: node), watched.withLock({ $0.insert(process).inserted }) else { continue }
                         group.addTask { await self.watch(process, on: node) }
                     }
@@ -75,6 +109,18 @@ public final class RunWatcher: Sendable {
                 // Ends early when cancelled, which the loop's condition sees.
                 try? await Task.sleep(for: .milliseconds(20))
             }
+        }
+    }
+
+    private func noteSuspension(of process: Int32) {
+        // The process may have exited since it was listed.
+        guard let status = try? String(contentsOfFile: "/proc/\(process)/status", encoding: .utf8) else { return }
+        // SIGKILL wakes a stopped process, but its guest does not run again.
+        let pending = status.firstMatch(of: /ShdPnd:\s(\w+)/).flatMap { UInt64($0.1, radix: 16) } ?? 0
+        guard pending & 1 << (SIGKILL - 1) == 0 else { return }
+        known.withLock { runs in
+            guard let index = runs.firstIndex(where: { $0.process == process && $0.ended == nil }) else { return }
+            runs[index].suspended = status.contains("State:\tT") ? runs[index].suspended ?? Self.now : nil
         }
     }
 
@@ -99,6 +145,7 @@ public final class RunWatcher: Sendable {
             do {
                 let monitor = try await QMPClient.connect(
                     to: node.folder(of: name) + "/qmp-events.sock", within: .seconds(2), logger: logger)
+                monitors.withLock { $0[process] = monitor }
                 let events = await monitor.events()
                 if try await monitor.execute(.queryStatus).status == .running { begin(process, on: node.name, at: Self.now) }
                 for await event in events {

@@ -172,7 +172,7 @@ public actor HeartbeatAgent {
         do {
             switch guestGuard.step(hasLease: hasLease, service: service, isFenced: isFenced, isQuorate: isQuorate, at: BootClock.now) {
             case .suspend where hasGuests:
-                if !directory.areGuestsSuspended { log("suspending all guests: the lease has expired, and apusd does not respond") }
+                if !directory.areGuestsSuspended { log("suspending all guests: the lease has expired, and apusd cannot pause them") }
                 try directory.suspendGuests()
             case .resume where directory.areGuestsSuspended:
                 log("resuming all guests: the lease is valid again")

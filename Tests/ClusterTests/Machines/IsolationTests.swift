@@ -90,23 +90,48 @@ struct IsolationTests {
         }
     }
 
+    /// The program on the fenced node that does not respond.
+    enum Hung: CaseIterable { case nothing, service, qemu }
+
     @Test(
-        "a fenced node's guest stops before its successor starts, also while apusd hangs", .timeLimit(.minutes(4)),
-        arguments: [false, true])
-    func fenced(isServiceHung: Bool) async throws {
+        "a fenced node's guest stops before its successor starts, also while apusd or QEMU hangs", .timeLimit(.minutes(4)),
+        arguments: Hung.allCases)
+    func fenced(hung: Hung) async throws {
         let scene = try await Scene()
         let old = try #require(try scene.machine.processes(on: scene.victim.name).first)
-        try await RunWatcher.during(scene.machine, overlapping: isServiceHung ? .seconds(240) : .zero) { _ in
+        // Decision 0043 allows one second to find out that QEMU does not pause the guest.
+        try await RunWatcher.during(scene.machine, overlapping: hung == .qemu ? .seconds(1) : .zero) { watch in
             try await scene.isolate()
-            if isServiceHung { try scene.stage.signal(scene.victim.name, SIGSTOP, "apusd") }
+            if hung == .service { try scene.stage.signal(scene.victim.name, SIGSTOP, "apusd") }
+            if hung == .qemu { _ = try await watch.blockMainLoop(of: old, on: scene.victim) }
             let client = try scene.machine.client(scene.survivor)
             var change = try await client.fenceNode(scene.victim.name)
             try await scene.awaitFailover()
-            // The watcher cannot see a signal.
-            if isServiceHung { #expect(try String(contentsOfFile: "/proc/\(old)/status", encoding: .utf8).contains("State:\tT")) }
+            #expect(try await eventually(within: 10, every: 20) { !watch.isRunning(on: scene.victim.name) }, "\(watch.runs)")
             for try await now in try await client.followChange(change.id) { change = now }
             #expect(change.outcome == .done, "\(change)")
             try await scene.finish(on: scene.survivor)
+        }
+    }
+
+    @Test("a guest that was suspended because its QEMU hung continues when its node is back", .timeLimit(.minutes(4)))
+    func suspendedAndResumed() async throws {
+        let scene = try await Scene()
+        let (machine, victim) = (scene.machine, scene.victim)
+        let process = try #require(try machine.processes(on: victim.name).first)
+        try await RunWatcher.during(machine) { watch in
+            try await scene.isolate()
+            let fifo = try await watch.blockMainLoop(of: process, on: victim)
+            // Neither node can fence the other without the SAN.
+            for node in [scene.survivor, victim.name] { try await scene.stage.node(node).cut(.storage) }
+            #expect(try await eventually(within: 30, every: 20) { !watch.isRunning }, "\(watch.runs)")
+            let reader = open(fifo, O_RDONLY | O_NONBLOCK)
+            try #require(reader >= 0)
+            defer { close(reader) }
+            try await victim.restore(.storage)
+            #expect(try await eventually(within: 60, every: 20) { watch.isRunning(on: victim.name) }, "\(watch.runs)")
+            try await scene.finish(on: victim.name)
+            #expect(try machine.processes(on: victim.name) == [process])
         }
     }
 

@@ -13,7 +13,9 @@ extension RunWatcher {
         let nodes = try Stage.nodes.map { try machine.lab.node($0.rawValue) }
         let (result, watcher) = try await during(machine.id, named: machine.name, on: nodes) { _ in try await body() }
         #expect(!watcher.runs.isEmpty, "No QEMU was seen running.")
-        #expect(watcher.overlap(beyond: allowed) == nil)
+        if let overlap = watcher.overlap(beyond: allowed) {
+            for finding in try [overlap] + watcher.logExcerpts() { Issue.record("\(finding)") }
+        }
         return result
     }
 }

@@ -60,6 +60,11 @@ final class HeartbeatProcess: Sendable {
         if assignment != nil { try directory.serviceLease.renew(until: BootClock.now + .seconds(1)) }
     }
 
+    /// Tells the process that this service cannot pause the VMs. The process suspends them if their lease has expired.
+    func revokeServiceLease() throws {
+        if assignment != nil { try directory.serviceLease.renew(until: nil) }
+    }
+
     /// Continues the guests that the process has suspended.
     ///
     /// - Parameter endForeign: Ends the VMs that belong to other nodes by now. It is called first.
@@ -67,6 +72,6 @@ final class HeartbeatProcess: Sendable {
         guard directory.areGuestsSuspended else { return }
         try await endForeign()
         try directory.resumeGuests()
-        logger.warning("resumed the VMs that were suspended while apusd did not respond", metadata: ["log": "\(directory.log)"])
+        logger.warning("resumed the VMs that were suspended because apusd could not pause them", metadata: ["log": "\(directory.log)"])
     }
 }

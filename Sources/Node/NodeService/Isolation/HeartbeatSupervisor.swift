@@ -17,6 +17,8 @@ actor HeartbeatSupervisor: MachinePart {
     private var plan = HeartbeatPlan()
     private var condition = StorageHeartbeat.Condition.running
     private var problem: String?
+    /// Whether a guest that must be paused was still running in the previous round.
+    private var wasPausePending = false
 
     init(tools: MachineTools, context: ClusterContext, volumes: VolumeAccess) {
         self.tools = tools
@@ -43,13 +45,24 @@ actor HeartbeatSupervisor: MachinePart {
             assignment?.hasQuorum = isCurrent && context.member.flatMap { state?.nodes[$0.nodeID]?.presence } == .up
             assignment?.condition = isCurrent ? .running : condition
             try tools.heartbeat.assign(assignment)
-            if tools.gate.isFollowingQuorum { try tools.heartbeat.renewServiceLease() }
+            if await isPauseOverdue() {
+                try tools.heartbeat.revokeServiceLease()
+            } else if tools.gate.isFollowingQuorum {
+                try tools.heartbeat.renewServiceLease()
+            }
             try await tools.heartbeat.keepRunning(mayRestart: isCurrent)
             problem = nil
         } catch {
             if problem != "\(error)" { logger.error("the storage heartbeat cannot be maintained", metadata: ["error": "\(error)"]) }
             problem = "\(error)"
         }
+    }
+
+    /// Whether a guest that must be paused has been running for two rounds. A QEMU whose main loop is blocked executes no `stop`.
+    private func isPauseOverdue() async -> Bool {
+        let isPending = tools.gate.hasLostQuorum ? await roster.askAll { await $0.mayBeExecuting }.values.contains(true) : false
+        defer { wasPausePending = isPending }
+        return isPending && wasPausePending
     }
 
     /// - Parameter state: nil if it is unknown. The last assignment then stays in force.

@@ -40,6 +40,13 @@ final class QuorumGate: Sendable {
     func note(_ standing: NodeStanding) { state.withLock { ($0.standing, $0.followedAt) = (standing, .now) } }
     /// Whether the node has no quorum and keeps its VMs running.
     var isIsolated: Bool { state.withLock { $0.standing?.phase == .isolated } }
+    /// Whether the node has no quorum and must pause or stop its VMs.
+    var hasLostQuorum: Bool {
+        switch state.withLock({ $0.standing?.phase }) {
+        case .lost, .givenUp: true
+        case .open, .undecided, .isolated, nil: false
+        }
+    }
     /// Whether the service would pause the VMs in time. That is not so while it starts, or if the loop that follows quorum hangs.
     var isFollowingQuorum: Bool { state.withLock { $0.standing?.isStarting == false && .now - $0.followedAt < .seconds(2) } }
     func noteCompared(in epoch: UInt64) { state.withLock { $0.comparedEpoch = epoch } }

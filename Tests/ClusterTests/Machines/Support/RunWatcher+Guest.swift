@@ -18,11 +18,6 @@ extension RunWatcher {
         }
         guard let overlap = watcher.overlap(beyond: allowed) else { return }
         Issue.record("\(overlap); \(await machine.story())")
-        // The lab is removed after the suite, and its logs with it.
-        for node in nodes {
-            let lines = try String(contentsOfFile: node.serviceLog, encoding: .utf8).split(separator: "\n")
-            let relevant = lines.filter { $0.contains("quorum") || $0.contains("suspended") || $0.contains("ERROR") }
-            Issue.record("Log of \(node.name): \(relevant.suffix(8).map { $0.prefix(170) }.joined(separator: " | "))")
-        }
+        for excerpt in try watcher.logExcerpts() { Issue.record("\(excerpt)") }
     }
 }

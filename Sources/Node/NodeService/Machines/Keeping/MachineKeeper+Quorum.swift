@@ -146,6 +146,15 @@ extension MachineKeeper {
         }
     }
 
+    /// Whether the guest's vCPUs may be running. They are known to be stopped only after QEMU has reported it.
+    var mayBeExecuting: Bool {
+        get async {
+            guard let process, !process.hasEnded, stored.incoming == nil else { return false }
+            guard let guest = await local?.guest else { return true }
+            return !guest.isHalted && guest.state != .paused && guest.state != .crashed
+        }
+    }
+
     // MARK: What another node may have run since this one was away
 
     /// Takes the disks from the machine if another node may run it by now, and ends its QEMU, whoever has his turn here.
