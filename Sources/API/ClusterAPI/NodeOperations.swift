@@ -2,32 +2,19 @@ import ClusterModel
 import Foundation
 
 /// All that a node answers, whoever asks, but for validations: ``ValidationOperations``.
-public typealias NodeOperations = MachineOperations & ClusterOperations & ServiceOperations & VolumeOperations
+public typealias NodeOperations = MachineOperations & VolumeOperations & TaskOperations & MonitoringOperations & HostOperations
+    & SupportOperations & ReplicatedOperations
 
 /// What a node answers about machines, and the disks and images that they have.
 public typealias MachineOperations = OperatorOperations & PeerOperations
-/// What it answers about its cluster.
+/// Requests about membership, quorum, fencing and maintenance.
 public typealias ClusterOperations = FormingOperations & JoinOperations & MemberOperations & ClusterStatusOperations & FencingOperations
-    & UserOperations & NotificationOperations & MaintenanceOperations & BackupOperations & BackupPlanOperations & NetworkOperations
-    & RepositoryOperations
-/// What it answers about itself.
-public typealias ServiceOperations = TaskOperations & MonitoringOperations & HostOperations & SupportOperations
-
-/// The parts of a node, each with what it answers.
-public struct NodeParts: Sendable {
-    public var machines: any MachineOperations
-    public var cluster: any ClusterOperations
-    public var service: any ServiceOperations
-    /// Grows, drains and removes volumes.
-    public var volumes: any VolumeOperations
-    public init(
-        machines: any MachineOperations, cluster: any ClusterOperations, service: any ServiceOperations, volumes: any VolumeOperations
-    ) {
-        (self.machines, self.cluster, self.service, self.volumes) = (machines, cluster, service, volumes)
-    }
-    /// One that has it all in one.
-    public init(_ node: some NodeOperations) { self.init(machines: node, cluster: node, service: node, volumes: node) }
-}
+    & MaintenanceOperations
+/// Requests about backup plans, repositories, restores and configuration backups.
+public typealias AllBackupOperations = BackupOperations & BackupPlanOperations & RepositoryOperations
+/// All requests that need a replicated configuration.
+public typealias ReplicatedOperations = ClusterOperations & UserOperations & AllBackupOperations & NetworkOperations
+    & NotificationOperations
 
 /// Everything an operator can ask of a cluster, at any of its nodes: a node that is not the owner passes the request on.
 ///
@@ -114,8 +101,6 @@ public protocol PeerOperations: Sendable {
     func ownMachines() async throws(APIError) -> [VMStatus]
     /// Migrations that this node sends or has sent.
     func ownMigrations() async throws(APIError) -> [MigrationStatus]
-    /// How busy this node and its machines are, as of at most two seconds ago.
-    func load() async throws(APIError) -> NodeLoad
     /// Backs up a machine that this node owns into the repository of a plan, and writes down what came of it. Whoever asks again meanwhile waits
     /// for the same backup.
     func backUp(_ machine: VMName, by plan: BackupPlanName) async throws(APIError)

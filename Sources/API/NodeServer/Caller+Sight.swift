@@ -48,10 +48,10 @@ extension Caller {
 /// What machines may be told to be.
 extension PathValues {
     /// Some users see the machines with a tag, so it is for administrators to say which those are.
-    func requireMayTag(_ tags: Set<MachineTag>, knownFrom cluster: any ClusterOperations) async throws {
+    func requireMayTag(_ tags: Set<MachineTag>, knownFrom accounts: any UserOperations) async throws {
         guard !tags.isEmpty, case .user(_, let role, _) = caller, role < .administrator else { return }
         // Of people who have been here, and of those who may come.
-        let (users, groups) = (try await cluster.users(), try await cluster.signOn().provider?.groups ?? [])
+        let (users, groups) = (try await accounts.users(), try await accounts.signOn().provider?.groups ?? [])
         let decisive = Set((users.map(\.tags) + groups.map(\.tags)).flatMap { $0 ?? [] }).intersection(tags).sorted()
         if let tag = decisive.first { try requireAdministrator(to: "add or remove the tag \(tag), because it controls access to VMs") }
     }
@@ -66,7 +66,7 @@ extension PathValues {
         let now = status.planned ?? status.machine.definition
         let changed = Set(now.tags ?? []).symmetricDifference(request.definition.tags ?? [])
         guard let sight else {
-            try await requireMayTag(changed, knownFrom: node.cluster)
+            try await requireMayTag(changed, knownFrom: node.replicated.users)
             return request
         }
         if !changed.isEmpty { throw Self.refusal(of: "change the tags of a VM", to: user) }

@@ -5,7 +5,13 @@ import Hummingbird
 /// Machines that are backed up by themselves.
 extension Routes {
     func addBackupRoutes(to router: Router<APIContext>) {
-        let (operations, machines, trail) = (node.cluster, node.machines, trail)
+        let (operations, machines, trail) = (node.replicated.backups, node.machines, trail)
+        on(Endpoints.backUpCluster, router) { _, path in
+            let backup = try await operations.backUpCluster()
+            await trail.tookBackup(path.caller, from: path.address, path.logger)
+            return backup
+        }
+        on(Endpoints.restoreCluster, router) { request, _ in try await operations.restoreCluster(request) }
         on(Endpoints.backupPlans, router) { _, _ in try await operations.backupPlans() }
         on(Endpoints.setBackupPlan, router) { request, _ in try await operations.setBackupPlan(request) }
         on(Endpoints.removeBackupPlan, router) { _, path in try await operations.removeBackupPlan(path.name()) }

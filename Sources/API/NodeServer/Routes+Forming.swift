@@ -7,7 +7,7 @@ import Synchronization
 /// Who belongs to the cluster.
 extension Routes {
     func addFormingRoutes(to router: Router<APIContext>) {
-        let (operations, service) = (node.cluster, node.service)
+        let (operations, host) = (node.replicated.cluster, node.host)
         on(Endpoints.membership, router) { _, _ in try await operations.membership() }
         on(Endpoints.makeToken, router) { request, _ in try await operations.makeToken(request) }
         on(Endpoints.createCluster, router) { request, _ in try await operations.createCluster(request) }
@@ -23,8 +23,8 @@ extension Routes {
         on(Endpoints.updateCluster, router) { request, _ in try await operations.updateCluster(request) }
         on(Endpoints.updateStatus, router) { _, _ in try await operations.updateStatus() }
         on(Endpoints.cancelUpdate, router) { _, _ in try await operations.cancelUpdate() }
-        on(Endpoints.hostUpdate, router) { _, _ in try await service.hostUpdate() }
-        on(Endpoints.workOnHost, router) { order, _ in try await service.work(order) }
+        on(Endpoints.hostUpdate, router) { _, _ in try await host.hostUpdate() }
+        on(Endpoints.workOnHost, router) { order, _ in try await host.work(order) }
         on(Endpoints.destroyCluster, router) { request, _ in try await operations.destroyCluster(request) }
         on(Endpoints.corosyncFiles, router) { _, _ in try await operations.corosyncFiles() }
         on(Endpoints.changeMembership, router) { order, _ in try await operations.changeMembership(order) }
@@ -33,18 +33,11 @@ extension Routes {
 
     /// The cluster as a whole.
     func addClusterRoutes(to router: Router<APIContext>) {
-        let operations = node.cluster
+        let operations = node.replicated.cluster
         on(Endpoints.clusterStatus, router) { _, _ in try await operations.clusterStatus() }
         on(Endpoints.setQuorum, router) { request, _ in try await operations.setQuorum(request) }
         on(Endpoints.setMemory, router) { request, _ in try await operations.setMemory(request) }
         on(Endpoints.setWitness, router) { request, _ in try await operations.setWitness(request) }
-        let trail = trail
-        on(Endpoints.backUpCluster, router) { _, path in
-            let backup = try await operations.backUpCluster()
-            await trail.tookBackup(path.caller, from: path.address, path.logger)
-            return backup
-        }
-        on(Endpoints.restoreCluster, router) { request, _ in try await operations.restoreCluster(request) }
         on(Endpoints.forceQuorum, router) { request, _ in try await operations.forceQuorum(request) }
         // What succeeds stands in the history, with who asked for it.
         on(Endpoints.noteEvent, router, logged: .debug) { request, _ -> Void in
@@ -67,7 +60,7 @@ extension Routes {
 
     /// How lost nodes are fenced.
     func addFencingRoutes(to router: Router<APIContext>) {
-        let operations = node.cluster
+        let operations = node.replicated.cluster
         on(Endpoints.fencing, router) { _, _ in try await operations.fencing() }
         on(Endpoints.setFencingOrder, router) { request, _ in try await operations.setFencingOrder(request) }
         on(Endpoints.setFenceDevice, router) { request, path in try await operations.setFenceDevice(of: path.name(), request) }
@@ -78,7 +71,7 @@ extension Routes {
 
     /// Who is told of events outside of the cluster.
     func addNotificationRoutes(to router: Router<APIContext>) {
-        let operations = node.cluster
+        let operations = node.replicated.notifications
         on(Endpoints.receivers, router) { _, _ in try await operations.receivers() }
         on(Endpoints.setReceiver, router) { request, _ in try await operations.setReceiver(request) }
         on(Endpoints.removeReceiver, router) { _, path in try await operations.removeReceiver(path.name()) }
@@ -87,7 +80,7 @@ extension Routes {
     }
 
     func addJoinRoutes(to router: Router<APIContext>) {
-        let (operations, joiners) = (node.cluster, joiners)
+        let (operations, joiners) = (node.replicated.cluster, joiners)
         on(Endpoints.prepareJoin, router) { request, path in
             let offer = try await operations.prepareJoin(request)
             joiners.add(path.address)

@@ -7,18 +7,18 @@ import NIOCore
 extension Routes {
     func addMonitoringRoutes(to router: Router<APIContext>) {
         let node = node
-        on(Endpoints.load, router) { _, _ in try await node.machines.load() }
-        on(Endpoints.loads, router) { _, _ in try await node.service.loads() }
+        on(Endpoints.load, router) { _, _ in try await node.monitoring.load() }
+        on(Endpoints.loads, router) { _, _ in try await node.monitoring.loads() }
         on(Endpoints.loadHistory, router) { _, path in
-            try await node.service.loadHistory(of: path.text("subject"), hours: path.number("hours"))
+            try await node.monitoring.loadHistory(of: path.text("subject"), hours: path.number("hours"))
         }
         on(Endpoints.ownLoadHistory, router) { _, path in
-            try await node.service.ownLoadHistory(of: path.uuid("id"), hours: path.number("hours"))
+            try await node.monitoring.ownLoadHistory(of: path.uuid("id"), hours: path.number("hours"))
         }
-        on(Endpoints.capacity, router) { _, _ in try await node.service.capacity() }
-        on(Endpoints.evidence, router) { _, _ in try await node.service.evidence() }
-        on(Endpoints.ownEvidence, router) { _, _ in try await node.service.ownEvidence() }
-        register(Endpoints.metrics.description, router) { _, path in .metrics(try path.caller.visible(await node.service.metrics())) }
+        on(Endpoints.capacity, router) { _, _ in try await node.monitoring.capacity() }
+        on(Endpoints.evidence, router) { _, _ in try await node.support.evidence() }
+        on(Endpoints.ownEvidence, router) { _, _ in try await node.support.ownEvidence() }
+        register(Endpoints.metrics.description, router) { _, path in .metrics(try path.caller.visible(await node.monitoring.metrics())) }
     }
 }
 

@@ -5,7 +5,7 @@ import Hummingbird
 /// The networks for machines.
 extension Routes {
     func addNetworkRoutes(to router: Router<APIContext>) {
-        let operations = node.cluster
+        let operations = node.replicated.networks
         on(Endpoints.networks, router) { _, _ in try await operations.networks() }
         on(Endpoints.setNetwork, router) { network, _ in try await operations.setNetwork(network) }
         on(Endpoints.removeNetwork, router) { _, path in try await operations.removeNetwork(path.name()) }

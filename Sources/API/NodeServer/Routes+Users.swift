@@ -4,7 +4,7 @@ import Hummingbird
 extension Routes {
     /// Who may sign in.
     func addUserRoutes(to router: Router<APIContext>) {
-        let operations = node.cluster
+        let operations = node.replicated.users
         on(Endpoints.users, router) { _, _ in try await operations.users() }
         on(Endpoints.setUser, router) { request, path in try await operations.setUser(path.name("user"), request) }
         on(Endpoints.removeUser, router) { _, path in try await operations.removeUser(path.name("user")) }
@@ -21,7 +21,7 @@ extension Routes {
 
     /// For whoever keeps a copy of the cluster.
     func addChangeRoutes(to router: Router<APIContext>) {
-        let operations = node.service
+        let operations = node.monitoring
         on(Endpoints.ownTasks, router) { _, _ in try await operations.ownTasks() }
         on(Endpoints.tasks, router) { _, _ in try await operations.tasks() }
         let feed = feed

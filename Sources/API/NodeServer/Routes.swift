@@ -39,7 +39,7 @@ struct Routes {
         self.orders = orders
         feed = ClusterFeed(node)
         deadlines = RequestDeadlines()
-        trail = AccessTrail(node.cluster, deadlines)
+        trail = AccessTrail(node.replicated.cluster, deadlines)
     }
 
     /// - Parameter pages: Asked before all routes.

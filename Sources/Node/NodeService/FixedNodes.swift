@@ -5,11 +5,11 @@ import Membership
 import NodeClient
 import SharedDisks
 
-// A fixed list of nodes: `cluster` and `nodes` stand in node.yaml. There is no replicated configuration and no quorum, and this file has
-// all that is different then.
+// A fixed list of nodes: `cluster` and `nodes` stand in node.yaml. There is no replicated configuration and no quorum.
+// ``DiskOwnership`` takes the place of the configuration.
 
 /// What a node with a fixed list answers about its cluster: nothing can be changed but by editing node.yaml.
-struct FixedNodes: NodePart, EndpointCaller, ClusterOperations {
+struct FixedNodes: NodePart, EndpointCaller, ReplicatedOperations {
     let configuration: NodeConfiguration
 
     private var refusal: APIError {
@@ -26,60 +26,4 @@ struct FixedNodes: NodePart, EndpointCaller, ClusterOperations {
     }
     func call<Body, Reply>(_: Endpoint<Body, Reply>, _: [String], body: Body?) throws(APIError) -> Reply { throw refusal }
     func follow<Value>(_: Endpoint<NoContent, Value>, _: String) throws(APIError) -> AsyncThrowingStream<Value, any Error> { throw refusal }
-}
-
-/// The records on the shared disks, and nothing else.
-struct DiskOwnership: MachineRegistry {
-    let node: NodeName
-    let storage: StorageAccess
-
-    func read(_ machine: VirtualMachine) async throws -> OwnershipRecord {
-        guard machine.isIncomplete != true else { throw APIError(.refused, "\(machine.name) is being created or deleted.", node: node) }
-        return try await storage.readOwnership(machine.ownershipSlot, of: machine.definition.id)
-    }
-    func readToLeave(_ machine: VirtualMachine) async throws -> OwnershipRecord { try await read(machine) }
-    func read(_ machine: VirtualMachine, orderedUnder epoch: UInt64) async throws -> OwnershipRecord { try await read(machine) }
-    func handOver(_ machine: VirtualMachine, to successor: OwnershipRecord) async -> OwnershipWrite {
-        await storage.writeOwnership(successor, in: machine.ownershipSlot)
-    }
-    func outrank(_ current: OwnershipRecord, with record: OwnershipRecord, of machine: VirtualMachine) async throws -> OwnershipRecord {
-        try await storage.outrank(current, with: record, in: machine.ownershipSlot)
-        return record
-    }
-    func resolve(_ machine: VirtualMachine) async throws -> OwnershipRecord {
-        try await storage.resolveOwnership(machine.ownershipSlot, of: machine.definition.id)
-    }
-
-    func retire(_ machine: VirtualMachine, requestedBy: String) async throws {
-        // A slot without its record is no obstacle: then nobody owns it.
-        guard let record = try await storage.findOwnership(machine.ownershipSlot, of: machine.definition.id), record.owner != node else {
-            return
-        }
-        throw APIError(.refused, "\(record.owner) owns \(machine.name). Delete the VM on that node.", node: node)
-    }
-}
-
-/// Without a configuration nobody else has to be told that a machine comes, goes, or is to run.
-extension DiskOwnership {
-    var needsQuorum: Bool { false }
-    var view: ClusterMember.View? { nil }
-    var nodeID: NodeID? { nil }
-    func requireCluster() throws(APIError) {}
-    func order(_ command: ClusterCommand) async -> OrderOutcome { .notTaken("\(node) has a fixed list of nodes.") }
-    func settle(_ command: ClusterCommand, requestedBy: String?, isDone: @Sendable (ClusterState) -> Bool) async throws {
-        throw APIError(
-            .refused,
-            "This operation requires a cluster with a replicated configuration. " + "\(node) has a fixed list of nodes in its node.yaml.",
-            node: node)
-    }
-    func takeIntoUse(_ disk: SharedDiskStatus, requestedBy: String) async throws {}
-    func read(_ machine: VirtualMachine, keptUnder epoch: UInt64?) async -> OwnershipRecord? {
-        if let epoch { return OwnershipRecord(vmID: machine.definition.id, owner: node, epoch: epoch) }
-        return try? await read(machine)
-    }
-    func use(of disk: DiskID, besides machine: UUID) async throws -> VolumeUse? { nil }
-    func add(_ machine: VirtualMachine, _ record: OwnershipRecord) async throws {}
-    func complete(_ machine: VirtualMachine, requestedBy: String) async throws {}
-    func remove(_ machine: VirtualMachine, requestedBy: String) async throws {}
-    func want(_ desired: DesiredState, of machine: VMName, requestedBy: String?) async throws {}
 }

@@ -9,124 +9,137 @@ import ServiceLifecycle
 import SharedDisks
 import ValidationReport
 
-/// The node: all that it answers, and what it does by itself.
-///
-/// ``MachineService`` has the machines and migrations, ``MembershipService`` the node's part in its cluster; with a fixed list of nodes
-/// there is ``FixedNodes`` instead.
-public struct NodeService: NodePart, Service {
-    public let configuration: NodeConfiguration
-    package let machineService: MachineService
+/// Creates the components of a node, connects them, and runs their background tasks.
+public struct NodeService: Service {
+    /// The components that answer API requests.
+    public let parts: NodeParts
+    /// Tasks of components that are created outside of this service.
+    package let otherWork = OtherWork()
+    package let environment: NodeEnvironment
     /// nil with a fixed list of nodes.
     package let context: ClusterContext?
     package let storage: StorageAccess
-    package let peers: Peers
     package let host: HostCapabilities
-    package let otherWork = OtherWork()
-    let cluster: any ClusterOperations
-    /// The shared disks. Why they could not be read the log says.
-    let disksSeen = Outlook<[SharedDiskStatus]>()
-    private let membershipService: MembershipService?
-    private let failover: FailoverCoordinator?
-    private let heartbeat: HeartbeatSupervisor?
-    private let notifier: Notifier?
-    private let backups: BackupCoordinator?
+    package let networks: HostNetworks
+    private let machines: MachineService
+    private let volumes: VolumeService
+    private let volumeMonitor: VolumeMonitor
+    private let monitoring: MonitoringService
     private let hypervisorMonitor: HypervisorMonitor
-    private let volumeService: VolumeService
+    /// nil with a fixed list of nodes.
+    private let cluster: ClusterComponents?
 
-    /// - Parameter context: Lets the node be taken into a cluster; nil with a fixed list of nodes.
-    /// - Throws: When the state folder cannot be used or QEMU cannot be asked what it offers.
-    public init(configuration: NodeConfiguration, context: ClusterContext?, logger: Logger) async throws {
-        self.configuration = configuration
-        self.context = context
-        let node = configuration.node
-        // On a new host there is none. The machine user passes through it to its certificates.
-        try FileManager.default.createDirectory(
-            atPath: configuration.directories.state, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o755])
-        peers = try Peers(configuration: configuration)
-        host = try await HostCapabilities.find(configuration: configuration)
-        hypervisorMonitor = HypervisorMonitor(hypervisor: host.hypervisor, node: node, context: context, logger: logger)
-        let dataPath: (any DiskPath)?
-        if let san = configuration.san, context != nil {
-            dataPath = try DataPathProcess(san, node: node, runtime: configuration.directories.runtime, host: host, logger: logger)
-        } else {
-            // Without san: the host itself has the disks.
-            dataPath = context == nil ? nil : KernelDiskPath(logger: logger)
-        }
-        storage = StorageAccess(
-            configuration: configuration.san, node: node, authority: context == nil ? .records : .configuration, dataPath: dataPath,
-            logger: logger)
-        let registry: any MachineRegistry =
-            if let context {
-                ReplicatedOwnership(node: node, context: context, storage: storage, logger: logger)
-            } else {
-                DiskOwnership(node: node, storage: storage)
-            }
-        let watchdog = WatchdogProcess(context?.settings.watchdog, runtime: configuration.directories.runtime, logger: logger)
-        var volumes: VolumeAccess?
-        if let context { volumes = VolumeAccess(context: context, storage: storage, watchdog: watchdog, logger: logger) }
-        machineService = try MachineService(
-            configuration: configuration, storage: storage, volumes: volumes, registry: registry, peers: peers, host: host, logger: logger
-        )
-        volumeService = VolumeService(tools: machineService.tools, access: volumes)
-        dataPath?.tell { [gate = machineService.tools.gate] in gate.changes.put(()) }
-        guard let context, let volumes else {
-            cluster = FixedNodes(configuration: configuration)
-            membershipService = nil
-            failover = nil
-            heartbeat = nil
-            notifier = nil
-            backups = nil
-            return
-        }
-        let membership = MembershipService(context: context, machines: machineService, watchdog: watchdog)
-        let failover = FailoverCoordinator(context: context, machines: machineService, volumes: volumes)
-        context.delegate.use(storage, machineService.tools.gate, failover)
-        cluster = membership
-        membershipService = membership
-        self.failover = failover
-        heartbeat = HeartbeatSupervisor(tools: machineService.tools, context: context, volumes: volumes)
-        notifier = Notifier(context: context, logger: logger)
-        backups = BackupCoordinator(context: context, machines: machineService)
-        try await context.open(for: membership, machineGroup: host.machineUser.groupID, now: Date(), logger: logger)
+    /// The components that need a replicated configuration.
+    private struct ClusterComponents {
+        let membership: MembershipService
+        let users: UserService
+        let backups: BackupService
+        let failover: FailoverCoordinator
+        let notifier: Notifier
     }
 
-    /// What answers for it.
-    public var parts: NodeParts { NodeParts(machines: machineService, cluster: cluster, service: self, volumes: volumeService) }
+    /// - Parameter context: Lets the node join a cluster; nil with a fixed list of nodes.
+    /// - Throws: If the state directory cannot be used, or QEMU cannot be probed.
+    public init(configuration: NodeConfiguration, context: ClusterContext?, logger: Logger) async throws {
+        self.context = context
+        let (node, runtime) = (configuration.node, configuration.directories.runtime)
+        // A new host has no state directory. QEMU's user must be able to traverse it to read its certificates.
+        try FileManager.default.createDirectory(
+            atPath: configuration.directories.state, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o755])
+        let peers = try Peers(configuration: configuration)
+        host = try await HostCapabilities.find(configuration: configuration)
+        hypervisorMonitor = HypervisorMonitor(hypervisor: host.hypervisor, node: node, context: context, logger: logger)
+        let watchdog = WatchdogProcess(context?.settings.watchdog, runtime: runtime, logger: logger)
 
-    /// Knows who may sign in at the console; nil with a fixed list of nodes, which has no users.
-    public var signInAuthority: (any SignInAuthority)? { membershipService }
+        let registry: any MachineRegistry
+        var access: VolumeAccess?
+        if let context {
+            // Without `san:` in node.yaml, the host's kernel provides the disks.
+            let dataPath: any DiskPath =
+                if let san = configuration.san {
+                    try DataPathProcess(san, node: node, runtime: runtime, host: host, logger: logger)
+                } else {
+                    KernelDiskPath(logger: logger)
+                }
+            storage = StorageAccess(
+                configuration: configuration.san, node: node, authority: .configuration, dataPath: dataPath, logger: logger)
+            registry = ReplicatedOwnership(node: node, context: context, storage: storage, logger: logger)
+            access = VolumeAccess(context: context, storage: storage, watchdog: watchdog, logger: logger)
+        } else {
+            storage = StorageAccess(configuration: configuration.san, node: node, authority: .records, dataPath: nil, logger: logger)
+            registry = DiskOwnership(node: node, storage: storage)
+        }
+        environment = NodeEnvironment(configuration: configuration, registry: registry, peers: peers, logger: logger)
+        storage.dataPath?.tell { [gate = environment.gate] in gate.changes.put(()) }
+        networks = HostNetworks(configuration: configuration, registry: registry, logger: logger)
+        machines = try MachineService(
+            environment: environment, context: context, storage: storage, volumes: access, host: host, networks: networks)
+        volumes = VolumeService(environment: environment, storage: storage, access: access, machines: machines)
+        volumeMonitor = VolumeMonitor(environment: environment, storage: storage)
 
-    /// Until cancelled. Machines go on running when it ends.
+        let replicated: NodeParts.Replicated
+        if let context, let access {
+            let backups = BackupService(
+                environment: environment, context: context, machines: machines, host: host, storage: storage, volumes: access)
+            let membership = MembershipService(
+                environment: environment, context: context, machines: machines, storage: storage, backups: backups,
+                volumeMonitor: volumeMonitor, watchdog: watchdog, machineGroup: host.machineUser.groupID)
+            let users = UserService(environment: environment, context: context)
+            cluster = ClusterComponents(
+                membership: membership, users: users, backups: backups,
+                failover: FailoverCoordinator(
+                    environment: environment, context: context, machines: machines, storage: storage, volumes: access),
+                notifier: Notifier(context: context, logger: logger))
+            replicated = NodeParts.Replicated(
+                cluster: membership, users: users, backups: backups,
+                networks: NetworkService(environment: environment, context: context, host: networks, storage: storage, machines: machines),
+                notifications: NotificationService(environment: environment, context: context))
+            context.delegate.use(storage, environment.gate)
+            try await context.open(for: membership, machineGroup: host.machineUser.groupID, now: Date(), logger: logger)
+        } else {
+            cluster = nil
+            replicated = NodeParts.Replicated(FixedNodes(configuration: configuration))
+        }
+        monitoring = MonitoringService(
+            environment: environment, context: context, cluster: replicated.cluster, machines: machines, storage: storage,
+            hypervisor: host.hypervisor, otherWork: otherWork)
+        parts = NodeParts(
+            machines: machines, volumes: volumes, monitoring: monitoring, host: HostPackages(configuration),
+            support: SupportService(environment: environment), replicated: replicated)
+    }
+
+    /// Authenticates users of the web console; nil with a fixed list of nodes, which has no users.
+    public var signInAuthority: (any SignInAuthority)? { cluster?.users }
+
+    /// Runs until it is canceled. VMs keep running afterward.
     public func run() async throws {
-        try FileManager.default.createDirectory(atPath: configuration.directories.runtime, withIntermediateDirectories: true)
+        try FileManager.default.createDirectory(atPath: environment.configuration.directories.runtime, withIntermediateDirectories: true)
         await cancelWhenGracefulShutdown {
-            // Nobody asks for what happens here.
+            // Background tasks act for no user.
             await Requester.$name.withValue(Requester.nobody) {
                 await withTaskGroup(of: Void.self) { group in
-                    group.addTask { await machineService.run() }
+                    group.addTask { await machines.run() }
+                    group.addTask { await networks.run() }
                     group.addTask { await storage.keepConnected() }
                     group.addTask { await (storage.dataPath as? KernelDiskPath)?.run() }
-                    group.addTask { await membershipService?.run() }
-                    group.addTask { await failover?.run() }
-                    group.addTask { await heartbeat?.run() }
-                    group.addTask { await notifier?.run() }
-                    group.addTask { await backups?.run() }
+                    group.addTask { await volumeMonitor.run() }
+                    group.addTask { await volumes.endInterruptedTransfers() }
                     group.addTask { await hypervisorMonitor.run() }
-                    group.addTask { await volumeService.endInterruptedTransfers() }
-                    await group.waitForAll()
+                    group.addTask { await monitoring.run() }
+                    guard let cluster else { return }
+                    group.addTask { await cluster.membership.run() }
+                    group.addTask { await cluster.users.run() }
+                    group.addTask { await cluster.backups.run() }
+                    group.addTask { await cluster.failover.run() }
+                    group.addTask { await cluster.notifier.run() }
                 }
             }
         }
-        await membershipService?.leaveWithHost()
-        await disksSeen.close()
+        await cluster?.membership.leaveWithHost()
+        await monitoring.close()
         await context?.close()
-        await machineService.close()
+        await machines.close()
         await storage.close()
-        await peers.close()
+        await environment.peers.close()
     }
-}
-
-extension NodeConfiguration {
-    /// The reports of validations that this node keeps.
-    package var reports: ReportFolder { ReportFolder(directories.state + "/reports") }
 }

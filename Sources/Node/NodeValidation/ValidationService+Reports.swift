@@ -9,7 +9,7 @@ extension ValidationService {
     public nonisolated func keptReports() async throws(APIError) -> [KeptReport] { await reports.offered() }
     public nonisolated func fetchReports(_ notice: ReportNotice) async throws(APIError) { await reports.fetch(from: notice.node) }
 
-    static func reportKeeper(_ service: NodeService, _ logger: Logger) -> ReportKeeper {
+    static func reportKeeper(_ service: NodeResources, _ logger: Logger) -> ReportKeeper {
         let (node, peers) = (service.configuration.node, service.peers)
         let client = { @Sendable (node: NodeName, deadline: Duration) throws(APIError) -> any ValidationOperations in
             guard let client = peers.client(of: node, waiting: deadline) else {

@@ -11,9 +11,9 @@ import ValidationReport
 
 /// Tests the configuration of this node and others, and is what other nodes ask when they do.
 ///
-/// It uses what ``NodeService`` has, the way to the SAN, the peers, the engine that moves machines, and owns what validations hold here.
+/// It owns the resources that validation runs hold on this node.
 public actor ValidationService: ValidationOperations, Service {
-    private nonisolated let service: NodeService
+    private nonisolated let service: NodeResources
     private nonisolated let logger: Logger
     private let validations = RunningChanges<ValidationStatus, ValidationRun>(keeping: 16)
     private nonisolated let probeResources: ProbeResources
@@ -22,7 +22,8 @@ public actor ValidationService: ValidationOperations, Service {
     nonisolated let reports: ReportKeeper
 
     /// Ends guests of tests that an earlier service left running.
-    public init(of service: NodeService, logger: Logger) async {
+    package init(of service: NodeResources, tasks: OtherWork) async {
+        let logger = service.logger
         self.service = service
         self.logger = logger
         let directories = service.configuration.directories
@@ -31,7 +32,7 @@ public actor ValidationService: ValidationOperations, Service {
         probeGuests = ProbeGuests(runtime: directories.runtime)
         reports = Self.reportKeeper(service, logger)
         let (validations, node) = (validations, service.configuration.node)
-        service.otherWork.add { await validations.entries.map { ClusterTask($0, on: node) } }
+        tasks.add { await validations.entries.map { ClusterTask($0, on: node) } }
         await ProbeGuests.sweep(runtime: directories.runtime, logger: logger)
     }
 
@@ -51,7 +52,7 @@ public actor ValidationService: ValidationOperations, Service {
     public func validationOffer() async throws(APIError) -> ValidationOffer {
         var disks: [SharedDiskStatus] = []
         var problem: String?
-        do { disks = try await service.machineService.disks() } catch { problem = error.message }
+        do { disks = try await service.machines.disks() } catch { problem = error.message }
         return ValidationOffer(
             node: node, nodes: service.peers.nodes.map(\.name), cluster: clusterName,
             tests: ValidationCatalogue.tests.map(\.id), disks: disks, diskProblem: problem)
@@ -107,8 +108,8 @@ public actor ValidationService: ValidationOperations, Service {
         let context = ProbeContext(
             run: request.run, node: configuration.node, configuration: configuration, addresses: localAddresses, host: service.host,
             storage: service.storage, held: probeResources, traces: traces, guests: probeGuests,
-            machines: { [service] in try await service.machineService.ownMachines() }, peers: service.peers, cluster: service.context,
-            networks: service.machineService.networks, logger: logger)
+            machines: { [service] in try await service.machines.ownMachines() }, peers: service.peers, cluster: service.context,
+            networks: service.networks, logger: logger)
         do { return try await TestFamilies.answer(request, context) } catch {
             throw error as? APIError ?? APIError(.failed, "\(error)", node: configuration.node)
         }

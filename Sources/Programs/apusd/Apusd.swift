@@ -1,4 +1,5 @@
 import ArgumentParser
+import ClusterAPI
 import ClusterModel
 import Foundation
 import ISCSI
@@ -71,7 +72,10 @@ struct Apusd: AsyncParsableCommand {
         }
         logger[metadataKey: "node"] = "\(configuration.node)"
         let node = try await NodeService(configuration: configuration, context: context, logger: logger)
-        let validation = await ValidationService(of: node, logger: logger)
+        let validation = await ValidationService(
+            of: NodeResources(
+                environment: node.environment, context: context, host: node.host, networks: node.networks, storage: node.storage,
+                machines: node.parts.machines), tasks: node.otherWork)
         let orders = OrderBook(of: configuration.node)
         node.otherWork.add { await orders.tasks }
         var fallbacks: [String] = []

@@ -5,6 +5,8 @@ public protocol MonitoringOperations: Sendable {
     /// What this node tells Prometheus: of itself and its machines, and of the whole cluster where it is the coordinator. So a scrape of all nodes
     /// counts nothing twice. Waits for no other node and for no disk.
     func metrics() async throws(APIError) -> MetricsPage
+    /// How busy this node and its machines are, as of at most two seconds ago.
+    func load() async throws(APIError) -> NodeLoad
     /// How busy each node that answers is, sorted by name.
     func loads() async throws(APIError) -> [NodeLoad]
     /// How busy or full something was, up to two months back.

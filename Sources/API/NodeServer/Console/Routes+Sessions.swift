@@ -56,7 +56,7 @@ extension Routes {
             return try .json(
                 try await Requester.$name.withValue(user) { try await required().setSecondFactor(body, request.head, from: path.address) })
         }
-        let operations = node.cluster
+        let operations = node.replicated.users
         register(Endpoints.sessionPasses.description, router) { request, _ in
             let nodes = try await operations.doors().map(\.node)
             return try .json(try await required().passes(to: nodes, for: request.head))

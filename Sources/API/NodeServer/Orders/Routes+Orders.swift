@@ -9,7 +9,7 @@ extension Routes {
         let (node, operations) = (node, node.machines)
         order(Endpoints.createMachine, router) { request, path in
             try await path.requireMayName(request.hostFiles, knownFrom: operations)
-            try await path.requireMayTag(Set(request.definition.tags ?? []), knownFrom: node.cluster)
+            try await path.requireMayTag(Set(request.definition.tags ?? []), knownFrom: node.replicated.users)
             return try await operations.createMachine(request)
         } title: { request, _ in
             "\(request.copyOf == nil ? "Creating" : "Cloning") \(request.copyOf ?? request.definition.name)"

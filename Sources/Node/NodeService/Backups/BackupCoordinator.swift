@@ -8,20 +8,29 @@ import Membership
 import Restic
 
 /// Has machines backed up when their plans say so, while this node leads. ``BackupDuties`` says what is next, and the owner of a machine does it.
-actor BackupCoordinator: MachinePart {
+actor BackupCoordinator: NodeComponent {
+    nonisolated let environment: NodeEnvironment
     private let context: ClusterContext
-    private nonisolated let machines: MachineService
+    private let machines: any PeerOperations
+    private let catalog: BackupCatalog
+    private let verifier: BackupVerifier
+    private let checker: RepositoryChecker
     private var underWay = BackupDuties.UnderWay()
     /// Turns that were tried in vain: how often, and when they are tried again.
     private var failures: [BackupOrder: (count: Int, next: ContinuousClock.Instant)] = [:]
     private static let (mostTries, rest) = (3, Duration.seconds(60))
 
-    init(context: ClusterContext, machines: MachineService) {
+    init(
+        environment: NodeEnvironment, context: ClusterContext, machines: any PeerOperations, verifier: BackupVerifier,
+        checker: RepositoryChecker
+    ) {
+        self.environment = environment
         self.context = context
         self.machines = machines
+        self.verifier = verifier
+        self.checker = checker
+        catalog = BackupCatalog(environment: environment)
     }
-
-    nonisolated var tools: MachineTools { machines.tools }
 
     /// Until cancelled.
     func run() async {
@@ -88,16 +97,16 @@ actor BackupCoordinator: MachinePart {
         failures[turn] = (0, .now + Self.rest)
         do {
             guard let id = await registry.state?.machines[turn.machine]?.machine.definition.id else { return }
-            let repository = try await repository(of: turn.plan)
+            let repository = try await catalog.repository(of: turn.plan)
             let candidates = try await repository.backups(of: id).filter {
                 $0.plan == turn.plan && !WallTime($0.date).isAhead(of: WallTime(Date()))
             }
             // A restore skips truncated snapshots, so the verification does too.
-            guard let backup = try await firstComplete(of: candidates.reversed().map { FoundBackup(repository: repository, backup: $0) })
+            guard let backup = try await catalog.firstComplete(of: candidates.reversed().map { FoundBackup(repository: repository, backup: $0) })
             else {
                 throw APIError(.notFound, "\(repository.location) has no backup of this VM.")
             }
-            _ = try await machines.verifier.verify(backup, VerifyBackupRequest(machine: turn.machine))
+            _ = try await verifier.verify(backup, VerifyBackupRequest(machine: turn.machine))
         } catch {
             guard !Task.isCancelled, (error as? APIError)?.code != .busy else { return }
             await order(.recordVerification(plan: turn.plan, machine: turn.machine, problem: "The verification could not run. \(error)"))
@@ -126,7 +135,7 @@ actor BackupCoordinator: MachinePart {
     private func backUpConfiguration(by plan: BackupPlan, _ state: ClusterState) async throws {
         guard let backup = ClusterBackup(of: state) else { return }
         let file = try ClusterBackupFile(backup, madeAt: Date(), apusVersion: ApusVersion.current)
-        try await repository(of: plan.name).add(
+        try await catalog.repository(of: plan.name).add(
             .configuration, APICoding.readableEncoder.encode(file), of: backup.cluster.id, by: plan.name,
             at: configuration.directories.runtime + "/configuration-\(plan.name)")
     }
@@ -136,7 +145,7 @@ actor BackupCoordinator: MachinePart {
         if former.hasLevel(ClusterState.repositoryLevel),
             RepositoryCheck.isDue(after: former.backups?.repositories?[location]?.check, at: WallTime(Date()))
         {
-            try await machines.checker.check(CheckRepositoryRequest(location: location))
+            try await checker.check(CheckRepositoryRequest(location: location))
         }
         // The check can take hours, in which the plan can change. Backups that expire now are also expired after the next run.
         guard let state = await registry.state, let record = state.backups?.plans[plan.name], let cluster = state.identity?.id,
@@ -149,7 +158,7 @@ actor BackupCoordinator: MachinePart {
         guard let clock = record.plan.clock else {
             throw APIError(.failed, "\(node) does not know the time zone \(record.plan.timeZone).", node: node)
         }
-        let repository = try await repository(of: plan.name)
+        let repository = try await catalog.repository(of: plan.name)
         let contents = try await repository.contents()
         func expired(_ backups: [PrunableBackup], keep: BackupRetention? = nil) -> Set<String> {
             record.expired(backups, keep: keep, of: cluster, at: WallTime(Date()), clock)
@@ -158,7 +167,7 @@ actor BackupCoordinator: MachinePart {
         // A truncated backup must not take the place of a complete one. That can happen only where something expires.
         let candidates = expired(backups.map(\.prunable))
         let subjects = Set(backups.filter { candidates.contains($0.id) }.map(\.machineID))
-        let truncated = await truncatedBackups(among: backups.filter { subjects.contains($0.machineID) }, in: repository)
+        let truncated = await catalog.truncatedBackups(among: backups.filter { subjects.contains($0.machineID) }, in: repository)
         let old = expired(backups.filter { !truncated.contains($0.id) }.map(\.prunable))
             .union(expired(contents.prunable(.configuration, by: plan.name)))
             .union(expired(contents.prunable(.verification, by: plan.name), keep: BackupRetention(days: 1)))

@@ -13,11 +13,18 @@ import VMDefinitions
 /// Starts backups to see that they work, one at a time.
 ///
 /// Such a guest is no machine of the cluster: it has nothing on a volume, its network leads nowhere, and what it writes is thrown away.
-actor BackupVerifier: MachinePart {
-    nonisolated let tools: MachineTools
+actor BackupVerifier: NodeComponent {
+    nonisolated let environment: NodeEnvironment
+    private nonisolated let host: HostCapabilities
+    private let availableMemoryMiB: @Sendable () async throws -> Int
+    private let scopes = MachineScopes()
     private var inHand: VMName?
 
-    init(tools: MachineTools) { self.tools = tools }
+    init(environment: NodeEnvironment, host: HostCapabilities, availableMemoryMiB: @escaping @Sendable () async throws -> Int) {
+        self.environment = environment
+        self.host = host
+        self.availableMemoryMiB = availableMemoryMiB
+    }
 
     /// Beside those of the machines, so that it gets a user of its own as they do. No machine is called so.
     private nonisolated var folder: MachineFolder { MachineFolder(path: configuration.directories.runtime + "/machines/.verified") }
@@ -59,7 +66,7 @@ actor BackupVerifier: MachinePart {
         _ open: ResticRepository.OpenBackup, _ backup: KeptBackup, _ request: VerifyBackupRequest
     ) async throws -> BackupVerification {
         let definition = try open.machine()
-        let available = try await memory().available
+        let available = try await availableMemoryMiB()
         guard available >= definition.memoryMiB else {
             throw error(.refused, "\(node) has \(available) MiB of memory free, and the backup needs \(definition.memoryMiB) MiB to start.")
         }
@@ -75,7 +82,7 @@ actor BackupVerifier: MachinePart {
         await clearAway()
         let outcome = await Result { () async throws in
             let user = try await host.users.claim(folder, for: UUID())
-            return try await ImageSocket.serve(disks, at: socketPrefix("verified"), for: user.userID) { sockets in
+            return try await ImageSocket.serve(disks, at: configuration.socketPrefix("verified"), for: user.userID) { sockets in
                 try await self.run(definition, sockets.mapValues { .nbd(socket: $0, export: "") }, as: user, backup, request)
             }
         }
@@ -101,8 +108,8 @@ actor BackupVerifier: MachinePart {
         var commandLine = try QEMUCommandLine(definition, layout: .watched, on: settings)
         try await commandLine.lendKernel(of: host.machineUser, to: user, in: folder)
         let process = try await MachineProcess.start(commandLine, folder: folder, user: user, deadline: .seconds(120))
-        await tools.scopes.apply(to: process, of: definition, priority: .low, logger: logger)
-        defer { tools.scopes.remove(definition.name) }
+        await scopes.apply(to: process, of: definition, priority: .low, logger: logger)
+        defer { scopes.remove(definition.name) }
         let monitor = try await QMPClient.connect(to: folder.controlSocket, within: .seconds(5), logger: logger)
         let outcome = await Result { () async throws in
             var doors: [Int: Int] = [:]

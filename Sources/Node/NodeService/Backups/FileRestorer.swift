@@ -7,11 +7,15 @@ import QEMU
 import Restic
 
 /// Copies files out of backups, for one order at a time.
-actor FileRestorer: MachinePart {
-    nonisolated let tools: MachineTools
+actor FileRestorer: NodeComponent {
+    nonisolated let environment: NodeEnvironment
+    private nonisolated let host: HostCapabilities
     private var isBusy = false
 
-    init(tools: MachineTools) { self.tools = tools }
+    init(environment: NodeEnvironment, host: HostCapabilities) {
+        self.environment = environment
+        self.host = host
+    }
 
     func restore(_ found: FoundBackup, _ request: RestoreFilesRequest) async throws(APIError) -> RestoredFiles {
         guard !isBusy else {
@@ -28,7 +32,7 @@ actor FileRestorer: MachinePart {
             try await calls.run { try Self.prepare(target, [scratch, unfinished], for: user) }
             try await found.repository.reading(found.backup, at: configuration.directories.runtime + "/files") { open in
                 let definition = try open.machine()
-                try await ImageSocket.serve(open.disks(of: definition), at: self.socketPrefix("files"), for: user.userID) { sockets in
+                try await ImageSocket.serve(open.disks(of: definition), at: self.configuration.socketPrefix("files"), for: user.userID) { sockets in
                     let files = GuestFiles(
                         disks: definition.disks.compactMap { sockets[$0.name] }, scratch: scratch, user: user.userID, group: user.groupID,
                         groups: user.groups, hasKVM: self.host.hypervisor.status.isKVMWorking)

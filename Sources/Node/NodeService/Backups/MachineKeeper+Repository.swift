@@ -104,7 +104,7 @@ extension MachineKeeper {
     private func parentBackup(of id: UUID, in repository: ResticRepository, at place: String) async throws -> ResticRepository.Backup? {
         let now = WallTime(Date())
         let backups = try await repository.backups(of: id).filter { !WallTime($0.date).isAhead(of: now) }
-        let truncated = await truncatedBackups(among: backups, in: repository)
+        let truncated = await catalog.truncatedBackups(among: backups, in: repository)
         for backup in truncated { try await repository.declareVoid(backup, of: id, at: place) }
         let damaged = await registry.state?.backups?.damagedBackups(in: repository.location) ?? []
         return backups.last { !truncated.contains($0.id) }.flatMap { damaged.contains($0.id) ? nil : $0 }

@@ -66,12 +66,12 @@ extension MachineKeeper {
         let told = Inbox<Result<[String: String], any Error>>()
         copies.restoring.showing = Task {
             do {
-                let repository = try await repository(at: origin.repository)
+                let repository = try await catalog.repository(at: origin.repository)
                 guard let backup = try await repository.backups().first(where: { $0.id == origin.id }) else {
                     throw error(.notFound, "\(origin.repository) no longer contains the backup \(origin.id.prefix(8)).")
                 }
-                try await repository.reading(backup, at: restoringPlace(of: definition.id)) { open in
-                    try await ImageSocket.serve(open.disks(of: definition), at: self.socketPrefix("\(definition.id)"), for: user.userID) {
+                try await repository.reading(backup, at: configuration.restoringPlace(of: definition.id)) { open in
+                    try await ImageSocket.serve(open.disks(of: definition), at: self.configuration.socketPrefix("\(definition.id)"), for: user.userID) {
                         told.put(.success($0))
                         await waitForCancellation()
                     }

@@ -23,7 +23,7 @@ extension MachineMaker {
         let id = (others + deleted).contains { $0.definition.id == found.backup.machineID } ? UUID() : found.backup.machineID
         return try await begin(name, id) { (progress) async throws(APIError) in
             do {
-                return try await found.repository.reading(found.backup, at: self.restoringPlace(of: id)) { open in
+                return try await found.repository.reading(found.backup, at: self.configuration.restoringPlace(of: id)) { open in
                     let known = try open.machine()
                     var definition = known
                     (definition.name, definition.id) = (name, id)

@@ -5,12 +5,12 @@ import Foundation
 import Restic
 
 /// Checks repositories and records the results in the configuration.
-actor RepositoryChecker: MachinePart {
-    nonisolated let tools: MachineTools
+actor RepositoryChecker: NodeComponent {
+    nonisolated let environment: NodeEnvironment
     /// The locations that are being checked.
     private var active: Set<String> = []
 
-    init(tools: MachineTools) { self.tools = tools }
+    init(environment: NodeEnvironment) { self.environment = environment }
 
     /// - Throws: If the result could not be recorded. A check that could not run is recorded as failed.
     func check(_ request: CheckRepositoryRequest) async throws(APIError) {
@@ -34,7 +34,7 @@ actor RepositoryChecker: MachinePart {
     }
 
     private func run(_ request: CheckRepositoryRequest, after last: RepositoryCheck?) async throws -> RepositoryCheck {
-        let repository = try await identifiedRepository(at: request.location)
+        let repository = try await BackupCatalog(environment: environment).identifiedRepository(at: request.location)
         if let ids = request.forget {
             let needed = await registry.state?.neededBackups(in: request.location) ?? []
             try await repository.forget(ids.filter { !needed.contains($0) })

@@ -1,6 +1,7 @@
 import ClusterModel
 import Foundation
 import VMDefinitions
+import ValidationReport
 import Yams
 
 /// Reads `/etc/apus/node.yaml`.
@@ -135,4 +136,9 @@ extension NodeConfiguration {
         }
         return address
     }
+}
+
+extension NodeConfiguration {
+    /// The reports of validations that this node keeps.
+    package var reports: ReportFolder { ReportFolder(directories.state + "/reports") }
 }

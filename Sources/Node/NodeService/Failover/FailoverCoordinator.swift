@@ -9,13 +9,16 @@ import Membership
 /// What the leader of an open epoch does about nodes that were lost: it takes their right to write, then gives their machines to others.
 ///
 /// Each step follows from the configuration alone, so a leader that dies half way is replaced by one that goes on.
-actor FailoverCoordinator: MachinePart {
+actor FailoverCoordinator: NodeComponent {
+    nonisolated let environment: NodeEnvironment
     let context: ClusterContext
-    nonisolated let machines: MachineService
+    /// The VM operations of this node.
+    let machines: any MachineOperations
+    let storage: StorageAccess
     let volumes: VolumeAccess
     let heartbeats: HeartbeatMonitor
     /// Told when nodes or machines have changed.
-    nonisolated let turns = Inbox<Void>(keepsLast: true)
+    nonisolated let turns: Inbox<Void>
 
     /// Lost nodes, and how far their fencing is.
     var fences: [NodeID: Fence] = [:]
@@ -34,14 +37,17 @@ actor FailoverCoordinator: MachinePart {
     private var nextTurns: [SlowDuty: ContinuousClock.Instant] = [:]
     enum SlowDuty { case reservations, rescue, returns, failback }
 
-    init(context: ClusterContext, machines: MachineService, volumes: VolumeAccess) {
+    init(
+        environment: NodeEnvironment, context: ClusterContext, machines: any MachineOperations, storage: StorageAccess, volumes: VolumeAccess
+    ) {
+        self.environment = environment
+        self.storage = storage
+        turns = context.delegate.placementChanges
         self.context = context
         self.machines = machines
         self.volumes = volumes
-        heartbeats = HeartbeatMonitor(context: context, storage: machines.storage, logger: machines.logger)
+        heartbeats = HeartbeatMonitor(context: context, storage: storage, logger: environment.logger)
     }
-
-    nonisolated var tools: MachineTools { machines.tools }
 
     /// Until cancelled.
     func run() async {

@@ -172,8 +172,3 @@ struct HostPackages: HostOperations {
         } catch { throw APIError(.failed, "\(words[0]) cannot be run on \(node): \(error)", node: node) }
     }
 }
-
-extension NodeService: HostOperations {
-    public func hostUpdate() async throws(APIError) -> HostUpdate { try await HostPackages(configuration).hostUpdate() }
-    public func work(_ order: HostWork) async throws(APIError) { try await HostPackages(configuration).work(order) }
-}

@@ -40,14 +40,14 @@ actor HeartbeatSupervisor: MachinePart {
             let isCurrent = view?.standing.isCurrent == true
             // Without quorum the log may still have news, such as a VM that has just arrived. But a service that has never had quorum
             // may know less than the one before it.
-            let state = isCurrent || tools.gate.comparedEpoch != nil ? view?.state : nil
+            let state = isCurrent || gate.comparedEpoch != nil ? view?.state : nil
             var assignment = await assignment(by: state)
             assignment?.hasQuorum = isCurrent && context.member.flatMap { state?.nodes[$0.nodeID]?.presence } == .up
             assignment?.condition = isCurrent ? .running : condition
             try tools.heartbeat.assign(assignment)
             if await isPauseOverdue() {
                 try tools.heartbeat.revokeServiceLease()
-            } else if tools.gate.isFollowingQuorum {
+            } else if gate.isFollowingQuorum {
                 try tools.heartbeat.renewServiceLease()
             }
             try await tools.heartbeat.keepRunning(mayRestart: isCurrent)
@@ -60,7 +60,7 @@ actor HeartbeatSupervisor: MachinePart {
 
     /// Whether a guest that must be paused has been running for two rounds. A QEMU whose main loop is blocked executes no `stop`.
     private func isPauseOverdue() async -> Bool {
-        let isPending = tools.gate.hasLostQuorum ? await roster.askAll { await $0.mayBeExecuting }.values.contains(true) : false
+        let isPending = gate.hasLostQuorum ? await roster.askAll { await $0.mayBeExecuting }.values.contains(true) : false
         defer { wasPausePending = isPending }
         return isPending && wasPausePending
     }
@@ -94,7 +94,7 @@ actor HeartbeatSupervisor: MachinePart {
 
     /// Finds out whether the VMs of a node without quorum would be better off on another node.
     private func assessVMs() async {
-        guard tools.gate.openEpoch == nil, tools.heartbeat.assignment != nil else {
+        guard gate.openEpoch == nil, tools.heartbeat.assignment != nil else {
             condition = .running
             return
         }
@@ -111,17 +111,5 @@ actor HeartbeatSupervisor: MachinePart {
             logger.warning("the links of the VM networks cannot be checked", metadata: ["error": "\(error)"])
             condition = .running
         }
-    }
-}
-
-/// Caches ``ClusterState/heartbeatVolumes``, which visits every VM.
-struct HeartbeatPlan {
-    private var cached: (cluster: UUID?, index: UInt64, volumes: [NodeID: Set<DiskID>])?
-
-    mutating func volumes(in state: ClusterState) -> [NodeID: Set<DiskID>] {
-        if let cached, cached.cluster == state.identity?.id, cached.index == state.appliedIndex { return cached.volumes }
-        let volumes = state.heartbeatVolumes
-        cached = (state.identity?.id, state.appliedIndex, volumes)
-        return volumes
     }
 }

@@ -17,7 +17,6 @@ final class EarlyDiscards: Sendable {
 extension MachineService: PeerOperations {
     public func facts() async throws(APIError) -> NodeFacts { try await ownFacts() }
     public func ownMachines() async throws(APIError) -> [VMStatus] { await ownStatuses() }
-    public func load() async throws(APIError) -> NodeLoad { try await loads.own().load }
 
     public func ownMigrations() async throws(APIError) -> [MigrationStatus] {
         var all: [MigrationStatus] = []
@@ -43,6 +42,11 @@ extension MachineService: PeerOperations {
         do { return FenceReply(proof: try await volumes.fence(order)) } catch {
             throw translate(error, while: "Fencing a node")
         }
+    }
+
+    public func backUp(_ machine: VMName, by plan: BackupPlanName) async throws(APIError) {
+        if let owner = try await remoteOwner(of: machine) { return try await owner.backUp(machine, by: plan) }
+        try await keeper(of: machine).backUp(by: plan, to: try await catalog.repository(of: plan))
     }
 
     // MARK: Machines that come

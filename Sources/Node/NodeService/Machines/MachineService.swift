@@ -10,42 +10,30 @@ import QEMU
 import VMDefinitions
 
 /// What a node answers about machines: it finds the keeper of the one that is asked for, here or on the node that owns it.
-package struct MachineService: MachinePart {
+struct MachineService: MachinePart {
     let tools: MachineTools
     let maker: MachineMaker
     let images: ImageLibrary
-    let verifier: BackupVerifier
-    let fileRestorer: FileRestorer
-    let checker: RepositoryChecker
-    let volumeMonitor: VolumeMonitor
     let follower: ClusterFollower
-    let loads: ClusterLoads
+    private let heartbeat: HeartbeatSupervisor?
     let earlyDiscards = EarlyDiscards()
-
-    package var configuration: NodeConfiguration { tools.configuration }
-    package var networks: HostNetworks { tools.networks }
 
     /// - Throws: When the state folder cannot be used.
     init(
-        configuration: NodeConfiguration, storage: StorageAccess, volumes: VolumeAccess?, registry: any MachineRegistry, peers: Peers,
-        host: HostCapabilities, logger: Logger
+        environment: NodeEnvironment, context: ClusterContext?, storage: StorageAccess, volumes: VolumeAccess?, host: HostCapabilities,
+        networks: HostNetworks
     ) throws {
+        let (configuration, logger) = (environment.configuration, environment.logger)
         let tools = MachineTools(
-            configuration: configuration, storage: storage, registry: registry, peers: peers, host: host,
-            store: try MachineStore(stateFolder: configuration.directories.state), gate: QuorumGate(isAlone: !registry.needsQuorum),
-            roster: MachineRoster(), departures: Departures(configuration: configuration, logger: logger), untold: UntoldFindings(),
-            networks: HostNetworks(configuration: configuration, registry: registry, logger: logger), logger: logger,
+            environment: environment, storage: storage, host: host, store: try MachineStore(stateFolder: configuration.directories.state),
+            roster: MachineRoster(), departures: Departures(configuration: configuration, logger: logger), networks: networks,
             heartbeat: HeartbeatProcess(
                 runtime: configuration.directories.runtime, usesKernelDisks: storage.usesKernelDisks, logger: logger))
         self.tools = tools
         maker = MachineMaker(tools: tools)
         images = ImageLibrary(tools: tools)
-        verifier = BackupVerifier(tools: tools)
-        fileRestorer = FileRestorer(tools: tools)
-        checker = RepositoryChecker(tools: tools)
-        volumeMonitor = VolumeMonitor(tools: tools)
         follower = ClusterFollower(tools: tools, volumes: volumes, maker: maker, images: images)
-        loads = ClusterLoads(tools: tools)
+        heartbeat = if let context, let volumes { HeartbeatSupervisor(tools: tools, context: context, volumes: volumes) } else { nil }
         // Before anybody can ask: a node that does not know yet what it received must not say that it knows nothing of it.
         let (stored, unreadable) = try tools.store.load()
         for file in unreadable {
@@ -64,10 +52,7 @@ package struct MachineService: MachinePart {
     func run() async {
         await withTaskGroup(of: Void.self) { group in
             group.addTask { await follower.run() }
-            group.addTask { await loads.measureForever() }
-            group.addTask { await verifier.clearAway() }
-            group.addTask { await networks.run() }
-            group.addTask { await volumeMonitor.run() }
+            group.addTask { await heartbeat?.run() }
             group.addTask { _ = await roster.askAll { await $0.endInterruptedBackup() } }
             await group.waitForAll()
         }
@@ -76,7 +61,6 @@ package struct MachineService: MachinePart {
     /// Lets go of the machines, which run on.
     func close() async {
         tools.departures.close()
-        await loads.close()
         await maker.close()
         _ = await roster.askAll { await $0.close() }
     }

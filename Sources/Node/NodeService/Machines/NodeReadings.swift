@@ -58,7 +58,7 @@ extension MachinePart {
                 memoryTotalMiB: memory.total, memoryAvailableMiB: memory.available, bridges: bridges, disks: disks,
                 machinesRunning: await roster.askAll { await $0.local != nil }.values.count { $0 },
                 acceptsPostCopy: HostFacts.acceptsPostCopy(), bridgeDelays: delays.isEmpty ? nil : delays,
-                unlinkedBridges: unlinked.isEmpty ? nil : unlinked, isCompared: tools.gate.mayStart,
+                unlinkedBridges: unlinked.isEmpty ? nil : unlinked, isCompared: gate.mayStart,
                 layouts: HardwareLayout.allCases.map(\.rawValue), cpuFeatures: qemu.cpuFeatures, cpuVendor: host.cpu.vendor,
                 missingPackages: missing, memoryPromisedMiB: memory.promised)
             facts.accelerationProblem = hypervisor.problem
@@ -87,7 +87,7 @@ extension MachinePart {
             var status = NodeStatus(
                 name: address.name, address: address.cluster, facts: facts, problem: problem,
                 isCoordinator: address.name == peers.coordinator)
-            status.state = address.name == node && tools.gate.isIsolated ? .isolated : state?.node(named: address.name)?.state
+            status.state = address.name == node && gate.isIsolated ? .isolated : state?.node(named: address.name)?.state
             return status
         }
     }

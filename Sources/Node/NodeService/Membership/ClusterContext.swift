@@ -32,6 +32,7 @@ public final class ClusterContext: Sendable {
         var free: FreeNodeIdentity
     }
     private let opened = Mutex<Opened?>(nil)
+    private let startup = Mutex<(isRunning: Bool, problem: String?)>((false, nil))
 
     public init(
         settings: NodeSettings, folder: ClusterFolder, shown: any ShownIdentity, logger: Logger
@@ -54,6 +55,24 @@ public final class ClusterContext: Sendable {
         if before?.clusterID != member?.clusterID { admission.begin(with: member) }
     }
 
+    /// Whether Corosync and the engine have been started since the service was.
+    var engineRuns: Bool {
+        get { startup.withLock { $0.isRunning } }
+        set { startup.withLock { $0.isRunning = newValue } }
+    }
+
+    /// Why the last attempt to start the engine failed; nil if it succeeded.
+    var startProblem: String? {
+        get { startup.withLock { $0.problem } }
+        set { startup.withLock { $0.problem = newValue } }
+    }
+
+    /// How far this node has got in joining its cluster.
+    func memberState() async -> JoinState {
+        guard member != nil else { return JoinState(phase: .failed, note: "\(settings.node) is not a member of a cluster.") }
+        return engineRuns ? await engine.state() : JoinState(phase: .starting, note: startProblem ?? "Corosync is starting.")
+    }
+
     /// The configuration, if it is this node that decides.
     func stateToLead() async -> ClusterState? {
         guard let id = member?.nodeID, let view = await engine.view, view.standing.isCurrent,
@@ -73,7 +92,7 @@ public final class ClusterContext: Sendable {
     }
 
     /// Begins to serve a node, and shows what it is.
-    func open(for host: MembershipService, machineGroup: UInt32, now: Date, logger: Logger) async throws {
+    func open(for host: any JoiningHost, machineGroup: UInt32, now: Date, logger: Logger) async throws {
         let joinHandler = JoinHandler(node: settings.node, folder: folder, machineGroup: machineGroup, host: host, logger: logger)
         let free = try FreeNodeIdentity.loadOrCreate(
             in: settings.directories.state + "/joining", node: settings.node.rawValue, now: now)

@@ -46,8 +46,3 @@ struct ToldEndings {
     /// It could not be told: it is due again.
     mutating func retract(_ notice: String) { told.remove(notice) }
 }
-
-/// The current warning about this node's console certificate, which the other nodes read in its facts.
-final class CertificateWarning: Sendable {
-    let text = Mutex<String?>(nil)
-}

@@ -8,8 +8,15 @@ import ISCSI
 import Logging
 import MachineRules
 import Membership
+import SCSI
 import SharedDisks
 import Synchronization
+
+/// Access to a disk witness, which the storage layer provides.
+protocol WitnessDiskAccess: Sendable {
+    func lun(of disk: DiskID) async throws -> LogicalUnitNumber
+    func witnessSessions() async -> WitnessArbiter.Connect
+}
 
 /// What the engine leaves to the node service: the way to the witness. All else follows from the state.
 final class EngineDelegate: MemberDelegate {
@@ -18,9 +25,8 @@ final class EngineDelegate: MemberDelegate {
     private let admission: Admission
     private let logger: Logger
     private struct Known: Sendable {
-        var storage: StorageAccess?
+        var storage: (any WitnessDiskAccess)?
         var gate: QuorumGate?
-        var failover: FailoverCoordinator?
         /// As they were told last.
         var nodes: [NodeID: ClusterNode] = [:]
         var machines: [VMName: ClusterMachine] = [:]
@@ -30,6 +36,8 @@ final class EngineDelegate: MemberDelegate {
         var votes = VoteTable(version: 0, nodes: [:], witness: 0)
     }
     private let known = Mutex(Known())
+    /// Signaled when the partition, the nodes or the VMs have changed. The failover coordinator reads it.
+    let placementChanges = Inbox<Void>(keepsLast: true)
 
     init(node: NodeName, folder: ClusterFolder, admission: Admission, logger: Logger) {
         self.node = node
@@ -39,8 +47,8 @@ final class EngineDelegate: MemberDelegate {
     }
 
     /// The engine is made before the node service that has the way to the SAN, and the machines.
-    func use(_ storage: StorageAccess, _ gate: QuorumGate, _ failover: FailoverCoordinator) {
-        known.withLock { ($0.storage, $0.gate, $0.failover) = (storage, gate, failover) }
+    func use(_ storage: any WitnessDiskAccess, _ gate: QuorumGate) {
+        known.withLock { ($0.storage, $0.gate) = (storage, gate) }
     }
 
     /// Called for each change of the configuration: each is told only what concerns it.
@@ -57,7 +65,7 @@ final class EngineDelegate: MemberDelegate {
             // What has not changed since is the same in memory, which is seen at once.
             let haveOthers = known.machines != state.machines
             if haveOthers { known.gate?.ownerChanges.put(()) }
-            if haveOthers || isOtherPartition || known.nodes != state.nodes { known.failover?.turns.put(()) }
+            if haveOthers || isOtherPartition || known.nodes != state.nodes { placementChanges.put(()) }
             (known.nodes, known.machines) = (state.nodes, state.machines)
         }
     }
@@ -70,7 +78,7 @@ final class EngineDelegate: MemberDelegate {
         case .none: return nil
         case .disk(let id):
             let disk = WitnessArbiter(
-                node: member.nodeID, cluster: cluster, epoch: nextEpoch(), votes: votes, lun: try await storage.disk(id).lun,
+                node: member.nodeID, cluster: cluster, epoch: nextEpoch(), votes: votes, lun: try await storage.lun(of: id),
                 connect: await storage.witnessSessions())
             return WitnessPort(disk, keyring: keyring, logger: logger)
         case .fileShare(let path):
@@ -91,16 +99,5 @@ final class EngineDelegate: MemberDelegate {
             logger.warning("failed to save the sequence number of the witness session", metadata: ["reason": "\(error)"])
         }
         return next
-    }
-}
-
-extension StorageAccess {
-    /// Logs in to the target for the witness alone: another session than the one that serves machines, always under the same identity.
-    func witnessSessions() -> WitnessArbiter.Connect {
-        let identity = ISCSISessionIdentity(stableFor: "witness of \(name)")
-        return { limit in
-            let session = try await self.session(as: identity, silenceLimit: .seconds(2), within: limit)
-            return WitnessSession(transport: session) { await session.close() }
-        }
     }
 }

@@ -12,7 +12,7 @@ extension MembershipService {
     func tellEndings(_ state: ClusterState) async {
         guard let member, ContinuousClock.now >= endings.nextLook else { return }
         endings.nextLook = .now + .seconds(60)
-        tools.certificateWarning.text.withLock { $0 = endingWarnings().first }
+        machines.certificateWarning.text.withLock { $0 = endingWarnings().first }
         // Tokens are the whole cluster's: one node tells of them.
         let all = consoleCertificate() + (state.coordinator == member.nodeID ? Self.tokens(of: state) : [])
         for notice in endings.due(all, at: WallTime(Date()), history: state.history) {

@@ -84,17 +84,9 @@ extension MembershipService: FencingOperations {
         return names
     }
 
-    /// Asks several nodes at the same time; this one may be among them.
-    func ask<Reply: Sendable>(
-        _ names: [NodeName], waiting deadline: Duration = .seconds(40),
-        _ question: @escaping @Sendable (any ClusterOperations) async throws(APIError) -> Reply
+    private func ask<Reply: Sendable>(
+        _ names: [NodeName], _ question: @escaping @Sendable (any FencingOperations) async throws(APIError) -> Reply
     ) async -> [NodeName: Result<Reply, APIError>] {
-        await names.mapAtOnce { name in
-            let peer: (any ClusterOperations)? = name == self.node ? self : self.peers.client(of: name, waiting: deadline)
-            return await Result { () async throws(APIError) in
-                guard let peer else { throw APIError(.unreachable, "The address of \(name) is not known yet. Try again.") }
-                return try await question(peer)
-            }
-        }
+        await peers.ask(names, waiting: .seconds(40), local: self as any FencingOperations, remote: { $0 }, question)
     }
 }

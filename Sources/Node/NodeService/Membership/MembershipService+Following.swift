@@ -11,9 +11,9 @@ extension MembershipService {
     /// Called every second.
     func lookAfterMembership() async {
         guard let member else { return }
-        guard engineRuns else {
+        guard context.engineRuns else {
             // Its Corosync does not start: perhaps because the cluster goes on without it.
-            if startProblem != nil, context.folder.eviction() == nil { await askTheOthers(member) }
+            if context.startProblem != nil, context.folder.eviction() == nil { await askTheOthers(member) }
             return
         }
         if await context.engine.configuration()?.destroyedAt != nil { return await leaveDestroyed(member) }
@@ -27,9 +27,7 @@ extension MembershipService {
         await outlook.renew(in: state, after: .seconds(60))
         await endForgottenOperations(state)
         await lookAfterKeys(state)
-        await bringLocalUsers(into: state)
         await tellEndings(state)
-        await tellEndedSessions()
         keepHistory(state)
     }
 

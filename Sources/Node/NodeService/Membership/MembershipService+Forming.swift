@@ -56,7 +56,7 @@ extension MembershipService: FormingOperations {
         _ = try ClusterCreation(request, node: node, joinHandler: joinHandler, folder: folder, founder: founder) { _ in }
         let (engine, by) = (context.engine, requester)
         let note = note(of: request.validation, before: "Cluster \(request.name) was created")
-        let restoration: ClusterRestoration? = if let restore = request.restore { try self.restoration(restore) } else { nil }
+        let restoration: ClusterRestoration? = if let restore = request.restore { try backups.restoration(restore) } else { nil }
         return try await begin(.createCluster, of: request.name.rawValue) { report in
             // Before its witness is made that of the new one.
             if let restoration { await report(try await restoration.former.requireSilence()) }
@@ -112,25 +112,5 @@ extension MembershipService: FormingOperations {
         do throws(APIError) { try await engine.propose(.noteEvent(note: note), requestedBy: requester) } catch {
             await report("Failed to write to the event log: \(note.sentence) (\(error.message))")
         }
-    }
-
-    func begin(
-        _ kind: ClusterChange.Kind, of subject: String,
-        work: @escaping @Sendable (_ report: @escaping @Sendable (String) async -> Void) async throws -> String
-    ) async throws(APIError) -> ClusterChange {
-        let first = ClusterChange(id: UUID(), kind: kind, subject: subject)
-        let begun = await context.changes.begin(first) { change in
-            do {
-                let message = try await work { text in await change { $0.steps.append(ClusterChange.Step(at: Date(), text: text)) } }
-                await change { ($0.outcome, $0.message) = (.done, message) }
-            } catch { await change { ($0.outcome, $0.message) = (.failed, "\(error)") } }
-            return nil
-        }
-        if let begun { return begun }
-        let other = await context.changes.current
-        throw error(
-            .busy,
-            "Another cluster operation is in progress: "
-                + "\(other.map { "\($0.kind.rawValue) \($0.subject)" } ?? "it has just finished"). Try again after it.")
     }
 }

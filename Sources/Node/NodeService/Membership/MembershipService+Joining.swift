@@ -39,23 +39,20 @@ extension MembershipService: JoiningHost {
     func startEngine(_ record: MemberRecord) async throws(APIError) {
         // With an older file than the others' it ends itself as soon as it hears them. Once it has they are known to be there, and get their time.
         if (try? CorosyncProcess().state()) == .stopped {
-            await fetchCorosyncFiles(record, within: engineRuns || startProblem != nil ? Peers.patience : .milliseconds(500))
+            await fetchCorosyncFiles(record, within: context.engineRuns || context.startProblem != nil ? Peers.patience : .milliseconds(500))
         }
         try await context.engine.start(record)
-        engineRuns = true
+        context.engineRuns = true
     }
 
     /// At the gate.
     func stopEngine() async throws(APIError) {
-        engineRuns = false
+        context.engineRuns = false
         await disarmWatchdog()
         try await context.engine.stop()
     }
 
-    public func memberState() async -> JoinState {
-        guard member != nil else { return JoinState(phase: .failed, note: "\(node) is not a member of a cluster.") }
-        return engineRuns ? await context.engine.state() : JoinState(phase: .starting, note: startProblem ?? "Corosync is starting.")
-    }
+    public func memberState() async -> JoinState { await context.memberState() }
 
     public func becomeFree() async throws(APIError) {
         try await engineGate.run { () async throws(APIError) in try await self.endMembership() }
@@ -90,12 +87,12 @@ extension MembershipService: JoiningHost {
         while !Task.isCancelled {
             do throws(APIError) {
                 try await engineGate.run { () async throws(APIError) in try await self.keepEngineRunning() }
-                startProblem = nil
+                context.startProblem = nil
             } catch {
-                if error.message != startProblem {
+                if error.message != context.startProblem {
                     logger.error("failed to join the cluster, retrying", metadata: ["reason": "\(error)"])
                 }
-                startProblem = error.message
+                context.startProblem = error.message
             }
             await (try? context.joinHandler)?.lookAfter()
             await lookAfterMembership()
@@ -108,7 +105,7 @@ extension MembershipService: JoiningHost {
     private func keepEngineRunning() async throws(APIError) {
         guard let member, !context.folder.isStopped else { return }
         // While a cluster is being created it is the creation that starts the engine, or nobody does.
-        guard engineRuns || context.folder.eviction() == nil && context.folder.founding() == nil else { return }
+        guard context.engineRuns || context.folder.eviction() == nil && context.folder.founding() == nil else { return }
         try await startEngine(member)
     }
 }

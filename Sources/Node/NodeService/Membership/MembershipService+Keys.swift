@@ -57,7 +57,7 @@ extension MembershipService {
     /// Those of this node.
     private func renewPapers(_ state: ClusterState, _ member: MemberRecord) async throws {
         let folder = context.folder.identity
-        let (group, now) = (host.machineUser.groupID, Date())
+        let (group, now) = (machineGroup, Date())
         let papers = NodePapers(node: node, folder: folder)
         switch try papers.step(in: state, addresses: context.settings.addresses.shared.all, now: now) {
         case nil: return

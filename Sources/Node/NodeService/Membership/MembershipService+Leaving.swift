@@ -84,13 +84,6 @@ extension MembershipService {
         }
     }
 
-    func requireMember() throws(APIError) -> MemberRecord {
-        guard let member else {
-            throw error(.refused, "\(node) is not a member of a cluster. Create one with `apus cluster create`.")
-        }
-        return member
-    }
-
     /// This node itself, or the way to another.
     func operations(of target: NodeName) throws(APIError) -> any MemberOperations {
         target == node ? self : try client(of: target, waiting: .seconds(120))

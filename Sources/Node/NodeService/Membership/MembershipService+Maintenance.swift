@@ -102,13 +102,4 @@ extension MembershipService: MaintenanceOperations {
             nodes: (state.update?.nodes ?? []).compactMap { state.nodes[$0]?.name }, isUnderWay: state.update?.isUnderWay ?? false,
             problem: state.update?.problem, lastEvent: event ?? state.lastEventID)
     }
-
-    /// The configuration where it can be changed.
-    func openState() async throws(APIError) -> ClusterState {
-        let member = try requireMember()
-        guard await context.engine.state().phase == .open, let state = await context.engine.configuration() else {
-            throw error(.refused, "Cannot change cluster \(member.cluster) because this node has no quorum. See: apus cluster status")
-        }
-        return state
-    }
 }

@@ -13,22 +13,11 @@ extension MembershipService: ClusterStatusOperations {
         // Without quorum there is more to worry about.
         guard report.isOpen else { return report }
         await outlook.renew(in: view.state, after: .seconds(10))
-        report.warnings += await outlook.warnings(in: view.state) + machines.volumeMonitor.warnings
+        report.warnings += await outlook.warnings(in: view.state) + volumeMonitor.warnings
         report.failoverObstacles = await outlook.failoverObstacles(in: view.state)
         // Where no node can be spared, nobody is left to take its machines.
         if quorum.canSpareNode { report.shortages = await outlook.shortages(in: view.state) }
         return report
-    }
-
-    /// What the engine knows.
-    func memberView() async throws(APIError) -> ClusterMember.View {
-        try context.requireCluster()
-        guard let view = await context.engine.view else {
-            let reason =
-                context.folder.isStopped ? "The node was stopped. Start it with: apus node start \(node)" : await memberState().note ?? ""
-            throw error(.refused, "\(node) is a cluster member but is not active in the cluster. \(reason)")
-        }
-        return view
     }
 
     private func report(of view: ClusterMember.View, _ quorum: QuorumStanding) -> ClusterStatusReport {
@@ -39,7 +28,7 @@ extension MembershipService: ClusterStatusOperations {
                 description: "\(state.witness.witness)", condition: state.witness.condition, votes: state.votes.witness,
                 holder: standing.witnessHolder.flatMap { state.nodes[$0]?.name }, problem: standing.witnessProblem)
         }
-        let isIsolated = !standing.mayAct && tools.gate.isIsolated
+        let isIsolated = !standing.mayAct && gate.isIsolated
         var report = ClusterStatusReport(
             cluster: state.identity?.name.rawValue ?? member?.cluster.rawValue ?? "", node: node, isOpen: standing.mayAct,
             configuration: standing.sentence { state.name(of: $0) },
@@ -176,12 +165,6 @@ extension MembershipService: ClusterStatusOperations {
             }
         }
         return try await clusterStatus()
-    }
-
-    /// - Throws: Also when not all nodes are known to understand the command.
-    func change(_ command: ClusterCommand) async throws(APIError) {
-        if let obstacle = try await memberView().state.obstacle(to: command) { throw error(.refused, obstacle) }
-        try await context.engine.propose(command, requestedBy: requester)
     }
 
     public func noteEvent(_ request: NoteEventRequest) async throws(APIError) {

@@ -7,22 +7,20 @@ import Membership
 import PAM
 
 /// This node's part in its cluster: how it joins and leaves, what it follows in the configuration, and what operators change there.
-actor MembershipService: MachinePart {
+actor MembershipService: ClusterComponent {
+    nonisolated let environment: NodeEnvironment
     nonisolated let context: ClusterContext
     nonisolated let machines: MachineService
+    nonisolated let storage: StorageAccess
+    nonisolated let backups: BackupService
+    nonisolated let volumeMonitor: VolumeMonitor
+    /// The group that may read the certificates for migration streams.
+    nonisolated let machineGroup: UInt32
     nonisolated let outlook: LossOutlook
     nonisolated let watchdog: WatchdogProcess
-    nonisolated let localUsers: LocalUsers
-    nonisolated let hostPasswords: HostPasswords
-    nonisolated let hostAccounts: HostAccounts
-    nonisolated let signOnDesk = SignOnDesk()
 
-    /// Whether Corosync and the engine have been started since the service was.
-    var engineRuns = false
     /// Nothing starts the engine while something else stops it for good: Corosync takes a second to end, and answers meanwhile.
     let engineGate = SerialGate()
-    /// Why this member takes no part yet, as it was tried last.
-    var startProblem: String?
     var archive: EventArchive
     var archiveProblem: String?
     /// When this node learned that its cluster was destroyed.
@@ -32,26 +30,24 @@ actor MembershipService: MachinePart {
     var nextEvictionQuestion = ContinuousClock.now
     var keyWatch = KeyWatch()
     var endings = ToldEndings()
-    /// Sessions that were ended here, and that the cluster does not know of yet.
-    var untoldSessions: [UUID: WallTime] = [:]
     /// Operations of the configuration that this process is at work on. Others of this node it began in an earlier life.
     private var operationsHere: Set<UUID> = []
 
-    init(context: ClusterContext, machines: MachineService, watchdog: WatchdogProcess) {
+    init(
+        environment: NodeEnvironment, context: ClusterContext, machines: MachineService, storage: StorageAccess, backups: BackupService,
+        volumeMonitor: VolumeMonitor, watchdog: WatchdogProcess, machineGroup: UInt32
+    ) {
+        self.environment = environment
         self.context = context
         self.machines = machines
+        self.storage = storage
+        self.backups = backups
+        self.volumeMonitor = volumeMonitor
         self.watchdog = watchdog
-        hostPasswords = HostPasswords()
-        hostAccounts = HostAccounts(hostPasswords)
+        self.machineGroup = machineGroup
         outlook = LossOutlook(machines: machines)
         archive = EventArchive(folder: context.folder.path)
-        localUsers = LocalUsers(state: machines.configuration.directories.state)
     }
-
-    nonisolated var tools: MachineTools { machines.tools }
-
-    /// The cluster this node belongs to; nil while it is free.
-    nonisolated var member: MemberRecord? { context.member }
 }
 
 // MARK: Operations of several steps

@@ -52,7 +52,7 @@ extension MachineKeeper {
             throw error(.refused, "\(node) has no record of migration \(request.migration).")
         }
         // Not a refusal: it stays this node's, and the source asks again.
-        guard tools.gate.mayStart else { throw error(.unreachable, "\(node) has no quorum and cannot resume \(name) yet.") }
+        guard gate.mayStart else { throw error(.unreachable, "\(node) has no quorum and cannot resume \(name) yet.") }
         if let loan = request.loan {
             // Not a refusal: the source asks again.
             var answer = Result<ResumeReply, APIError>.failure(error(.unreachable, "\(node) is busy with \(name)."))

@@ -102,7 +102,7 @@ extension MachineKeeper {
         departure = nil
         tools.departures.end(runner)
         // It may have been given back meanwhile, because its new node was lost.
-        tools.gate.ownerChanges.put(())
+        gate.ownerChanges.put(())
     }
 
     /// Stops early if the destination is lost: the VM may fail over to this node, and must not wait for frames that nobody receives.

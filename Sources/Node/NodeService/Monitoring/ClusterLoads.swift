@@ -6,18 +6,22 @@ import Foundation
 import NodeClient
 
 /// How busy this node is, and what the others say of themselves.
-actor ClusterLoads: MachinePart {
-    nonisolated let tools: MachineTools
+actor ClusterLoads: NodeComponent {
+    nonisolated let environment: NodeEnvironment
+    private let machines: MachineService
+    private let storage: StorageAccess
     private let meter: LoadMeter
     private let archive: LoadArchive
     private var means = LoadMeans(at: Date())
     /// When the nodes were asked last, and what they answered.
     private var asked: (at: ContinuousClock.Instant, answers: Task<[NodeLoad], Never>)?
 
-    init(tools: MachineTools) {
-        self.tools = tools
-        meter = LoadMeter(of: tools.configuration.node)
-        archive = LoadArchive(path: tools.configuration.directories.state + "/load", logger: tools.logger)
+    init(environment: NodeEnvironment, machines: MachineService, storage: StorageAccess) {
+        self.environment = environment
+        self.machines = machines
+        self.storage = storage
+        meter = LoadMeter(of: environment.configuration.node)
+        archive = LoadArchive(path: environment.configuration.directories.state + "/load", logger: environment.logger)
     }
 
     func own() async throws(APIError) -> LoadAccount {
@@ -42,7 +46,7 @@ actor ClusterLoads: MachinePart {
     /// Until cancelled.
     func measureForever() async {
         while !Task.isCancelled {
-            await meter.measure(roster.askAll { await $0.measured }.values.compactMap(\.self), storage.dataPath?.status?.exports)
+            await meter.measure(machines.measuredMachines, storage.dataPath?.status?.exports)
             await keep()
             await pause(about: LoadMeter.interval)
         }

@@ -19,12 +19,6 @@ struct LoadSample: Sendable {
     }
 }
 
-/// A machine whose QEMU is to be measured.
-struct MeasuredMachine: Sendable {
-    var definition: VMDefinition
-    var processID: Int32
-}
-
 extension LoadSample {
     /// Reads it now.
     ///

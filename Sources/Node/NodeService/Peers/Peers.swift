@@ -101,6 +101,25 @@ package final class Peers: Sendable {
             await Result { () async throws(APIError) in try await question(peer.client.waiting(patience)) }
         }
     }
+
+    /// Asks several nodes at the same time.
+    ///
+    /// - Parameters:
+    ///   - local: Answers if this node is among them.
+    ///   - remote: Converts the client of another node to the type of `local`.
+    func ask<Service: Sendable, Reply: Sendable>(
+        _ names: [NodeName], waiting deadline: Duration, local: Service, remote: @escaping @Sendable (NodeClient) -> Service,
+        _ question: @escaping @Sendable (Service) async throws(APIError) -> Reply
+    ) async -> [NodeName: Result<Reply, APIError>] {
+        await names.mapAtOnce { name in
+            let peer = name == self.node ? local : self.nodeClient(of: name).map { remote($0.waiting(deadline)) }
+            return await Result { () async throws(APIError) in
+                guard let peer else { throw APIError(.unreachable, "The address of \(name) is not known yet. Try again.") }
+                return try await question(peer)
+            }
+        }
+    }
+
     /// What those say that answer.
     func answers<Reply: Sendable>(
         to question: @escaping @Sendable (NodeClient) async throws(APIError) -> Reply

@@ -8,12 +8,6 @@ import Logging
 import MachineRules
 import Membership
 
-extension PartitionFacts {
-    init(_ standing: MembershipStanding) {
-        self.init(isQuorate: standing.hasQuorum, isRingDecided: standing.isRingCertain, isEpochOpen: standing.isCurrent)
-    }
-}
-
 /// Has the machines of this node follow its quorum and the configuration of its cluster. It tells their keepers what has changed; what that means for a
 /// machine is the keeper's to know.
 ///
@@ -51,7 +45,7 @@ actor ClusterFollower: MachinePart {
             group.addTask { await self.careForever() }
             if registry.needsQuorum {
                 // What the engine does not tell is seen once a second.
-                group.addTask { repeat { self.tools.gate.changes.put(()) } while await pause(about: .seconds(1)) }
+                group.addTask { repeat { self.gate.changes.put(()) } while await pause(about: .seconds(1)) }
                 group.addTask { await self.followQuorum() }
                 group.addTask { await self.followEpochs() }
                 group.addTask { await self.followOwners() }
@@ -69,9 +63,9 @@ actor ClusterFollower: MachinePart {
         var secondsUntilStop: Int?
         // One that does not answer, or waits, must not hold up that the others stop.
         await withDiscardingTaskGroup { steps in
-            for await _ in tools.gate.changes {
+            for await _ in gate.changes {
                 guard registry.nodeID != nil else {
-                    _ = tools.gate.open(nil, isAlone: true)
+                    _ = gate.open(nil, isAlone: true)
                     continue
                 }
                 let view = await registry.view
@@ -83,8 +77,8 @@ actor ClusterFollower: MachinePart {
                 let before = standing.phase
                 standing.step(facts, now: ContinuousClock.now - start, secondsUntilStop: secondsUntilStop)
                 let phase = standing.phase
-                tools.gate.note(standing)
-                let hasChanged = tools.gate.open(phase == .open ? view?.standing.currentEpoch : nil)
+                gate.note(standing)
+                let hasChanged = gate.open(phase == .open ? view?.standing.currentEpoch : nil)
                 if hasChanged || ContinuousClock.now >= nextComparison {
                     nextComparison = .now + .seconds(1)
                     comparisons.put(())
@@ -93,7 +87,7 @@ actor ClusterFollower: MachinePart {
                 if phase == .open, before == .open, await !areHeld { continue }
                 for keeper in roster.all.values { steps.addTask { await keeper.follow(phase) } }
                 // Until all is well, time alone changes what is to be done.
-                if await pause(for: .milliseconds(phase == .isolated ? 50 : 20)) { tools.gate.changes.put(()) }
+                if await pause(for: .milliseconds(phase == .isolated ? 50 : 20)) { gate.changes.put(()) }
             }
         }
     }
@@ -107,28 +101,28 @@ actor ClusterFollower: MachinePart {
         await withDiscardingTaskGroup { looks in
             for await _ in comparisons {
                 guard let id = registry.nodeID else { continue }
-                guard let epoch = tools.gate.openEpoch, await registry.state != nil else {
+                guard let epoch = gate.openEpoch, await registry.state != nil else {
                     // What runs here has to be known also without quorum: a service that was started again finds guests that are to be paused.
                     for keeper in roster.all.values { looks.addTask { await keeper.look() } }
                     continue
                 }
-                let isNewEpoch = epoch != tools.gate.comparedEpoch
+                let isNewEpoch = epoch != gate.comparedEpoch
                 await registerAtVolumes(id, isNewEpoch: isNewEpoch)
                 // Only now: other nodes changed owners while this one registered.
                 guard let state = await registry.state else { continue }
                 for inLog in state.machines(ownedBy: id) { await takeUp(inLog) }
                 await settle(&looks, in: state)
                 // When quorum was lost meanwhile all of it is compared anew, also when the same epoch goes on after a silence.
-                guard tools.gate.openEpoch == epoch else { continue }
+                guard gate.openEpoch == epoch else { continue }
                 if isNewEpoch {
-                    tools.gate.noteCompared(in: epoch)
+                    gate.noteCompared(in: epoch)
                     startsAll = true
                 }
                 // Not before: what had to be ended here may still want to write. Not later: a QEMU reads from its disks before it is ready.
                 await noting("serve VM disks") { try await volumes?.serve { try await self.endForeign() } }
                 await noting("resume suspended VMs") { try await tools.heartbeat.resumeGuests { _ = try await self.endForeign() } }
                 // Starts are not waited for here: they wait for what this loop decides.
-                tools.gate.ownerChanges.put(())
+                gate.ownerChanges.put(())
                 await report(id)
             }
         }
@@ -185,8 +179,8 @@ actor ClusterFollower: MachinePart {
     /// Machines that were given to this node are started here, without waiting for the next look at all of them; so are all that are to run when an
     /// epoch has opened.
     private func followOwners() async {
-        for await _ in tools.gate.ownerChanges {
-            guard tools.gate.mayStart, let id = registry.nodeID, let state = await registry.state else { continue }
+        for await _ in gate.ownerChanges {
+            guard gate.mayStart, let id = registry.nodeID, let state = await registry.state else { continue }
             var due: [VMName] = []
             for inLog in state.machines(ownedBy: id) {
                 if inLog.desired == .running { await takeUp(inLog) }
@@ -217,7 +211,7 @@ actor ClusterFollower: MachinePart {
         await withDiscardingTaskGroup { looks in
             repeat {
                 // Without quorum nothing is decided about machines; they are kept as they are, or paused.
-                guard tools.gate.mayStart else { continue }
+                guard gate.mayStart else { continue }
                 await shutDownForDraining()
                 await images.tidy()
                 let inLog = await registry.state?.machines ?? [:]
@@ -299,7 +293,7 @@ actor ClusterFollower: MachinePart {
     private func report(_ id: NodeID) async {
         guard let state = await registry.state else { return }
         await reportSilentVolumes(id, state)
-        var findings = tools.untold.all
+        var findings = environment.pendingEvents.all
         let told = findings.count
         let overlaps = state.overlapProblems
         for inLog in state.machines(ownedBy: id) {
@@ -309,7 +303,7 @@ actor ClusterFollower: MachinePart {
             if let finding, !findings.contains(where: { $0.machine == inLog.name }) { findings.append(finding) }
         }
         guard !findings.isEmpty else { return }
-        if case .applied = await registry.order(.recordReconciliation(node: id, findings: findings)) { tools.untold.removeFirst(told) }
+        if case .applied = await registry.order(.recordReconciliation(node: id, findings: findings)) { environment.pendingEvents.removeFirst(told) }
     }
 
     private func reportSilentVolumes(_ id: NodeID, _ state: ClusterState) async {

@@ -52,27 +52,8 @@ final class QuorumGate: Sendable {
     func noteCompared(in epoch: UInt64) { state.withLock { $0.comparedEpoch = epoch } }
 }
 
-extension MachinePart {
-    /// For everything that starts, moves or changes something.
-    ///
-    /// Waits a moment where the answer is about to be yes: a cluster that was just formed, or a node that came or went.
-    nonisolated func requireQuorum(to doing: String) async throws(APIError) {
-        try registry.requireCluster()
-        let end = ContinuousClock.now + .seconds(3)
-        while !tools.gate.mayStart {
-            guard ContinuousClock.now < end, await isDeciding, await pause(for: .milliseconds(50)) else {
-                throw error(
-                    .refused,
-                    "\(node) cannot \(doing): its cluster partition has no quorum, or quorum is still being established. See: "
-                        + "apus cluster status")
-            }
-        }
-    }
-
-    private nonisolated var isDeciding: Bool {
-        get async {
-            guard let standing = await registry.view?.standing else { return false }
-            return standing.hasQuorum || !standing.isRingCertain
-        }
+extension PartitionFacts {
+    init(_ standing: MembershipStanding) {
+        self.init(isQuorate: standing.hasQuorum, isRingDecided: standing.isRingCertain, isEpochOpen: standing.isCurrent)
     }
 }

@@ -25,7 +25,7 @@ extension ClusterRestoration {
         try await restoreNetworks()
         try await restorePeople()
         if try await state().machines.isEmpty { try await restoreSettings() }
-        let (found, unreadable) = try await machines.allBackups(in: try await state())
+        let (found, unreadable) = try await catalog.allBackups(in: try await state())
         var (failures, lacking) = (unreadable.map(\.message), [String]())
         for former in backup.machines.sorted(by: { ($0.rank, $0.name) < ($1.rank, $1.name) }) where former.machine.isIncomplete != true {
             // Backups by another cluster, such as a drill, are the last resort.
@@ -77,11 +77,11 @@ extension ClusterRestoration {
         }
         if try await !state().knownMachines.contains(where: { $0.id == id }) {
             guard !backups.isEmpty else { return false }
-            guard let found = try await machines.firstComplete(of: backups.filter { !$0.isDamaged }) else {
+            guard let found = try await catalog.firstComplete(of: backups.filter { !$0.isDamaged }) else {
                 throw APIError(.failed, "All backups of the VM are damaged or incomplete. See: apus backup list \(name)")
             }
             await report("Restoring \(name) from backup \(found.kept.summary).")
-            _ = try await machines.maker.create(name, from: found, volume: nil, isLazy: false)
+            _ = try await machines.create(name, from: found, volume: nil, isLazy: false)
         }
         let state = try await state()
         guard var policy = former.policy, let restored = state.machines[name], restored.machine.definition.id == id, restored.policy == nil
@@ -89,45 +89,5 @@ extension ClusterRestoration {
         policy.forget { state.node(named: $0) == nil }
         try await order(.setPolicy(machine: name, policy: policy)) { [policy] in $0.machines[name]?.policy ?? MachinePolicy() == policy }
         return true
-    }
-}
-
-extension MachinePart {
-    /// The newest readable configuration of the lost cluster in a repository, and the plan that wrote it.
-    nonisolated func formerConfiguration(
-        _ request: RecoverClusterRequest, besides own: UUID
-    ) async throws(APIError) -> (file: ClusterBackupFile, plan: BackupPlanName) {
-        let repository = try await repository(at: request.location)
-        var newest: [(file: ClusterBackupFile, plan: BackupPlanName)] = []
-        do {
-            let documents = try await repository.contents().documents.filter { $0.kind == .configuration && $0.subject != own }
-            for document in documents.reversed() where !newest.contains(where: { $0.file.configuration.cluster.id == document.subject }) {
-                do {
-                    newest.append(
-                        (try ClusterBackupFile(String(decoding: try await repository.read(document), as: UTF8.self)), document.plan))
-                } catch {
-                    try Task.checkCancellation()
-                    // The recovery reports the date of the older configuration that it uses.
-                    logger.warning(
-                        "cannot read a configuration backup", metadata: ["backup": "\(document.id.prefix(8))", "error": "\(error)"])
-                }
-            }
-        } catch { throw translate(error, while: "Reading \(request.location)") }
-        let wanted = request.cluster?.lowercased()
-        let matching = newest.filter { one in
-            let cluster = one.file.configuration.cluster
-            return wanted == nil || wanted == cluster.name.rawValue.lowercased() || wanted == cluster.id.uuidString.lowercased()
-        }
-        if let only = matching.first, matching.count == 1 { return only }
-        guard !newest.isEmpty else {
-            throw error(
-                .notFound, "\(request.location) has no readable configuration of another cluster. Restore VMs with: apus backup restore")
-        }
-        let choices = newest.map { one in
-            let cluster = one.file.configuration.cluster
-            return
-                "\n  --cluster \(cluster.id.uuidString.lowercased())  \(cluster.name), last backup \(one.file.madeAt.formatted(.iso8601))"
-        }
-        throw error(.refused, "Select one of the clusters that have backups in \(request.location):" + choices.joined())
     }
 }

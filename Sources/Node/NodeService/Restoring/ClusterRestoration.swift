@@ -11,15 +11,18 @@ import SharedDisks
 /// Each step is a change of the configuration of its own, and is left out where that has it already. So a restoration that broke off is ordered
 /// again, as is one that lacked a volume.
 struct ClusterRestoration: Sendable {
+    let environment: NodeEnvironment
     let file: ClusterBackupFile
     /// Whether the VMs that were running are started.
     let startsMachines: Bool
     let machines: MachineService
-    let port: Int
+    let storage: StorageAccess
+    let volumes: VolumeAccess
     let requester: String
 
     var backup: ClusterBackup { file.configuration }
-    var former: FormerCluster { FormerCluster(backup: backup, storage: machines.storage, port: port) }
+    var former: FormerCluster { FormerCluster(backup: backup, storage: storage, port: environment.configuration.apiPort) }
+    var catalog: BackupCatalog { BackupCatalog(environment: environment) }
     /// What the history says of each change.
     private var by: String { "\(requester), from the backup of \(backup.cluster.name)" }
 
@@ -50,7 +53,7 @@ struct ClusterRestoration: Sendable {
     }
 
     func state() async throws(APIError) -> ClusterState {
-        guard let view = await machines.registry.view, view.standing.isCurrent else {
+        guard let view = await environment.registry.view, view.standing.isCurrent else {
             throw APIError(
                 .unreachable, "This node has no quorum. Repeat the command when `apus cluster status` shows that the cluster has quorum.")
         }
@@ -66,19 +69,18 @@ struct ClusterRestoration: Sendable {
     }
 
     private func plan() async throws -> RestorePlan {
-        RestorePlan(backup, readings: try await machines.storage.readings(), in: try await state())
+        RestorePlan(backup, readings: try await storage.readings(), in: try await state())
     }
 
     func order(_ command: ClusterCommand, isDone: @Sendable (ClusterState) -> Bool) async throws {
-        try await machines.registry.settle(command, requestedBy: by, isDone: isDone)
+        try await environment.registry.settle(command, requestedBy: by, isDone: isDone)
     }
 
     // MARK: Volumes and machines
 
     private func takeOver(_ plan: RestorePlan, _ report: @Sendable (String) async -> Void) async throws {
-        guard let access = machines.follower.volumes else { return }
         let done: [String: String]
-        do { done = try await access.takeOver(plan.volumes, from: backup.cluster.id) } catch let failure as FenceFailure {
+        do { done = try await volumes.takeOver(plan.volumes, from: backup.cluster.id) } catch let failure as FenceFailure {
             throw APIError(.refused, "\(failure) Nothing was restored.")
         }
         for (label, what) in done.sorted(by: { $0.key < $1.key }) { await report("\(label): taken over, \(what)") }
@@ -91,7 +93,7 @@ struct ClusterRestoration: Sendable {
         }
         try await restoreNetworks()
         let state = try await state()
-        guard let own = machines.registry.nodeID else { return }
+        guard let own = environment.registry.nodeID else { return }
         // Before those that are there now: they may have the same names.
         for machine in plan.deletedMachines where state.machines[machine.name] == nil {
             try await add(machine, to: own)
@@ -259,14 +261,5 @@ extension RestorePlan {
             disks.contains { $0.id == disk } || images.values.contains { $0.extent.disk == disk }
                 || (machines + deletedMachines).contains { $0.machine.disks.contains(disk) }
         }
-    }
-}
-
-extension StorageAccess {
-    /// What every volume says that this node sees.
-    func readings() async throws -> [VolumeReading] {
-        var readings: [VolumeReading] = []
-        for (_, volume) in try await surveyAgain().volumes.sorted(by: { $0.key < $1.key }) { readings.append(try await volume.reading()) }
-        return readings
     }
 }

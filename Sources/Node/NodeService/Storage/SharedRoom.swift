@@ -9,8 +9,9 @@ import NodeClient
 ///
 /// A change of it is carried out to its end: a write that is cut short may reach the disk after the next one, and give room back to a machine that is no
 /// more.
-struct SharedRoom: MachinePart {
-    let tools: MachineTools
+struct SharedRoom: NodeComponent {
+    let environment: NodeEnvironment
+    let storage: StorageAccess
 
     func disks() async throws(APIError) -> [SharedDiskStatus] {
         let disks: [SharedDiskStatus]

@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import ClusterRules
 import Executors
 import SharedDisks
 
@@ -42,5 +43,14 @@ extension StorageAccess {
         let status = try await known.attached(to: known.transport).status()
         let isTruncated = if case .damaged = status.content { status.grownByteCount != nil } else { false }
         return isTruncated || status.byteCount > known.byteCount ? try await rescan(id).status() : status
+    }
+}
+
+extension StorageAccess {
+    /// What every volume says that this node sees.
+    func readings() async throws -> [VolumeReading] {
+        var readings: [VolumeReading] = []
+        for (_, volume) in try await surveyAgain().volumes.sorted(by: { $0.key < $1.key }) { readings.append(try await volume.reading()) }
+        return readings
     }
 }

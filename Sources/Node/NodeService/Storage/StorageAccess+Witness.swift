@@ -2,6 +2,7 @@ import ClusterAPI
 import ClusterModel
 import ClusterRules
 import Foundation
+import ISCSI
 import Membership
 import SCSI
 import SharedDisks
@@ -61,5 +62,18 @@ extension StorageAccess: WitnessPreparation {
         let key = ReservationKey(rawValue: NodeReservationKey(cluster: cluster, node: node, epoch: .max).rawValue)
         try await reservations.registerIgnoringExisting(key, until: end)
         try await reservations.clear(key, until: end)
+    }
+}
+
+extension StorageAccess: WitnessDiskAccess {
+    func lun(of disk: DiskID) async throws -> LogicalUnitNumber { try await self.disk(disk).lun }
+
+    /// Logs in to the target for the witness alone: another session than the one that serves machines, always under the same identity.
+    func witnessSessions() -> WitnessArbiter.Connect {
+        let identity = ISCSISessionIdentity(stableFor: "witness of \(name)")
+        return { limit in
+            let session = try await self.session(as: identity, silenceLimit: .seconds(2), within: limit)
+            return WitnessSession(transport: session) { await session.close() }
+        }
     }
 }

@@ -4,13 +4,17 @@ import Executors
 import Logging
 
 /// Checks the volumes for low space, few free extents and grown LUNs. The coordinator records each new warning as an event.
-actor VolumeMonitor: MachinePart {
-    nonisolated let tools: MachineTools
+actor VolumeMonitor: NodeComponent {
+    nonisolated let environment: NodeEnvironment
+    private let storage: StorageAccess
     private var found: [DiskID: [VolumeWarning]] = [:]
     /// When the volumes were last read, and the log index at that time.
     private var lastCheck: (time: ContinuousClock.Instant, index: UInt64)?
 
-    init(tools: MachineTools) { self.tools = tools }
+    init(environment: NodeEnvironment, storage: StorageAccess) {
+        self.environment = environment
+        self.storage = storage
+    }
 
     /// The results of the last check.
     var warnings: [String] { found.values.joined().map(\.description).sorted() }
@@ -18,7 +22,7 @@ actor VolumeMonitor: MachinePart {
     /// Runs until it is cancelled. It checks once a minute, and after a configuration change while there are warnings.
     func run() async {
         while await pause(about: .seconds(5)) {
-            guard tools.gate.mayStart, let state = await registry.state else { continue }
+            guard gate.mayStart, let state = await registry.state else { continue }
             if let lastCheck, ContinuousClock.now - lastCheck.time < .seconds(60), warnings.isEmpty || lastCheck.index == state.appliedIndex
             {
                 continue

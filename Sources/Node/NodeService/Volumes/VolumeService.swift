@@ -7,8 +7,10 @@ import Logging
 import SharedDisks
 
 /// Grows, drains and removes volumes. Every step follows from the configuration, so an interrupted operation can be repeated.
-actor VolumeService: MachinePart, VolumeOperations {
-    nonisolated let tools: MachineTools
+actor VolumeService: NodeComponent, VolumeOperations {
+    nonisolated let environment: NodeEnvironment
+    nonisolated let storage: StorageAccess
+    private let machines: MachineService
     /// nil with a fixed list of nodes.
     private let access: VolumeAccess?
     /// The volumes that this node is draining.
@@ -16,10 +18,14 @@ actor VolumeService: MachinePart, VolumeOperations {
     /// The transfers that a task of this node is working on.
     var activeTransfers: Set<UUID> = []
 
-    init(tools: MachineTools, access: VolumeAccess?) {
-        self.tools = tools
+    init(environment: NodeEnvironment, storage: StorageAccess, access: VolumeAccess?, machines: MachineService) {
+        self.environment = environment
+        self.storage = storage
         self.access = access
+        self.machines = machines
     }
+
+    nonisolated var sharedRoom: SharedRoom { SharedRoom(environment: environment, storage: storage) }
 
     func growVolume(_ request: VolumeRequest) async throws(APIError) -> SharedDiskStatus {
         try await requireQuorum(to: "grow a volume")
@@ -74,20 +80,11 @@ actor VolumeService: MachinePart, VolumeOperations {
             case .rescan(let id, let byteCount):
                 let found = try await storage.rescan(id).byteCount
                 guard found == byteCount else { throw error(.failed, "The LUN has \(found) bytes on \(node), not \(byteCount).") }
-            case .evacuate(let id, let disk, let destination): try await keeper(of: id).evacuate(disk, to: destination)
-            case .reopenImages(let id): try await keeper(of: id).reopenImages()
+            case .evacuate(let id, let disk, let destination): try await machines.evacuate(id, from: disk, to: destination)
+            case .reopenImages(let id): try await machines.reopenImages(of: id)
             case .release(let id): if let disk = try await storage.surveyAgain().inventory.disk(id) { try await access?.release(disk) }
             }
         } catch { throw translate(error, while: "The volume operation") }
-    }
-
-    private func keeper(of id: UUID) async throws(APIError) -> MachineKeeper {
-        guard let name = await registry.state?.machines.values.first(where: { $0.machine.definition.id == id })?.name,
-            let keeper = roster[name]
-        else {
-            throw error(.refused, "The VM is no longer on \(node). Try again.")
-        }
-        return keeper
     }
 
     func perform(_ step: VolumeStep, on target: NodeName) async throws(APIError) {

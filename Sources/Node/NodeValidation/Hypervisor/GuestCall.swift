@@ -101,7 +101,6 @@ struct GuestPeer: PeerOperations {
 
     // None of these belongs to the migration of a test's guest.
     func facts() async throws(APIError) -> NodeFacts { throw Self.notOffered }
-    func load() async throws(APIError) -> NodeLoad { throw Self.notOffered }
     func backUp(_ machine: VMName, by plan: BackupPlanName) async throws(APIError) { throw Self.notOffered }
     func checkIncoming(_ offer: IncomingOffer) async throws(APIError) -> IncomingCheck { throw Self.notOffered }
     func allocate(_ request: AllocationRequest) async throws(APIError) -> VirtualMachine { throw Self.notOffered }

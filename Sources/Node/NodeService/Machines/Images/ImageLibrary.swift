@@ -23,7 +23,7 @@ actor ImageLibrary: MachinePart {
 
     init(tools: MachineTools) {
         self.tools = tools
-        uploads = UploadFolder(state: tools.configuration.directories.state, node: tools.configuration.node)
+        uploads = UploadFolder(state: tools.environment.configuration.directories.state, node: tools.environment.configuration.node)
     }
 
     func images() async throws(APIError) -> [ImageStatus] {

@@ -16,7 +16,7 @@ extension MachineKeeper {
     static let restInterval = Duration.seconds(10)
 
     /// Whether this epoch's first look has found no dispute.
-    var isSettled: Bool { !registry.needsQuorum || quorum.settledIn != nil && quorum.settledIn == tools.gate.openEpoch }
+    var isSettled: Bool { !registry.needsQuorum || quorum.settledIn != nil && quorum.settledIn == gate.openEpoch }
     private var isUnderWay: Bool { stored.incoming != nil || stored.outgoing != nil }
 
     /// Looks at the machine, and does what is to be done about it. Not while somebody else does something to it, or a migration takes it away.
@@ -29,8 +29,8 @@ extension MachineKeeper {
     private func lookAfter() async {
         await adopt()
         keepShowingOrigin()
-        let mayStart = tools.gate.mayStart
-        guard mayStart || tools.gate.openEpoch != nil && !isUnderWay else {
+        let mayStart = gate.mayStart
+        guard mayStart || gate.openEpoch != nil && !isUnderWay else {
             // What runs here has to be known also without quorum. What QEMU does not say now it says the next time; until then it counts as running.
             if let local { try? await settleState(local) }
             return
@@ -203,7 +203,7 @@ extension MachineKeeper {
             return false
         }
         if !isSettled {
-            let epoch = tools.gate.openEpoch
+            let epoch = gate.openEpoch
             if !isUnderWay, life.isOurs {
                 do {
                     // Reading writes the record forward where that is behind.

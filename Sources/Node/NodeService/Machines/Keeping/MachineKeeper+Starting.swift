@@ -142,7 +142,7 @@ extension MachineKeeper {
 
     /// A machine may be stopped also without quorum; the configuration then learns of it when there is one again.
     private func tellDesired(_ desired: DesiredState) async {
-        guard tools.gate.mayStart else { return }
+        guard gate.mayStart else { return }
         do { try await registry.want(desired, of: name, requestedBy: requester) } catch {
             logger.info(
                 "failed to record the desired VM state, will retry later",

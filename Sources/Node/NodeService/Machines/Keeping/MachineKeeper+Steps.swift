@@ -162,7 +162,7 @@ extension MachineKeeper {
 
     /// Lets a node have the machine that may start it. It has its turn here and no QEMU, so nobody has to be fenced.
     private func giveAway(after elapsed: Duration) async {
-        guard tools.gate.mayStart, let id = registry.nodeID, let state = await registry.state, let machine = state.machines[name],
+        guard gate.mayStart, let id = registry.nodeID, let state = await registry.state, let machine = state.machines[name],
             machine.owner == id, machine.desired == .running, machine.epoch < .max, process == nil
         else { return }
         do {

@@ -4,7 +4,7 @@ import Foundation
 import Membership
 
 /// The configuration as a file, and what comes back from it.
-extension MembershipService: BackupOperations {
+extension BackupService: BackupOperations {
     public func backUpCluster() async throws(APIError) -> ClusterBackupFile {
         let view = try await memberView()
         guard view.standing.isCurrent, let backup = ClusterBackup(of: view.state) else {
@@ -40,7 +40,6 @@ extension MembershipService: BackupOperations {
                 "The nodes of cluster \(file.configuration.cluster.name) must be permanently powered off or erased: \(nodes). "
                     + "Apus cannot verify this. Confirm it with --former-nodes-are-off.")
         }
-        return ClusterRestoration(
-            file: file, startsMachines: request.start == true, machines: machines, port: configuration.apiPort, requester: requester)
+        return restoration(of: file, startsMachines: request.start == true)
     }
 }

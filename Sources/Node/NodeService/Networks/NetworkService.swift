@@ -5,12 +5,18 @@ import Executors
 import Membership
 import NodeClient
 
-/// The networks for machines. ``HostNetworks`` makes them on each node.
-extension MembershipService: NetworkOperations {
+/// Manages the cluster's VM networks. ``HostNetworks`` applies them on each node.
+struct NetworkService: ClusterComponent, NetworkOperations {
+    let environment: NodeEnvironment
+    let context: ClusterContext
+    let host: HostNetworks
+    let storage: StorageAccess
+    let machines: any OperatorOperations
+
     public func networks() async throws(APIError) -> [NetworkStatus] {
         let state = try await memberView().state
         guard let known = state.machineNetworks, !known.isEmpty else { return [] }
-        let nodes = try await nodeStatuses()
+        let nodes = try await machines.nodes()
         return known.values.sorted { $0.name < $1.name }.map { network in
             let reach = nodes.map { node in
                 let silence = NetworkReach(
@@ -31,7 +37,7 @@ extension MembershipService: NetworkOperations {
         }
         try await change(.setNetwork(network: network))
         // Whoever has just made it reads what came of it here; the others follow within a moment.
-        _ = await tools.networks.reach()
+        _ = await host.reach()
         return try await networks()
     }
 
@@ -41,7 +47,6 @@ extension MembershipService: NetworkOperations {
     }
 
     public func changeHostNetwork(_ request: HostNetworkRequest) async throws(APIError) -> HostNetworkReport {
-        let host = tools.networks
         do {
             var steps: [[String]]
             var networks: [String: NetworkReach]?
@@ -62,7 +67,7 @@ extension MembershipService: NetworkOperations {
     }
 
     /// The nodes that answer on the cluster network and on that for migrations, and the shared disks that do.
-    private nonisolated func reached() async -> Set<String> {
+    private func reached() async -> Set<String> {
         let nodes = await peers.askAll(waiting: .seconds(3)) { (peer) async throws(APIError) in
             (try await peer.membership().node, (try? await LinkTest.reach(peer)) != nil)
         }

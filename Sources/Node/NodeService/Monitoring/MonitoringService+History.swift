@@ -5,7 +5,7 @@ import Foundation
 import NodeClient
 
 /// Curves over days, put together from what each node measured while it was up.
-extension NodeService {
+extension MonitoringService {
     public func loadHistory(of subject: String, hours: UInt64) async throws(APIError) -> LoadHistory {
         let hours = Int(min(max(hours, 1), UInt64(LoadArchive.coarse.count)))
         guard let id = UUID(uuidString: subject) else { return try await loadHistory(ofNode: subject, hours: hours) }
@@ -13,7 +13,7 @@ extension NodeService {
     }
 
     public func ownLoadHistory(of id: UUID, hours: UInt64) async throws(APIError) -> LoadHistory {
-        await machineService.loads.history(of: id, hours: Int(min(hours, UInt64(LoadArchive.coarse.count))), await figures(of: id))
+        await sampler.history(of: id, hours: Int(min(hours, UInt64(LoadArchive.coarse.count))), await figures(of: id))
     }
 
     private func loadHistory(ofNode subject: String, hours: Int) async throws(APIError) -> LoadHistory {
@@ -28,7 +28,7 @@ extension NodeService {
     }
 
     private func loadHistory(of id: UUID, hours: Int) async -> LoadHistory {
-        var history = await machineService.loads.history(of: id, hours: hours, await figures(of: id))
+        var history = await sampler.history(of: id, hours: hours, await figures(of: id))
         let others = await peers.askAll { (peer) async throws(APIError) in try await peer.ownLoadHistory(of: id, hours: UInt64(hours)) }
         for case .success(let other) in others.values { history.fill(from: other) }
         return history
@@ -36,14 +36,14 @@ extension NodeService {
 
     private func figures(of id: UUID) async -> [LoadHistory.Figure] {
         guard id != LoadMeans.node else { return [.cpu, .memory] }
-        let state = await machineService.registry.state
+        let state = await registry.state
         if id == state?.identity?.id { return [.memory] }
         let isVolume = state?.disks.values.contains { if case .clusterSharedVolume(id, _) = $0.use { true } else { false } }
         return isVolume == true ? [.room] : [.cpu, .disks, .network]
     }
 
     public func capacity() async throws(APIError) -> [CapacityWarning] {
-        guard let state = await machineService.registry.state else { return [] }
+        guard let state = await registry.state else { return [] }
         var found: [CapacityWarning] = []
         await disksSeen.renew(after: .seconds(60)) { [storage] _ in try? await storage.inventory() }
         var disks = await disksSeen.known
@@ -58,7 +58,7 @@ extension NodeService {
             if let date = await fullAt(id, room: room) { found.append(CapacityWarning(volume: label, fullAt: date)) }
         }
         if let cluster = state.identity?.id {
-            let room = try await machineService.nodes().compactMap(\.facts?.memoryAvailableMiB).reduce(0, +)
+            let room = try await machines.nodes().compactMap(\.facts?.memoryAvailableMiB).reduce(0, +)
             if let date = await fullAt(cluster, room: Double(room) * 1_048_576) { found.append(CapacityWarning(volume: nil, fullAt: date)) }
         }
         return found.sorted { $0.fullAt < $1.fullAt }

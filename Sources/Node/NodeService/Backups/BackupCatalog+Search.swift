@@ -7,11 +7,11 @@ import Logging
 import Restic
 
 /// The search for backups in all repositories that the cluster knows.
-extension MachinePart {
+extension BackupCatalog {
     /// All backups, newest first. Backups that are dated in the future come last.
     ///
     /// - Returns: The backups, and the error of each repository that could not be read.
-    nonisolated func allBackups(in state: ClusterState) async throws(APIError) -> (found: [FoundBackup], problems: [APIError]) {
+    func allBackups(in state: ClusterState) async throws(APIError) -> (found: [FoundBackup], problems: [APIError]) {
         guard let backups = state.backups else {
             throw error(.notFound, "The cluster has no backup repository. See: apus backup add --help")
         }
@@ -37,7 +37,7 @@ extension MachinePart {
     /// The backups of all VMs that have or had a name, newest first.
     ///
     /// A repository that cannot be read is skipped with a warning if another one has backups: its loss can be the reason for the restore.
-    nonisolated func backups(named name: VMName, or id: UUID? = nil, in state: ClusterState) async throws(APIError) -> [FoundBackup] {
+    func backups(named name: VMName, or id: UUID? = nil, in state: ClusterState) async throws(APIError) -> [FoundBackup] {
         let (all, problems) = try await allBackups(in: state)
         let ids = state.machineIDs(named: name).union(id.map { [$0] } ?? [])
         let own = all.filter { $0.backup.machine == name || ids.contains($0.backup.machineID) }
@@ -51,7 +51,7 @@ extension MachinePart {
     }
 
     /// The backup that a selection means. It is complete, and not known to be damaged unless it was selected by its ID.
-    nonisolated func backup(_ selection: BackupSelection, in state: ClusterState) async throws(APIError) -> FoundBackup {
+    func backup(_ selection: BackupSelection, in state: ClusterState) async throws(APIError) -> FoundBackup {
         let name = selection.machine
         if let id = selection.id, id.count < 8 || !id.allSatisfy(\.isHexDigit) {
             throw error(.invalid, "\"\(id)\" is not a backup ID. Specify at least 8 hexadecimal digits. See: apus backup list \(name)")
@@ -90,7 +90,7 @@ extension MachinePart {
     }
 
     /// The first backup that is not truncated. A damaged backup is not examined.
-    nonisolated func firstComplete(of backups: [FoundBackup]) async throws(APIError) -> FoundBackup? {
+    func firstComplete(of backups: [FoundBackup]) async throws(APIError) -> FoundBackup? {
         for one in backups {
             do {
                 if one.isDamaged { return one }
@@ -101,7 +101,7 @@ extension MachinePart {
     }
 
     /// The IDs of the truncated backups that are newer than the newest complete backup of their VM.
-    nonisolated func truncatedBackups(among backups: [ResticRepository.Backup], in repository: ResticRepository) async -> Set<String> {
+    func truncatedBackups(among backups: [ResticRepository.Backup], in repository: ResticRepository) async -> Set<String> {
         var truncated: Set<String> = []
         for own in Dictionary(grouping: backups, by: \.machineID).values {
             for backup in own.sorted(by: { $0.date > $1.date }) {
@@ -119,7 +119,7 @@ extension MachinePart {
     }
 
     /// A backup that its node has reported as successful needs no proof from the repository.
-    private nonisolated func isComplete(_ backup: ResticRepository.Backup, in repository: ResticRepository) async throws -> Bool {
+    private func isComplete(_ backup: ResticRepository.Backup, in repository: ResticRepository) async throws -> Bool {
         let machine = await registry.state?.machines[backup.machine]
         if machine?.machine.definition.id == backup.machineID, let madeAt = machine?.backups?[backup.plan]?.madeAt,
             madeAt.rawValue / 1_000 == WallTime(backup.date).rawValue / 1_000
@@ -129,7 +129,7 @@ extension MachinePart {
         return try await repository.isComplete(backup)
     }
 
-    private nonisolated func ambiguity(of name: VMName, _ newest: [FoundBackup], _ state: ClusterState) -> APIError {
+    private func ambiguity(of name: VMName, _ newest: [FoundBackup], _ state: ClusterState) -> APIError {
         let lines = newest.map { one in
             let id = one.backup.machineID
             let existing = state.machines.values.first { $0.machine.definition.id == id }.map { "exists as \($0.name)" }
@@ -138,5 +138,45 @@ extension MachinePart {
         }
         return error(
             .refused, "The name \(name) does not identify one VM. Select the VM with --uuid, or a backup with --id:" + lines.joined())
+    }
+}
+
+extension BackupCatalog {
+    /// The newest readable configuration of the lost cluster in a repository, and the plan that wrote it.
+    func formerConfiguration(
+        _ request: RecoverClusterRequest, besides own: UUID
+    ) async throws(APIError) -> (file: ClusterBackupFile, plan: BackupPlanName) {
+        let repository = try await repository(at: request.location)
+        var newest: [(file: ClusterBackupFile, plan: BackupPlanName)] = []
+        do {
+            let documents = try await repository.contents().documents.filter { $0.kind == .configuration && $0.subject != own }
+            for document in documents.reversed() where !newest.contains(where: { $0.file.configuration.cluster.id == document.subject }) {
+                do {
+                    newest.append(
+                        (try ClusterBackupFile(String(decoding: try await repository.read(document), as: UTF8.self)), document.plan))
+                } catch {
+                    try Task.checkCancellation()
+                    // The recovery reports the date of the older configuration that it uses.
+                    logger.warning(
+                        "cannot read a configuration backup", metadata: ["backup": "\(document.id.prefix(8))", "error": "\(error)"])
+                }
+            }
+        } catch { throw translate(error, while: "Reading \(request.location)") }
+        let wanted = request.cluster?.lowercased()
+        let matching = newest.filter { one in
+            let cluster = one.file.configuration.cluster
+            return wanted == nil || wanted == cluster.name.rawValue.lowercased() || wanted == cluster.id.uuidString.lowercased()
+        }
+        if let only = matching.first, matching.count == 1 { return only }
+        guard !newest.isEmpty else {
+            throw error(
+                .notFound, "\(request.location) has no readable configuration of another cluster. Restore VMs with: apus backup restore")
+        }
+        let choices = newest.map { one in
+            let cluster = one.file.configuration.cluster
+            return
+                "\n  --cluster \(cluster.id.uuidString.lowercased())  \(cluster.name), last backup \(one.file.madeAt.formatted(.iso8601))"
+        }
+        throw error(.refused, "Select one of the clusters that have backups in \(request.location):" + choices.joined())
     }
 }

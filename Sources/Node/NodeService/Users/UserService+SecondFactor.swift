@@ -5,7 +5,7 @@ import Foundation
 import Membership
 
 /// Codes besides passwords. That each is good once is decided by the log, like everything on which all nodes have to agree.
-extension MembershipService {
+extension UserService {
     public func setSecondFactor(of name: UserName, _ request: SecondFactorRequest) async throws(APIError) -> RecoveryWords {
         guard let (factor, words) = SecondFactor.make(key: request.key, code: request.code, at: Date()) else {
             throw error(.invalid, "The code does not match this key. Check that the clocks of your phone and of \(node) are correct.")

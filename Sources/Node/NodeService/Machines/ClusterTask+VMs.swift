@@ -3,7 +3,7 @@ import ClusterModel
 import Foundation
 import Validation
 
-// Every kind of long work, as the one list of all has it.
+// Migrations, backups and VM creations as entries of the task list.
 
 extension ClusterTask {
     init(_ migration: MigrationStatus, now: Date) {
@@ -17,28 +17,6 @@ extension ClusterTask {
             startedAt: record?.startedAt ?? now.addingTimeInterval(-progress.elapsedMilliseconds / 1_000),
             endedAt: record.map { $0.startedAt.addingTimeInterval($0.totalMilliseconds / 1_000) }, outcome: record?.outcome.ofTask,
             problem: hasFailed ? record?.message : nil, canCancel: record == nil)
-    }
-
-    init(_ entry: WorkEntry<ClusterChange>, on node: NodeName) {
-        let change = entry.status
-        self.init(
-            id: change.id, kind: change.kind == .drainNode ? .drain : .change, subject: change.subject, node: node,
-            title: change.kind.title(of: change.subject), step: change.outcome == nil ? change.steps.last?.text : change.message,
-            startedAt: entry.beganAt, endedAt: entry.endedAt, outcome: change.outcome.map { $0 == .done ? .done : .failed },
-            problem: change.outcome == .failed ? change.message : nil, requestedBy: entry.requestedBy,
-            canCancel: change.kind == .drainNode && change.outcome == nil)
-    }
-
-    package init(_ entry: WorkEntry<ValidationStatus>, on node: NodeName) {
-        let run = entry.status
-        let (done, all) = run.tests.reduce((0, 0)) { ($0.0 + $1.finishedSteps, $0.1 + $1.steps) }
-        let outcome: Outcome = run.verdict == .cancelled ? .cancelled : run.problem == nil ? .done : .failed
-        self.init(
-            id: run.id, kind: .validation, subject: run.nodes.map(\.rawValue).joined(separator: ", "), node: node,
-            title: "Validating the configuration", step: run.sentence ?? run.tests.first { $0.state == .running }?.title,
-            fraction: all > 0 && entry.endedAt == nil ? Double(done) / Double(all) : nil, startedAt: entry.beganAt, endedAt: entry.endedAt,
-            outcome: entry.endedAt == nil ? nil : outcome, problem: run.problem, requestedBy: entry.requestedBy,
-            canCancel: entry.endedAt == nil)
     }
 
     init(_ backup: Backup, on node: NodeName) {
@@ -78,28 +56,6 @@ extension MigrationPhase {
         case .completed: "Completed"
         case .failed: "Failed"
         case .cancelled: "Canceled"
-        }
-    }
-}
-
-extension ClusterChange.Kind {
-    /// - Parameter subject: ``ClusterChange/subject``.
-    fileprivate func title(of subject: String) -> String {
-        switch self {
-        case .createCluster: "Creating cluster \(subject)"
-        case .addNode: "Adding \(subject)"
-        case .evictNode: "Evicting \(subject)"
-        case .stopNode: "Stopping \(subject)"
-        case .startNode: "Starting \(subject)"
-        case .pauseNode: "Pausing \(subject)"
-        case .drainNode: "Draining \(subject)"
-        case .resumeNode: "Resuming \(subject)"
-        case .confirmNodeOff: "Confirming that \(subject) is off"
-        case .fenceNode: "Fencing \(subject)"
-        case .destroyCluster: "Destroying cluster \(subject)"
-        case .setWitness: "Changing the witness"
-        case .shutDownCluster: "Shutting down all VMs of \(subject)"
-        case .restoreCluster: "Restoring cluster \(subject)"
         }
     }
 }

@@ -19,9 +19,12 @@ struct FoundBackup: Sendable {
     }
 }
 
-extension MachinePart {
+/// Opens the cluster's backup repositories, and finds backups in them.
+struct BackupCatalog: NodeComponent {
+    let environment: NodeEnvironment
+
     /// The repository that a plan writes to. Refuses another repository at its location, such as one below an unmounted share.
-    nonisolated func repository(of plan: BackupPlanName) async throws(APIError) -> ResticRepository {
+    func repository(of plan: BackupPlanName) async throws(APIError) -> ResticRepository {
         guard let location = await registry.state?.backups?.plans[plan]?.plan.repository else {
             throw error(.notFound, "There is no backup plan \(plan). See: apus backup list")
         }
@@ -29,7 +32,7 @@ extension MachinePart {
     }
 
     /// A known repository, after a test that it is the one that the cluster has recorded. Records the ID of an older plan's repository.
-    nonisolated func identifiedRepository(at location: String) async throws(APIError) -> ResticRepository {
+    func identifiedRepository(at location: String) async throws(APIError) -> ResticRepository {
         let repository = try await repository(at: location)
         do {
             let id = try await repository.open()
@@ -48,7 +51,7 @@ extension MachinePart {
         } catch { throw translate(error, while: "Opening the repository") }
     }
 
-    nonisolated func otherRepository(at location: String, _ id: String, insteadOf known: String) -> APIError {
+    func otherRepository(at location: String, _ id: String, insteadOf known: String) -> APIError {
         error(
             .refused,
             "\(node) finds repository \(id.prefix(8)) in \(location), but the cluster uses repository \(known.prefix(8)). Check that the "
@@ -59,7 +62,7 @@ extension MachinePart {
     ///   - location: A path or an address.
     ///   - key: In place of the one that the cluster has for it.
     ///   - login: The same.
-    nonisolated func repository(
+    func repository(
         at location: String, key: Secret? = nil, login: BackupLogin? = nil
     ) async throws(APIError) -> ResticRepository {
         let state = await registry.state
@@ -81,21 +84,15 @@ extension MachinePart {
             return await registry.state?.nodes.values.first { names.contains($0.name.rawValue.lowercased()) }?.presence.isHarmless == true
         }
     }
-
-    /// Where the backup is mounted that a machine is made of.
-    nonisolated func restoringPlace(of machine: UUID) -> String { configuration.directories.runtime + "/restoring/\(machine)" }
-
-    /// What the paths of sockets begin with at which the disks of a backup are shown. Each is its user's alone, who passes through their folder.
-    nonisolated func socketPrefix(_ name: String) -> String { configuration.directories.runtime + "/disk-\(name)-" }
-}
-
-extension MachineService {
-    public func backUp(_ machine: VMName, by plan: BackupPlanName) async throws(APIError) {
-        if let owner = try await remoteOwner(of: machine) { return try await owner.backUp(machine, by: plan) }
-        try await keeper(of: machine).backUp(by: plan, to: try await repository(of: plan))
-    }
 }
 
 extension ResticRepository.OpenBackup {
     func machine() throws -> VMDefinition { try VMDefinitionFile.parse(definition, fileName: "The definition in the backup") }
+}
+
+extension NodeConfiguration {
+    /// Where the backup is mounted that a machine is made of.
+    func restoringPlace(of machine: UUID) -> String { directories.runtime + "/restoring/\(machine)" }
+    /// What the paths of sockets begin with at which the disks of a backup are shown. Each is its user's alone, who passes through their folder.
+    func socketPrefix(_ name: String) -> String { directories.runtime + "/disk-\(name)-" }
 }

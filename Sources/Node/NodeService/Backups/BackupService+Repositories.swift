@@ -7,7 +7,7 @@ import NodeClient
 import Restic
 
 /// Adding, checking and removing backup repositories.
-extension MembershipService: RepositoryOperations {
+extension BackupService: RepositoryOperations {
     public func repositories() async throws(APIError) -> [RepositoryStatus] {
         let state = try await memberView().state
         return (state.backups?.locations ?? []).map(state.status(ofRepository:))
@@ -29,22 +29,21 @@ extension MembershipService: RepositoryOperations {
         if let intact = request.forget?.first(where: { !damaged.contains($0) }) {
             throw error(.refused, "The last check did not find the backup \(intact.prefix(8)) damaged. Nothing was deleted.")
         }
-        try await machines.checker.check(request)
+        try await checker.check(request)
         return try await memberView().state.status(ofRepository: request.location)
     }
 
     public func recoverCluster(_ request: RecoverClusterRequest) async throws(APIError) -> ClusterChange {
         _ = try await stateWithRepositories(knowing: request.location)
-        let source = try await formerConfiguration(request, besides: requireMember().clusterID)
-        let restoration = ClusterRestoration(
-            file: source.file, startsMachines: request.start == true, machines: machines, port: configuration.apiPort, requester: requester)
+        let source = try await catalog.formerConfiguration(request, besides: requireMember().clusterID)
+        let restoration = restoration(of: source.file, startsMachines: request.start == true)
         return try await begin(.restoreCluster, of: source.file.configuration.cluster.name.rawValue) { report in
             try await restoration.recover(from: request.location, writtenBy: source.plan, report)
         }
     }
 
     public func probeRepository(_ access: RepositoryAccess) async throws(APIError) -> RepositoryProbe {
-        let repository = try await repository(at: access.location, key: access.key, login: access.login)
+        let repository = try await catalog.repository(at: access.location, key: access.key, login: access.login)
         let isLocal = MountTable.isLocal(access.location)
         do { return RepositoryProbe(id: try await repository.open(), problem: nil, hasOtherKey: false, isLocal: isLocal) } catch {
             return RepositoryProbe(id: nil, problem: "\(error)", hasOtherKey: (error as? ResticError)?.kind == .wrongKey, isLocal: isLocal)
@@ -85,18 +84,18 @@ extension MembershipService: RepositoryOperations {
         let id: String
         do {
             do {
-                id = try await repository(at: location, key: access.key, login: access.login).open()
+                id = try await catalog.repository(at: location, key: access.key, login: access.login).open()
             } catch let missing as ResticError where missing.kind == .noRepository && mayCreate {
                 try refuseSecondRepository(at: location, isKnown: !replaces && state.backups?.locations.contains(location) == true, others)
                 // The key is stored before anything is encrypted with it.
                 try await ensureClusterKey(access.key)
                 if !hasKey { access.key = try await memberView().state.backups?.key(of: location) }
-                let id = try await repository(at: location, key: access.key, login: access.login).create()
+                let id = try await catalog.repository(at: location, key: access.key, login: access.login).create()
                 return try await record(id, access, hasRecords ? await probeOtherNodes(access) : nil)
             }
         } catch { throw translate(error, while: "Opening the repository") }
         if !replaces, let known = state.backups?.repositories?[location]?.id, known != id {
-            throw otherRepository(at: location, id, insteadOf: known)
+            throw catalog.otherRepository(at: location, id, insteadOf: known)
         }
         try await ensureClusterKey(access.key)
         try await record(id, access, hasRecords ? others : nil)

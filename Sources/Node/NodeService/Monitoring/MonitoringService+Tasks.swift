@@ -5,9 +5,9 @@ import Membership
 import NodeClient
 import Synchronization
 
-extension NodeService: TaskOperations {
+extension MonitoringService: TaskOperations {
     public func ownTasks() async throws(APIError) -> [ClusterTask] {
-        var tasks = await machineService.tasks(now: Date())
+        var tasks = await machines.tasks(now: Date())
         for entry in await context?.changes.entries ?? [] { tasks.append(ClusterTask(entry, on: node)) }
         tasks += await otherWork.tasks()
         return Self.recent(tasks)
@@ -40,26 +40,36 @@ extension NodeService: TaskOperations {
     }
 }
 
-extension MachineService {
-    /// Machines that move away from here, and those that are made or backed up here.
-    func tasks(now: Date) async -> [ClusterTask] {
-        // Nothing here can fail.
-        let migrations = (try? await ownMigrations()) ?? []
-        let backups = await roster.askAll { await $0.copies.backups }.values.joined()
-        return await migrations.map { ClusterTask($0, now: now) } + maker.creations.map { ClusterTask($0.value, of: $0.key, on: node) }
-            + backups.map { ClusterTask($0, on: node) }
+extension ClusterTask {
+    fileprivate init(_ entry: WorkEntry<ClusterChange>, on node: NodeName) {
+        let change = entry.status
+        self.init(
+            id: change.id, kind: change.kind == .drainNode ? .drain : .change, subject: change.subject, node: node,
+            title: change.kind.title(of: change.subject), step: change.outcome == nil ? change.steps.last?.text : change.message,
+            startedAt: entry.beganAt, endedAt: entry.endedAt, outcome: change.outcome.map { $0 == .done ? .done : .failed },
+            problem: change.outcome == .failed ? change.message : nil, requestedBy: entry.requestedBy,
+            canCancel: change.kind == .drainNode && change.outcome == nil)
     }
 }
 
-/// Long work of parts that stand beside the node service and use it.
-package final class OtherWork: Sendable {
-    package typealias Source = @Sendable () async -> [ClusterTask]
-    private let sources = Mutex<[Source]>([])
-    package func add(_ source: @escaping Source) { sources.withLock { $0.append(source) } }
-
-    func tasks() async -> [ClusterTask] {
-        var tasks: [ClusterTask] = []
-        for source in sources.withLock({ $0 }) { tasks += await source() }
-        return tasks
+extension ClusterChange.Kind {
+    /// - Parameter subject: ``ClusterChange/subject``.
+    fileprivate func title(of subject: String) -> String {
+        switch self {
+        case .createCluster: "Creating cluster \(subject)"
+        case .addNode: "Adding \(subject)"
+        case .evictNode: "Evicting \(subject)"
+        case .stopNode: "Stopping \(subject)"
+        case .startNode: "Starting \(subject)"
+        case .pauseNode: "Pausing \(subject)"
+        case .drainNode: "Draining \(subject)"
+        case .resumeNode: "Resuming \(subject)"
+        case .confirmNodeOff: "Confirming that \(subject) is off"
+        case .fenceNode: "Fencing \(subject)"
+        case .destroyCluster: "Destroying cluster \(subject)"
+        case .setWitness: "Changing the witness"
+        case .shutDownCluster: "Shutting down all VMs of \(subject)"
+        case .restoreCluster: "Restoring cluster \(subject)"
+        }
     }
 }

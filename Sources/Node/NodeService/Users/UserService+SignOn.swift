@@ -7,7 +7,7 @@ import OpenIDConnect
 import Synchronization
 
 /// People of a provider sign in, each with the rights of his groups there. He becomes a user when he comes for the first time.
-extension MembershipService {
+extension UserService {
     public func signOn() async throws(APIError) -> SignOnReport { SignOnReport(provider: await context.engine.view?.state.signOn) }
 
     public func setSignOn(_ request: SignOnRequest) async throws(APIError) -> SignOnReport {

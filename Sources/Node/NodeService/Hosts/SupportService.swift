@@ -4,7 +4,10 @@ import Foundation
 import NodeClient
 import Subprocess
 
-extension NodeService: SupportOperations {
+/// Collects logs and host information for a support bundle.
+struct SupportService: NodeComponent, SupportOperations {
+    let environment: NodeEnvironment
+
     public func ownEvidence() async throws(APIError) -> HostEvidence {
         let parts = await withTaskGroup(of: (Int, HostEvidence.Part).self) { group in
             for (place, (part, command)) in HostEvidence.commands(days: 3).enumerated() {

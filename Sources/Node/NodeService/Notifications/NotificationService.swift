@@ -5,8 +5,11 @@ import Foundation
 import Membership
 import Notifications
 
-/// Who is told of events outside of the cluster. ``Notifier`` tells them.
-extension MembershipService: NotificationOperations {
+/// Manages and tests notification receivers. ``Notifier`` delivers the notifications.
+struct NotificationService: ClusterComponent, NotificationOperations {
+    let environment: NodeEnvironment
+    let context: ClusterContext
+
     public func receivers() async throws(APIError) -> [ReceiverStatus] {
         let records = try await memberView().state.receivers ?? [:]
         return records.values.sorted { $0.receiver.name < $1.receiver.name }.map { ReceiverStatus($0) }
@@ -35,7 +38,9 @@ extension MembershipService: NotificationOperations {
     public func testReceiver(_ name: ReceiverName) async throws(APIError) -> [ReceiverAnswer] {
         _ = try await receiver(name)
         let nodes = try await memberView().state.nodes.values.filter { $0.presence == .up }.map(\.name)
-        let replies = await ask(nodes, waiting: .seconds(60)) { (peer) async throws(APIError) in try await peer.tryReceiver(name) }
+        let replies = await peers.ask(nodes, waiting: .seconds(60), local: self as any NotificationOperations, remote: { $0 }) {
+            (peer) async throws(APIError) in try await peer.tryReceiver(name)
+        }
         return replies.sorted { $0.key < $1.key }.map { node, reply in
             do throws(APIError) { return try reply.get() } catch { return ReceiverAnswer(node: node, answer: nil, problem: error.message) }
         }

@@ -7,7 +7,7 @@ import Membership
 import Restic
 
 /// Plans by which machines are backed up. ``BackupCoordinator`` carries them out.
-extension MembershipService: BackupPlanOperations {
+extension BackupService: BackupPlanOperations {
     public func backupPlans() async throws(APIError) -> [BackupPlanStatus] {
         let (state, now) = (try await memberView().state, Date())
         return (state.backups?.plans ?? [:]).values.sorted { $0.plan.name < $1.plan.name }.map { state.status(of: $0, at: now) }
@@ -21,7 +21,7 @@ extension MembershipService: BackupPlanOperations {
             RepositoryAccess(location: location, key: request.key, login: request.login), mayCreate: true,
             replaces: request.replacesRepository == true)
         if request.adopts == true {
-            do { record.adopt(try await repository(at: location).contents().prunable(by: record.plan.name)) } catch {
+            do { record.adopt(try await catalog.repository(at: location).contents().prunable(by: record.plan.name)) } catch {
                 throw translate(error, while: "Listing the backups to adopt")
             }
         }
@@ -35,7 +35,7 @@ extension MembershipService: BackupPlanOperations {
         var record = try proposedRecord(request, in: state)
         let (plan, nothing) = (record.plan, BackupPlanPreview(deleted: [], foreignCount: 0))
         guard request.key != nil || state.backups != nil, let cluster = state.identity?.id, let clock = plan.clock else { return nothing }
-        let repository = try await repository(at: plan.repository, key: request.key, login: request.login)
+        let repository = try await catalog.repository(at: plan.repository, key: request.key, login: request.login)
         let contents: ResticRepository.Contents
         do { contents = try await repository.contents() } catch {
             if (error as? ResticError)?.kind == .noRepository { return nothing }
@@ -103,15 +103,15 @@ extension MembershipService: BackupPlanOperations {
     // MARK: What there is
 
     public func keptBackups(of machine: VMName) async throws(APIError) -> [KeptBackup] {
-        try await backups(named: machine, in: memberView().state).map(\.kept)
+        try await catalog.backups(named: machine, in: memberView().state).map(\.kept)
     }
 
     public func selectBackup(_ selection: BackupSelection) async throws(APIError) -> KeptBackup {
-        try await backup(selection, in: memberView().state).kept
+        try await catalog.backup(selection, in: memberView().state).kept
     }
 
     private func backup(of machine: VMName, at moment: Date?, id: String?) async throws(APIError) -> FoundBackup {
-        try await backup(BackupSelection(machine: machine, at: moment, id: id), in: memberView().state)
+        try await catalog.backup(BackupSelection(machine: machine, at: moment, id: id), in: memberView().state)
     }
 
     public func restoreBackup(_ request: RestoreBackupRequest) async throws(APIError) -> VMStatus {
@@ -126,10 +126,10 @@ extension MembershipService: BackupPlanOperations {
         }
         let found = try await backup(of: request.machine, at: request.at, id: request.id)
         guard request.start == true else {
-            return try await machines.maker.create(name, from: found, volume: request.volume, isLazy: false)
+            return try await machines.create(name, from: found, volume: request.volume, isLazy: false)
         }
         return try await toItsEnd { [machines] () async throws(APIError) in
-            _ = try await machines.maker.create(name, from: found, volume: request.volume, isLazy: true)
+            _ = try await machines.create(name, from: found, volume: request.volume, isLazy: true)
             return try await machines.startMachine(name)
         }
     }
@@ -144,16 +144,16 @@ extension MembershipService: BackupPlanOperations {
             throw error(
                 .invalid, "Two of the paths have the same file name and would collide in \(request.folder). Restore them separately.")
         }
-        return try await machines.fileRestorer.restore(backup(of: request.machine, at: request.at, id: request.id), request)
+        return try await fileRestorer.restore(backup(of: request.machine, at: request.at, id: request.id), request)
     }
 
     public func verifyBackup(_ request: VerifyBackupRequest) async throws(APIError) -> BackupVerification {
         if let mistake = request.mistake { throw error(.invalid, mistake) }
-        return try await machines.verifier.verify(backup(of: request.machine, at: request.at, id: request.id), request)
+        return try await verifier.verify(backup(of: request.machine, at: request.at, id: request.id), request)
     }
 
     public func lastVerification(of machine: VMName) async throws(APIError) -> BackupVerification {
-        let found = try await backups(named: machine, in: memberView().state)
+        let found = try await catalog.backups(named: machine, in: memberView().state)
         var all: [(repository: ResticRepository, document: ResticRepository.Document)] = []
         do {
             for same in Dictionary(grouping: found, by: \.repository.location).values {

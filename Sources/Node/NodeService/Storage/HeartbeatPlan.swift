@@ -1,0 +1,15 @@
+import ClusterModel
+import ClusterRules
+import Foundation
+
+/// Caches ``ClusterState/heartbeatVolumes``, which visits every VM.
+struct HeartbeatPlan {
+    private var cached: (cluster: UUID?, index: UInt64, volumes: [NodeID: Set<DiskID>])?
+
+    mutating func volumes(in state: ClusterState) -> [NodeID: Set<DiskID>] {
+        if let cached, cached.cluster == state.identity?.id, cached.index == state.appliedIndex { return cached.volumes }
+        let volumes = state.heartbeatVolumes
+        cached = (state.identity?.id, state.appliedIndex, volumes)
+        return volumes
+    }
+}
