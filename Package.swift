@@ -188,30 +188,80 @@ let package = Package(
                 "ClusterAPI", "ClusterModel", "ClusterRules", "ClusterStore", "Corosync", "DurableFiles", "Executors", "NodeClient",
                 "NodeIdentity", "SCSI", "SharedDisks", crypto, logging,
             ]),
+
+        // The components of apusd. Each depends only on those above it.
         library(
-            "Node/NodeService",
+            "Node/NodeContext",
             [
-                "Checksums", "CloudInitSeed", "ClusterAPI", "ClusterModel", "ClusterRules", "Corosync", "DataPath", "DiskImages",
-                "DurableFiles",
-                "Executors", "FenceAgents", "Heartbeat", "ISCSI", "KernelDisks", "MachineRules", "Membership", "MigrationRules",
-                "NodeClient",
-                "NBD", "NodeIdentity",
-                "Notifications", "OpenIDConnect", "PAM",
-                "QEMU", "QMP", "Restic", "SCSI",
-                "SharedDisks",
-                "SwitchoverFrames",
-                "VMDefinitions",
-                "Validation", "ValidationReport", "Watchdog",
-                "ByteStreams", crypto, cryptoExtras, lifecycle, logging, nioCore, nioPosix, nioSSL, subprocess, yams,
+                "ClusterAPI", "ClusterModel", "ClusterRules", "DurableFiles", "Executors", "ISCSI", "MachineRules", "Membership",
+                "NodeClient", "NodeIdentity", "SCSI", "SharedDisks", "VMDefinitions", "ValidationReport", logging, yams,
+            ]),
+        library(
+            "Node/NodeHost",
+            [
+                "ClusterAPI", "ClusterModel", "ClusterRules", "DurableFiles", "Executors", "Heartbeat", "KernelDisks", "Membership",
+                "NodeClient", "NodeContext", "QEMU", "Watchdog", logging, nioCore, nioPosix, subprocess,
+            ]),
+        library(
+            "Node/NodeStorage",
+            [
+                "ClusterAPI", "ClusterModel", "ClusterRules", "DataPath", "DiskImages", "DurableFiles", "Executors", "Heartbeat", "ISCSI",
+                "KernelDisks", "MachineRules", "Membership", "NodeClient", "NodeContext", "NodeHost", "QEMU", "Restic", "SCSI",
+                "SharedDisks", "VMDefinitions", logging,
+            ]),
+        library(
+            "Node/NodeUsers",
+            [
+                "ClusterAPI", "ClusterModel", "ClusterRules", "DurableFiles", "Executors", "Membership", "NodeContext", "NodeIdentity",
+                "OpenIDConnect", "PAM", crypto, cryptoExtras, logging,
+            ]),
+        library(
+            "Node/VMRuntime",
+            [
+                "ByteStreams", "Checksums", "CloudInitSeed", "ClusterAPI", "ClusterModel", "ClusterRules", "DataPath", "DiskImages",
+                "DurableFiles", "Executors", "Heartbeat", "MachineRules", "Membership", "MigrationRules", "NBD", "NodeClient",
+                "NodeContext", "NodeHost", "NodeIdentity", "NodeStorage", "QEMU", "QMP", "Restic", "SCSI", "SharedDisks",
+                "SwitchoverFrames", "VMDefinitions", "Validation", "Watchdog", crypto, logging, subprocess, systemPackage,
+            ]),
+        library(
+            "Node/VMBackup",
+            [
+                "CloudInitSeed", "ClusterAPI", "ClusterModel", "ClusterRules", "DiskImages", "Executors", "Membership", "NodeClient",
+                "NodeContext", "NodeHost", "NodeStorage", "QEMU", "QMP", "Restic", "SharedDisks", "VMDefinitions", "VMRuntime", logging,
+            ]),
+        library(
+            "Node/Failover",
+            [
+                "ClusterAPI", "ClusterModel", "ClusterRules", "Executors", "FenceAgents", "Heartbeat", "Membership", "NodeContext",
+                "NodeHost", "NodeStorage", "SCSI", "SharedDisks", "Watchdog", logging,
+            ]),
+        library(
+            "Node/ClusterAdmin",
+            [
+                "ClusterAPI", "ClusterModel", "ClusterRules", "Corosync", "DiskImages", "Executors", "FenceAgents", "Membership",
+                "NodeClient", "NodeContext", "NodeHost", "NodeIdentity", "NodeStorage", "Notifications", "PAM", "QEMU", "SharedDisks",
+                "VMBackup", "VMRuntime", "Validation", "ValidationReport", logging, nioSSL, subprocess,
+            ]),
+        library(
+            "Node/NodeMonitoring",
+            [
+                "ClusterAPI", "ClusterModel", "ClusterRules", "DataPath", "Executors", "Membership", "NodeClient", "NodeContext",
+                "NodeHost", "NodeStorage", "QEMU", "VMRuntime", logging,
             ]),
         library(
             "Node/NodeValidation",
             [
                 "ClusterAPI", "ClusterModel", "ClusterRules", "Corosync", "DurableFiles", "Executors", "ISCSI", "KernelDisks", "Membership",
-                "MachineRules", "MigrationRules", "NodeClient", "NodeIdentity", "NodeService", "QEMU", "SCSI", "SharedDisks",
-                "SwitchoverFrames", "UnixSockets",
-                "Validation", "ValidationReport",
-                lifecycle, logging, nioCore, nioPosix, nioSSL, subprocess,
+                "MigrationRules", "NodeClient", "NodeContext", "NodeHost", "NodeIdentity", "NodeStorage", "QEMU", "SCSI", "SharedDisks",
+                "SwitchoverFrames", "UnixSockets", "VMRuntime", "Validation", "ValidationReport", lifecycle, logging, nioCore, nioPosix,
+                nioSSL, subprocess,
+            ]),
+        library(
+            "Node/NodeService",
+            [
+                "ClusterAPI", "ClusterAdmin", "ClusterModel", "Executors", "Failover", "Membership", "NodeClient", "NodeContext",
+                "NodeHost", "NodeMonitoring", "NodeStorage", "NodeUsers", "QEMU", "SharedDisks", "VMBackup", "VMRuntime",
+                "ValidationReport", lifecycle, logging,
             ]),
 
         // What users run.
@@ -225,7 +275,9 @@ let package = Package(
         program(
             "Sources/Programs/apusd",
             [
-                "ClusterModel", "ISCSI", "Membership", "NodeIdentity", "NodeServer", "NodeService", "NodeValidation", argumentParser,
+                "ClusterAPI", "ClusterModel", "ISCSI", "Membership", "NodeContext", "NodeIdentity", "NodeServer", "NodeService",
+                "NodeValidation",
+                argumentParser,
                 lifecycle, logging,
                 .product(name: "UnixSignals", package: "swift-service-lifecycle"),
             ]),
@@ -250,7 +302,7 @@ let package = Package(
         tests("SimulationTests", ["ClusterModel", "ClusterRules", "SeededRandom", "Simulation"]),
         tests("MachineRulesTests", ["ClusterModel", "MachineRules"]),
         tests("MigrationRulesTests", ["ClusterModel", "MachineRules", "MigrationRules", "SeededRandom"]),
-        tests("ValidationTests", ["ClusterModel", "NodeValidation", "SCSI", "Validation"]),
+        tests("ValidationTests", ["ClusterModel", "NodeHost", "NodeValidation", "SCSI", "Validation"]),
         tests("ValidationReportTests", ["ClusterAPI", "ClusterModel", "Validation", "ValidationReport"]),
         tests("VMDefinitionsTests", ["ClusterModel", "VMDefinitions"]),
         tests("VMImportTests", ["Checksums", "ClusterModel", "VMDefinitions", "VMImport"]),
@@ -271,7 +323,10 @@ let package = Package(
         tests("PAMTests", ["PAM"]),
         tests(
             "NodeServiceTests",
-            ["ClusterAPI", "ClusterModel", "ClusterRules", "DataPath", "Membership", "NodeIdentity", "NodeService", logging]),
+            [
+                "ClusterAPI", "ClusterAdmin", "ClusterModel", "ClusterRules", "DataPath", "Membership", "NodeContext", "NodeHost",
+                "NodeIdentity", "NodeMonitoring", "NodeStorage", "NodeUsers", "VMBackup", "VMRuntime", logging,
+            ]),
         tests(
             "MembershipTests",
             [
@@ -293,7 +348,7 @@ let package = Package(
         program("Tests/CorosyncProbe", ["Corosync"]),
         tests("CorosyncTests", ["ClusterModel", "Corosync", "CorosyncProbe", subprocess]),
         tests("KernelDisksTests", ["ClusterModel", "KernelDisks", "SCSI", "SharedDisks"]),
-        tests("QEMUTests", ["ClusterAPI", "ClusterModel", "NodeService", "QEMU", "QMP", "UnixSockets", subprocess]),
+        tests("QEMUTests", ["ClusterAPI", "ClusterModel", "QEMU", "QMP", "UnixSockets", "VMRuntime", subprocess]),
         tests("SwitchoverFramesTests", ["SwitchoverFrames", subprocess]),
         tests("SharedDisksTests", ["ClusterModel", "ClusterRules", "ISCSI", "Membership", "SCSI", "SharedDisks", subprocess]),
         .target(
@@ -317,7 +372,7 @@ let package = Package(
         tests(
             "ConsoleTests",
             [
-                "BrowserTesting", "ClusterAPI", "ClusterModel", "ClusterStore", "Lab", "LabTesting", "NodeClient", "NodeService", crypto,
+                "BrowserTesting", "ClusterAPI", "ClusterModel", "ClusterStore", "Lab", "LabTesting", "NodeClient", "NodeMonitoring", crypto,
                 logging,
             ]),
         tests("MigrationTests", ["ClusterAPI", "ClusterModel", "Lab", "LabTesting", "NodeClient", "Validation", subprocess]),

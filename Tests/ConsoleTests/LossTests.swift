@@ -8,7 +8,7 @@ import Logging
 import NodeClient
 import Testing
 
-@testable import NodeService
+@testable import NodeMonitoring
 
 extension ConsoleTests {
     @Suite struct LossTests {

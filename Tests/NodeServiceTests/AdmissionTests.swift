@@ -6,7 +6,7 @@ import Membership
 import NodeIdentity
 import Testing
 
-@testable import NodeService
+@testable import NodeContext
 
 /// Goal: the authority's signature lets nobody in whom the configuration does not name.
 @Suite("Who is let in with a certificate")

@@ -1,6 +1,6 @@
 import ClusterModel
 import Foundation
-import NodeService
+import NodeContext
 import Testing
 
 @Suite("What a wrong node.yaml is told")

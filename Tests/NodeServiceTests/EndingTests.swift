@@ -2,7 +2,7 @@ import ClusterModel
 import Foundation
 import Testing
 
-@testable import NodeService
+@testable import ClusterAdmin
 
 @Suite("What ends by time is told before")
 struct EndingTests {

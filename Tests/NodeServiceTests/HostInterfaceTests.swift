@@ -1,6 +1,6 @@
 import ClusterRules
 import Foundation
-import NodeService
+import NodeHost
 import Testing
 
 @Suite("What is read of a host's interfaces")

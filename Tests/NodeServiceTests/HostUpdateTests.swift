@@ -2,7 +2,7 @@ import ClusterModel
 import Foundation
 import Testing
 
-@testable import NodeService
+@testable import NodeHost
 
 /// The script of the package that updates a host, with an `apt-get` that does as a test says. `Lab/upgrade.sh` tries the real one, with power cuts.
 @Suite("A host's update")

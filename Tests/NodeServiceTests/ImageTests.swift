@@ -1,8 +1,8 @@
 import ClusterAPI
 import ClusterModel
 import Foundation
-import NodeService
 import Testing
+import VMRuntime
 
 @Suite("Images for new machines")
 struct ImageTests {

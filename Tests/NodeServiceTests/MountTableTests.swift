@@ -1,5 +1,5 @@
-import NodeService
 import Testing
+import VMBackup
 
 @Suite("Local and shared file systems")
 struct MountTableTests {

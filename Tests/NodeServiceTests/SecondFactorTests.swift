@@ -3,7 +3,7 @@ import Foundation
 import NodeIdentity
 import Testing
 
-@testable import NodeService
+@testable import NodeUsers
 
 @Suite("Codes besides passwords")
 struct SecondFactorTests {

@@ -1,8 +1,8 @@
 import ClusterAPI
 import ClusterModel
 import Foundation
-import NodeService
 import Testing
+import VMRuntime
 
 @Suite("Snapshots of a machine, from what its disks keep")
 struct SnapshotTests {

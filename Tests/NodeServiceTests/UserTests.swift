@@ -2,7 +2,8 @@ import ClusterModel
 import Foundation
 import Testing
 
-@testable import NodeService
+@testable import ClusterAdmin
+@testable import NodeUsers
 
 @Suite("Passwords and the history that a node keeps")
 struct UserTests {

@@ -1,6 +1,6 @@
 import ClusterModel
 import Foundation
-import NodeService
+import NodeStorage
 import Testing
 
 @Suite("The volume of a new machine")

@@ -3,8 +3,8 @@ import ClusterModel
 import Foundation
 import Testing
 
-@testable import NodeService
 @testable import QEMU
+@testable import VMRuntime
 
 @Suite("The screen and the serial port of a real QEMU", .serialized, .timeLimit(.minutes(2)))
 struct ChannelTests {

@@ -5,8 +5,8 @@ import Logging
 import QMP
 import Testing
 
-@testable import NodeService
 @testable import QEMU
+@testable import VMRuntime
 
 /// Goal: whatever becomes of the place that a running machine's disks are copied to, its guest never waits longer than five seconds, and nothing is left in
 /// QEMU that keeps the next copy from being made.

@@ -14,7 +14,10 @@ public struct NodeParts: Sendable {
     public var replicated: Replicated
 
     /// Combines separate components.
-    public init(machines: any MachineOperations, volumes: any VolumeOperations, monitoring: any MonitoringOperations & TaskOperations, host: any HostOperations, support: any SupportOperations, replicated: Replicated) {
+    public init(
+        machines: any MachineOperations, volumes: any VolumeOperations, monitoring: any MonitoringOperations & TaskOperations,
+        host: any HostOperations, support: any SupportOperations, replicated: Replicated
+    ) {
         self.machines = machines
         self.volumes = volumes
         self.monitoring = monitoring
@@ -30,31 +33,34 @@ public struct NodeParts: Sendable {
 }
 
 extension NodeParts {
-/// The components that need a replicated configuration.
-public struct Replicated: Sendable {
-    /// Membership, quorum, fencing and maintenance.
-    public var cluster: any ClusterOperations
-    /// Users, API tokens and single sign-on.
-    public var users: any UserOperations
-    /// Backups and restores.
-    public var backups: any AllBackupOperations
-    /// VM networks.
-    public var networks: any NetworkOperations
-    /// Notification receivers.
-    public var notifications: any NotificationOperations
+    /// The components that need a replicated configuration.
+    public struct Replicated: Sendable {
+        /// Membership, quorum, fencing and maintenance.
+        public var cluster: any ClusterOperations
+        /// Users, API tokens and single sign-on.
+        public var users: any UserOperations
+        /// Backups and restores.
+        public var backups: any AllBackupOperations
+        /// VM networks.
+        public var networks: any NetworkOperations
+        /// Notification receivers.
+        public var notifications: any NotificationOperations
 
-    /// Combines separate components.
-    public init(cluster: any ClusterOperations, users: any UserOperations, backups: any AllBackupOperations, networks: any NetworkOperations, notifications: any NotificationOperations) {
-        self.cluster = cluster
-        self.users = users
-        self.backups = backups
-        self.networks = networks
-        self.notifications = notifications
-    }
+        /// Combines separate components.
+        public init(
+            cluster: any ClusterOperations, users: any UserOperations, backups: any AllBackupOperations, networks: any NetworkOperations,
+            notifications: any NotificationOperations
+        ) {
+            self.cluster = cluster
+            self.users = users
+            self.backups = backups
+            self.networks = networks
+            self.notifications = notifications
+        }
 
-    /// Uses one component for all requests.
-    public init(_ node: some ReplicatedOperations) {
-        self.init(cluster: node, users: node, backups: node, networks: node, notifications: node)
+        /// Uses one component for all requests.
+        public init(_ node: some ReplicatedOperations) {
+            self.init(cluster: node, users: node, backups: node, networks: node, notifications: node)
+        }
     }
-}
 }

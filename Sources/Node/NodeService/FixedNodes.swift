@@ -3,6 +3,7 @@ import ClusterModel
 import Foundation
 import Membership
 import NodeClient
+import NodeContext
 import SharedDisks
 
 // A fixed list of nodes: `cluster` and `nodes` stand in node.yaml. There is no replicated configuration and no quorum.

@@ -1,12 +1,21 @@
 import ClusterAPI
+import ClusterAdmin
 import ClusterModel
 import Executors
+import Failover
 import Foundation
 import Logging
 import Membership
+import NodeContext
+import NodeHost
+import NodeMonitoring
+import NodeStorage
+import NodeUsers
 import QEMU
 import ServiceLifecycle
 import SharedDisks
+import VMBackup
+import VMRuntime
 import ValidationReport
 
 /// Creates the components of a node, connects them, and runs their background tasks.

@@ -1,5 +1,7 @@
 import ClusterAPI
-import NodeService
+import NodeContext
+import NodeHost
+import NodeStorage
 
 /// The components of a node that validation tests use.
 package struct NodeResources: NodeComponent {

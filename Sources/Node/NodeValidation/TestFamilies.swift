@@ -1,6 +1,5 @@
 import ClusterAPI
 import ClusterModel
-import NodeService
 import Validation
 
 /// Tests that look at the same thing: how each is carried out, what nodes are asked for it, and what their answers mean. In one file.

@@ -1,7 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import Logging
-import NodeService
+import NodeContext
 import ValidationReport
 
 /// The reports of validations, which every member of a cluster keeps.

@@ -3,9 +3,10 @@ import ClusterModel
 import Foundation
 import Logging
 import Membership
+import NodeContext
 import NodeIdentity
-import NodeService
 import ServiceLifecycle
+import VMRuntime
 import Validation
 import ValidationReport
 

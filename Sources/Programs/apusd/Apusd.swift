@@ -5,6 +5,7 @@ import Foundation
 import ISCSI
 import Logging
 import Membership
+import NodeContext
 import NodeIdentity
 import NodeServer
 import NodeService

@@ -1,7 +1,8 @@
 import Foundation
 import Testing
 
-@testable import NodeService
+@testable import NodeMonitoring
+@testable import VMRuntime
 
 @Suite("What the kernel counts")
 struct KernelCounterTests {

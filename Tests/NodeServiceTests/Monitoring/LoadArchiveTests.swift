@@ -2,7 +2,7 @@ import Foundation
 import Logging
 import Testing
 
-@testable import NodeService
+@testable import NodeMonitoring
 
 @Suite("The load of two months in a file that never grows")
 struct LoadArchiveTests {

@@ -3,7 +3,7 @@ import ClusterModel
 import Foundation
 import Testing
 
-@testable import NodeService
+@testable import NodeMonitoring
 
 /// Samples as a node takes them, made up.
 enum Measured {

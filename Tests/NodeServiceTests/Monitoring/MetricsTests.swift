@@ -4,7 +4,7 @@ import DataPath
 import Foundation
 import Testing
 
-@testable import NodeService
+@testable import NodeMonitoring
 
 @Suite("What Prometheus is told")
 struct MetricsTests {

@@ -1,7 +1,7 @@
 import Synchronization
 import Testing
 
-@testable import NodeService
+@testable import NodeStorage
 
 @Suite("Work at slow disks")
 struct DiskErrandTests {

@@ -3,7 +3,7 @@ import DataPath
 import Foundation
 import Testing
 
-@testable import NodeService
+@testable import NodeStorage
 
 @Suite("Volumes that do not answer")
 struct SilentVolumesTests {

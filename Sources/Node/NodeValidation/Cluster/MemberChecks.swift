@@ -1,7 +1,8 @@
 import ClusterModel
 import Foundation
 import Membership
-import NodeService
+import NodeContext
+import NodeStorage
 import SharedDisks
 import Validation
 

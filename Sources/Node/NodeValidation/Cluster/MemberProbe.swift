@@ -3,8 +3,9 @@ import ClusterModel
 import ClusterRules
 import Foundation
 import Membership
+import NodeContext
 import NodeIdentity
-import NodeService
+import NodeStorage
 import SharedDisks
 import Validation
 

@@ -1,7 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import Foundation
-import NodeService
+import NodeContext
 import Synchronization
 
 /// What the source of a test's guest asks of its destination: the part of ``PeerOperations`` that a migration needs, and no more.

@@ -1,5 +1,5 @@
 import ClusterModel
-import NodeService
+import NodeHost
 import QEMU
 import Validation
 

@@ -2,8 +2,10 @@ import ClusterAPI
 import ClusterModel
 import Foundation
 import MigrationRules
-import NodeService
+import NodeContext
+import NodeHost
 import QEMU
+import VMRuntime
 
 /// Moves a guest from the node that is asked to another one.
 struct GuestMoveQuestion: ProbeQuestion {

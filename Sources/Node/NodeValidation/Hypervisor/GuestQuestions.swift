@@ -1,7 +1,7 @@
 import ClusterModel
 import Foundation
+import NodeContext
 import NodeIdentity
-import NodeService
 
 /// Opens a node that belongs to no cluster to the other nodes of a run: they may bring it a test's guest, and nothing else.
 ///

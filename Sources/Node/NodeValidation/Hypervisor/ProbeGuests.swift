@@ -3,9 +3,10 @@ import ClusterModel
 import DurableFiles
 import Foundation
 import Logging
+import NodeHost
 import NodeIdentity
-import NodeService
 import QEMU
+import VMRuntime
 
 /// The guests that tests run on this node. They have no disk and no adapter, and the cluster knows nothing of them.
 ///

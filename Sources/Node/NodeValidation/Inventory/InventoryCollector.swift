@@ -2,7 +2,8 @@ import ClusterAPI
 import ClusterModel
 import Foundation
 import Membership
-import NodeService
+import NodeContext
+import NodeStorage
 
 /// Everything that the node can find out about itself without disturbing anybody.
 struct InventoryQuestion: ProbeQuestion {

@@ -1,7 +1,7 @@
 import ClusterModel
 import Foundation
 import NIOCore
-import NodeService
+import NodeHost
 
 /// How the node is connected.
 struct NetworkFacts: Hashable, Sendable, Codable {

@@ -1,7 +1,7 @@
 import ClusterModel
 import Corosync
 import Foundation
-import NodeService
+import NodeHost
 import Validation
 
 /// What runs on the nodes.

@@ -1,7 +1,7 @@
 import ClusterModel
 import Foundation
 import KernelDisks
-import NodeService
+import NodeStorage
 
 /// What the node sees of disks.
 struct StorageFacts: Hashable, Sendable, Codable {

@@ -2,8 +2,8 @@ import ClusterModel
 import Foundation
 import Glibc
 import NIOSSL
+import NodeContext
 import NodeIdentity
-import NodeService
 
 /// How the operating system is set up.
 enum SystemCollector {

@@ -1,6 +1,6 @@
 import ClusterAPI
 import ClusterModel
-import NodeService
+import NodeHost
 import Validation
 
 /// What one TCP connection carries.

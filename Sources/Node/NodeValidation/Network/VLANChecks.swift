@@ -1,6 +1,6 @@
 import ClusterModel
 import Foundation
-import NodeService
+import NodeHost
 import SwitchoverFrames
 import Validation
 

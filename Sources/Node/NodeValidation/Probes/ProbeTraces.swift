@@ -3,7 +3,7 @@ import DurableFiles
 import Executors
 import Foundation
 import Logging
-import NodeService
+import NodeStorage
 
 /// What a test may leave on disks and shares, written down before it is done: whoever finds it can take it back.
 protocol ProbeTrace: Codable, Sendable {

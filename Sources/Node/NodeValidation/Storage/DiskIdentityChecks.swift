@@ -1,5 +1,5 @@
 import ClusterModel
-import NodeService
+import NodeStorage
 import SCSI
 import SharedDisks
 import Validation

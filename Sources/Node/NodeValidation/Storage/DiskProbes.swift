@@ -1,6 +1,6 @@
 import ClusterModel
 import Foundation
-import NodeService
+import NodeStorage
 import SharedDisks
 import Validation
 

@@ -1,7 +1,7 @@
 import ClusterModel
 import Foundation
 import Glibc
-import NodeService
+import NodeStorage
 import Synchronization
 
 /// Where on a file share tests put their files: a folder of the run's own, removed at its end.

@@ -2,7 +2,7 @@ import ClusterModel
 import Executors
 import Foundation
 import ISCSI
-import NodeService
+import NodeStorage
 import SCSI
 import SharedDisks
 import Synchronization

@@ -1,7 +1,7 @@
 import ClusterModel
 import Foundation
 import ISCSI
-import NodeService
+import NodeStorage
 import SCSI
 import SharedDisks
 

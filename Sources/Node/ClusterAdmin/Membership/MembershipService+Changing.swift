@@ -1,0 +1,147 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import Executors
+import Foundation
+import Logging
+import Membership
+import NodeContext
+
+/// Nodes that come and go while the cluster runs.
+extension MembershipService {
+    public func addNode(_ request: AddNodeRequest) async throws(APIError) -> ClusterChange {
+        let member = try requireMember()
+        guard await context.engine.configuration() != nil else {
+            throw error(.refused, "The configuration of cluster \(member.cluster) is not available on \(node). Use another node.")
+        }
+        let operation = UUID()
+        let addition = try NodeAddition(
+            request, member: member, own: try await offer(), identity: context.folder.identity, engine: context.engine,
+            requestedBy: requester, operation: operation)
+        let (engine, by) = (context.engine, requester)
+        let note = note(of: request.validation, before: "\(addition.node) was added")
+        return try await begin(.addNode, of: addition.node.rawValue) { report in
+            let sentence = try await self.drive(operation) { try await addition.run(report) }
+            await Self.remember(note, engine, by, report)
+            guard let warning = await self.cpuWarning(about: addition.node) else { return sentence }
+            await Self.remember(EventNote(node: nil, severity: .warning, cause: nil, sentence: warning), engine, by, report)
+            return sentence + "\nWarning: " + warning
+        }
+    }
+
+    /// Checks whether the CPU of a node that has just joined can run the cluster's VMs.
+    private func cpuWarning(about newcomer: NodeName) async -> String? {
+        guard let state = await context.engine.configuration(), !state.machines.isEmpty else { return nil }
+        // The new node restarts its API with the cluster's certificate, and this node learns its address a moment later.
+        let deadline = ContinuousClock.now + .seconds(10)
+        var failure = "its address is not known yet."
+        repeat {
+            do throws(APIError) {
+                if let peer = peers.client(of: newcomer, waiting: .seconds(5)) { return state.cpuWarning(about: try await peer.facts()) }
+            } catch { failure = error.message }
+            guard await pause(for: .milliseconds(200)) else { break }
+        } while ContinuousClock.now < deadline
+        return "The CPU of \(newcomer) could not be checked: \(failure) Check the warnings of `apus cluster status`."
+    }
+
+    public func evictNode(_ target: NodeName, _ request: ForceRequest) async throws(APIError) -> ClusterChange {
+        let member = try requireMember()
+        guard target != node else {
+            throw error(.refused, "A node cannot evict itself. Run this command on another node: apus node evict \(node)")
+        }
+        guard let state = await context.engine.configuration() else {
+            throw error(.refused, "The configuration of cluster \(member.cluster) is not available on \(node). Use another node.")
+        }
+        guard await context.engine.state().phase == .open else {
+            throw error(
+                .refused, "Cannot evict a node because this node has no quorum. Nothing was changed. See: apus cluster status")
+        }
+        guard let evicted = state.node(named: target) else {
+            throw error(.notFound, "There is no node \(target) in the cluster. See: apus node list")
+        }
+        // Looked at before anything is done: the configuration would refuse it only when the node has left already.
+        let owned = state.machines.values.filter { $0.owner == evicted.id }.map(\.name).sorted()
+        guard owned.isEmpty else {
+            throw error(.refused, "\(CommandRejection.nodeOwnsMachines(target, owned)) Nothing was changed.")
+        }
+        let (engine, by) = (context.engine, requester)
+        return try await begin(.evictNode, of: target.rawValue) { report in
+            var silence: String?
+            do throws(APIError) {
+                // One that is off would keep an order waiting for minutes.
+                if let client = self.peers.client(of: target, waiting: .seconds(5)) { _ = try await client.membership() }
+                try await self.operations(of: target).changeMembership(
+                    MemberOrder(action: .leave, clusterID: member.clusterID, force: false))
+                await report("\(target): stopped and left the cluster")
+            } catch {
+                // What it refuses is its own affair; only silence can be overruled.
+                guard [.unreachable, .timeout].contains(error.code) else { throw error }
+                guard request.force else {
+                    throw APIError(
+                        .refused,
+                        "\(error.message) Make sure that \(target) is powered off, then use --force. "
+                            + "The node may still be writing to the shared disks, and eviction does not fence it.")
+                }
+                await report("\(target): does not respond, checking for heartbeats")
+                silence = try await Self.silence(of: evicted, engine)
+                await report("\(target): no heartbeat detected, assumed to be powered off (--force)")
+            }
+            let evidence = silence.map { "\($0) The node was not verified to be powered off, and was not fenced from the shared disks." }
+            try await NodeRemoval(
+                node: evicted.id, name: target, engine: engine, requestedBy: by, wasForced: silence != nil, evidence: evidence
+            ).run()
+            await report("\(target): removed from the configuration")
+            await report(await Self.changeKeys(engine, by))
+            let end = "\(target) is no longer a member of cluster \(member.cluster)."
+            guard silence != nil else { return end }
+            do {
+                if try await engine.expelFromWitness(evicted.id) {
+                    await report("\(target): registration removed from the witness disk")
+                }
+            } catch { await report("\(target): failed to remove the registration from the witness disk: \(error)") }
+            return end
+                + " Apus could not verify that the node is powered off. If it is running, it can still write to the shared disks. "
+                + "Keep it powered off until it is erased, or remove its initiator from the access list of the storage array."
+        }
+    }
+
+    /// Whoever has the old keys could still speak to the others' Corosync, read the witness, and make certificates. From level 7 on the
+    /// configuration itself asks for new ones, and the coordinator makes them.
+    ///
+    /// - Returns: What became of it.
+    private static func changeKeys(_ engine: MemberRunner, _ by: String) async -> String {
+        if await engine.configuration()?.hasLevel(7) != true {
+            do throws(APIError) {
+                try await engine.propose(.setCorosyncKey(key: .newCorosyncKey()), requestedBy: by)
+                return "rotating the Corosync key"
+            } catch { return "failed to rotate the Corosync key: \(error.message)" }
+        }
+        let end = ContinuousClock.now + .seconds(10)
+        while await engine.configuration()?.areKeysDue == true {
+            guard ContinuousClock.now < end else { return "the coordinator will rotate the cluster keys as soon as possible" }
+            await pause(for: .milliseconds(200))
+        }
+        return "cluster keys rotated, the nodes are renewing their certificates"
+    }
+
+    /// - Returns: What was looked at in vain.
+    /// - Throws: When the node lives: the order was given in error then, or its service hangs.
+    static func silence(of node: ClusterNode, _ engine: MemberRunner) async throws(APIError) -> String {
+        guard let signs = await engine.signsOfLife(of: node.id) else {
+            throw APIError(.refused, "The cluster engine is not running on this node. Use another node.")
+        }
+        // Only now: the leader needs a moment to see that a lost node is isolated.
+        if await engine.configuration()?.nodes[node.id]?.state == .isolated {
+            throw APIError(
+                .refused,
+                "\(node.name) is not off: its storage heartbeat is still active. "
+                    + "Power it off and repeat this command, or fence it: apus node fence \(node.name)")
+        }
+        guard let proof = signs.proof else { return signs.silence }
+        throw APIError(
+            .refused,
+            "\(node.name) is not off: \(proof). The node may be writing to the shared disks and this command cannot stop it, "
+                + "so it remains a member. Power it off with its power button or BMC, then repeat this command. "
+                + "If only the node service hangs, restart the service: systemctl restart apusd")
+    }
+}

@@ -1,0 +1,93 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import Executors
+import FenceAgents
+import Membership
+import NodeContext
+
+/// What switches lost nodes off, and the order in which they are fenced.
+extension MembershipService: FencingOperations {
+    public func fencing() async throws(APIError) -> FencingReport {
+        let state = try await memberView().state
+        return FencingReport(
+            order: FencingLevel.order(beginningWith: state.fencingOrder ?? []),
+            nodes: state.nodes.values.sorted { $0.name < $1.name }.map { node in
+                let device = node.fenceDevice
+                return .init(
+                    name: node.name, agent: device?.agent, options: device?.options ?? [:], hasPassword: device?.password != nil,
+                    watchdogSeconds: node.watchdogSeconds)
+            })
+    }
+
+    public func setFencingOrder(_ request: FencingOrderRequest) async throws(APIError) -> FencingReport {
+        try await change(.setFencingOrder(levels: request.order))
+        return try await fencing()
+    }
+
+    public func setFenceDevice(of target: NodeName, _ request: FenceDeviceRequest) async throws(APIError) -> FencingReport {
+        let node = try await self.node(named: target)
+        if let device = request.device {
+            if let mistake = device.mistake { throw error(.invalid, mistake) }
+            try await check(device, of: target)
+        }
+        try await change(.setFenceDevice(node: node.id, device: request.device))
+        return try await fencing()
+    }
+
+    /// Any of the others may be the one that has to use it.
+    private func check(_ device: FenceDevice, of target: NodeName) async throws(APIError) {
+        let agents = try await ask(others(than: target)) { (peer) async throws(APIError) in try await peer.fenceAgent(device.agent) }
+        for (node, reply) in agents.sorted(by: { $0.key < $1.key }) {
+            let known: [String]
+            do throws(APIError) { known = try reply.get().options } catch {
+                throw self.error(error.code, "\(node) cannot use the fence device of \(target). \(error.message) Nothing was changed.")
+            }
+            if let unknown = device.options.keys.sorted().first(where: { !known.contains($0) }) {
+                throw error(
+                    .invalid,
+                    "\(device.agent) on \(node) has no option \(unknown). Available options: \(known.sorted().joined(separator: ", ")).")
+            }
+        }
+    }
+
+    public func testFenceDevice(of target: NodeName) async throws(APIError) -> [FenceDeviceAnswer] {
+        guard try await self.node(named: target).fenceDevice != nil else { throw error(.refused, Self.noDevice(of: target)) }
+        let replies = try await ask(others(than: target)) { (peer) async throws(APIError) in try await peer.askFenceDevice(of: target) }
+        return replies.sorted { $0.key < $1.key }.map { node, reply in
+            do throws(APIError) { return try reply.get() } catch {
+                return FenceDeviceAnswer(node: node, isOn: nil, problem: error.message)
+            }
+        }
+    }
+
+    public func fenceAgent(_ name: String) async throws(APIError) -> FenceAgentFacts {
+        do { return FenceAgentFacts(options: try await FenceAgent(name).options()) } catch { throw self.error(.refused, "\(error)") }
+    }
+
+    public func askFenceDevice(of target: NodeName) async throws(APIError) -> FenceDeviceAnswer {
+        guard let device = try await memberView().state.node(named: target)?.fenceDevice else {
+            throw error(.refused, Self.noDevice(of: target))
+        }
+        do {
+            return FenceDeviceAnswer(node: node, isOn: try await FenceAgent(device.agent).power(at: device) == .on, problem: nil)
+        } catch { return FenceDeviceAnswer(node: node, isOn: nil, problem: "\(error)") }
+    }
+
+    private static func noDevice(of node: NodeName) -> String {
+        "\(node) has no fence device. Configure one first. For an example, see `apus node fencing --help`."
+    }
+
+    /// Those who would have to switch a node off.
+    private func others(than target: NodeName) async throws(APIError) -> [NodeName] {
+        let names = try await memberView().state.nodes.values.filter { $0.presence == .up && $0.name != target }.map(\.name)
+        guard !names.isEmpty else { throw error(.refused, "No other node is up, so no node can power off \(target).") }
+        return names
+    }
+
+    private func ask<Reply: Sendable>(
+        _ names: [NodeName], _ question: @escaping @Sendable (any FencingOperations) async throws(APIError) -> Reply
+    ) async -> [NodeName: Result<Reply, APIError>] {
+        await peers.ask(names, waiting: .seconds(40), local: self as any FencingOperations, remote: { $0 }, question)
+    }
+}

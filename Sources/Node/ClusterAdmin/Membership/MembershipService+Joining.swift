@@ -1,0 +1,136 @@
+import ClusterAPI
+import ClusterModel
+import Corosync
+import Executors
+import Foundation
+import Logging
+import Membership
+import NodeClient
+import NodeContext
+import NodeIdentity
+import Subprocess
+import VMRuntime
+
+/// The node as it offers itself to a cluster, becomes a member, and a free node again.
+extension MembershipService: JoiningHost {
+    public func offer() async throws(APIError) -> JoinOffer {
+        do {
+            let files = CorosyncFiles()
+            if try files.content() == .foreign { throw CorosyncFileError.notOurs(files.configurationPath) }
+        } catch { throw self.error(.refused, "\(node) cannot join a cluster: \(error)") }
+        var disks: [SharedDiskStatus] = []
+        var diskProblem: String?
+        do { disks = try await machines.disks() } catch { diskProblem = error.message }
+        return JoinOffer(
+            session: Data(), node: node, addresses: context.settings.addresses.shared, apiPort: configuration.apiPort,
+            corosyncVersion: await CorosyncVersion.installed(), now: Date(), facts: try await machines.facts(), disks: disks,
+            diskProblem: diskProblem)
+    }
+
+    public func becomeMember(_ record: MemberRecord) async throws(APIError) {
+        context.become(record)
+        do {
+            try context.shown.showMember(folder: context.folder.identity, isRenewal: false)
+            try peers.follow(cluster: record.cluster.rawValue, nodes: record.nodes, coordinator: record.nodes.first?.name ?? node)
+        } catch { throw translate(error, while: "Joining cluster \(record.cluster)") }
+        try await engineGate.run { () async throws(APIError) in try await self.startEngine(record) }
+        logger.notice("joined a cluster", metadata: ["cluster": "\(record.cluster)"])
+    }
+
+    /// At the gate. Once the engine runs, this looks after Corosync.
+    func startEngine(_ record: MemberRecord) async throws(APIError) {
+        // With an older file than the others' it ends itself as soon as it hears them. Once it has they are known to be there, and get their time.
+        if (try? CorosyncProcess().state()) == .stopped {
+            await fetchCorosyncFiles(
+                record, within: context.engineRuns || context.startProblem != nil ? Peers.patience : .milliseconds(500))
+        }
+        try await context.engine.start(record)
+        context.engineRuns = true
+    }
+
+    /// At the gate.
+    func stopEngine() async throws(APIError) {
+        context.engineRuns = false
+        await disarmWatchdog()
+        try await context.engine.stop()
+    }
+
+    public func memberState() async -> JoinState { await context.memberState() }
+
+    public func becomeFree() async throws(APIError) {
+        try await engineGate.run { () async throws(APIError) in try await self.endMembership() }
+    }
+
+    /// At the gate. Does nothing on a free node.
+    func endMembership() async throws(APIError) {
+        guard member != nil else { return }
+        try await stopEngine()
+        try await context.engine.uninstall()
+        do {
+            let own = NodeAddress(name: node, cluster: configuration.ownAddress.cluster, migration: configuration.ownAddress.migration)
+            try peers.follow(cluster: "", nodes: [own], coordinator: node)
+            try context.shown.showFree(try context.free)
+        } catch { throw translate(error, while: "Reverting to a standalone node") }
+        logger.notice("left the cluster", metadata: ["cluster": "\(member.map { $0.cluster.rawValue } ?? "")"])
+        context.become(nil)
+        destroyedSince = nil
+    }
+
+    public func isMember(_ other: NodeAddress, of cluster: UUID, identity: String) async -> Bool {
+        guard let client = try? NodeClient(address: other.cluster, port: configuration.apiPort, node: other.name, identity: identity)
+        else { return false }
+        let membership = try? await client.waiting(Peers.patience).membership()
+        await client.close()
+        return membership?.state == .member && membership?.clusterID == cluster
+    }
+
+    /// Starts the engine of a member, again when that failed, and lets go of joins that nobody goes on with. Until cancelled.
+    package func run() async {
+        await resumeCreation()
+        while !Task.isCancelled {
+            do throws(APIError) {
+                try await engineGate.run { () async throws(APIError) in try await self.keepEngineRunning() }
+                context.startProblem = nil
+            } catch {
+                if error.message != context.startProblem {
+                    logger.error("failed to join the cluster, retrying", metadata: ["reason": "\(error)"])
+                }
+                context.startProblem = error.message
+            }
+            await (try? context.joinHandler)?.lookAfter()
+            await lookAfterMembership()
+            // Ends early when the service stops, which the loop's condition sees.
+            await pause(about: .seconds(1))
+        }
+    }
+
+    /// At the gate: starts the engine of a member that nobody stopped or evicted, and its Corosync again when that is gone.
+    private func keepEngineRunning() async throws(APIError) {
+        guard let member, !context.folder.isStopped else { return }
+        // While a cluster is being created it is the creation that starts the engine, or nobody does.
+        guard context.engineRuns || context.folder.eviction() == nil && context.folder.founding() == nil else { return }
+        try await startEngine(member)
+    }
+}
+
+extension MembershipService: JoinOperations {
+    public func prepareJoin(_ request: JoinPreparation) async throws(APIError) -> JoinOffer { try await joinHandler.prepareJoin(request) }
+    public func deliverMembership(_ request: MembershipDelivery) async throws(APIError) { try await joinHandler.deliverMembership(request) }
+    public func activateMembership(_ request: JoinOrder) async throws(APIError) { try await joinHandler.activateMembership(request) }
+    public func joinState(_ request: JoinOrder) async throws(APIError) -> JoinState { try await joinHandler.joinState(request) }
+    public func abortJoin(_ request: JoinOrder) async throws(APIError) { try await joinHandler.abortJoin(request) }
+
+    private var joinHandler: JoinHandler { get throws(APIError) { try context.joinHandler } }
+}
+
+/// Which Corosync is installed.
+enum CorosyncVersion {
+    /// - Returns: For instance `3.1.7`; nil when there is none.
+    static func installed() async -> String? {
+        let run = try? await Subprocess.run(
+            .name("timeout"), arguments: ["--kill-after=2", "5", "corosync", "-v"], input: .none, output: .string(limit: 4_096),
+            error: .discarded)
+        // Corosync Cluster Engine, version '3.1.7'
+        return run?.standardOutput.split(separator: "'").dropFirst().first.map(String.init)
+    }
+}

@@ -1,0 +1,106 @@
+import ClusterAPI
+import ClusterModel
+import Foundation
+import Logging
+import Membership
+import NodeContext
+
+/// Planned downtime of hosts.
+extension MembershipService: MaintenanceOperations {
+    public func shutDownCluster() async throws(APIError) -> ClusterChange {
+        let cluster = try requireMember().cluster
+        let state = try await openState()
+        let (engine, by) = (context.engine, requester)
+        return try await begin(.shutDownCluster, of: cluster.rawValue) { report in
+            // First nobody takes machines any more, then all let go of theirs: none moves from node to node.
+            for drain in [false, true] {
+                guard let now = await engine.configuration() else { continue }
+                for node in now.nodes.values.sorted(by: { $0.id < $1.id }) where node.presence == .up {
+                    guard drain ? node.service != .draining : node.takesMachines else { continue }
+                    try await engine.propose(
+                        .pauseNode(node: node.id, drain: drain, reason: "The cluster is shutting down.", untilUp: true), requestedBy: by)
+                }
+            }
+            return try await Self.awaitShutdown(state.lastEventID, engine, report)
+        }
+    }
+
+    private static func awaitShutdown(
+        _ first: UInt64, _ engine: MemberRunner, _ report: @Sendable (String) async -> Void
+    ) async throws -> String {
+        var last = first
+        while true {
+            try await Task.sleep(for: .milliseconds(200))
+            guard let state = await engine.configuration() else { continue }
+            for event in state.history where event.id > last {
+                last = event.id
+                if event.kind == .nodePaused || event.kind == .noted { await report(event.sentence) }
+            }
+            let up = state.nodes.values.filter { $0.presence == .up }
+            if let resumed = up.filter({ $0.service == .active }).map(\.name).min() {
+                throw APIError(.refused, "\(resumed) was resumed before all VMs had stopped.")
+            }
+            if up.allSatisfy({ $0.service == .paused }) {
+                return "All VMs are stopped. You can power off the hosts. The VMs start again when their nodes rejoin the cluster. "
+                    + "If the hosts stay on, run for each node: apus node resume NODE"
+            }
+        }
+    }
+
+    /// For the end of this service: when the node was drained because its host goes off, the others go on at once, without finding out by themselves.
+    package func leaveWithHost() async {
+        guard let own = member?.nodeID, let node = await context.engine.view?.state.nodes[own], node.isRestarting == true,
+            node.service == .paused
+        else { return }
+        let hasLeft = await context.engine.takeLeave(isForGood: false, reason: "The host is shutting down.")
+        if !hasLeft { logger.warning("the other nodes have no quorum without this node") }
+    }
+
+    public func updateCluster(_ request: UpdateClusterRequest) async throws(APIError) -> ClusterUpdateStatus {
+        let state = try await openState()
+        guard state.update?.isUnderWay != true else { return Self.status(state) }
+        if let packages = request.packages, !packages.hasPrefix("/") {
+            throw error(
+                .refused, "\"\(packages)\" is not an absolute path. Specify a directory that starts with / and exists on every host.")
+        }
+        // It becomes part of a pattern, and of a file's name.
+        if let release = request.release, release.wholeMatch(of: /[a-z]{2,32}/) == nil {
+            throw error(.refused, "\"\(release)\" is not a Debian release. Use a code name such as trixie.")
+        }
+        guard state.nodes.count > 1 else {
+            throw error(.refused, "\(node) is the only node, so its VMs cannot be migrated. Update the host with apt, then reboot it.")
+        }
+        var chosen: Set<NodeID> = []
+        for name in request.nodes ?? state.nodes.values.map(\.name) {
+            guard let node = state.node(named: name) else { throw error(.notFound, "There is no node \(name).") }
+            chosen.insert(node.id)
+        }
+        // This one last: whoever watches sees the others.
+        let own = state.node(named: node)?.id
+        let nodes = chosen.sorted { ($0 == own ? 1 : 0, $0) < ($1 == own ? 1 : 0, $1) }
+        let update = ClusterUpdate(
+            id: UUID(), nodes: nodes, packages: request.packages, release: request.release,
+            isForSome: nodes.count < state.nodes.count ? true : nil, beganAt: WallTime(Date()))
+        try await context.engine.propose(.beginUpdate(update: update), requestedBy: requester)
+        return Self.status(try await openState(), since: state.lastEventID)
+    }
+
+    public func updateStatus() async throws(APIError) -> ClusterUpdateStatus {
+        guard let state = await context.engine.configuration() else {
+            throw error(.unreachable, "The cluster configuration is not available on \(node).")
+        }
+        return Self.status(state)
+    }
+
+    public func cancelUpdate() async throws(APIError) -> ClusterUpdateStatus {
+        let by = requester
+        try await context.engine.propose(.endUpdate(problem: "\(by) canceled the update."), requestedBy: nil)
+        return Self.status(try await openState())
+    }
+
+    private static func status(_ state: ClusterState, since event: UInt64? = nil) -> ClusterUpdateStatus {
+        ClusterUpdateStatus(
+            nodes: (state.update?.nodes ?? []).compactMap { state.nodes[$0]?.name }, isUnderWay: state.update?.isUnderWay ?? false,
+            problem: state.update?.problem, lastEvent: event ?? state.lastEventID)
+    }
+}

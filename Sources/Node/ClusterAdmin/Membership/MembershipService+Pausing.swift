@@ -1,0 +1,116 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import Executors
+import Foundation
+import Membership
+import NodeContext
+
+/// Nodes that take no machines for a while, and nodes that an operator vouches for.
+extension MembershipService {
+    public func pauseNode(_ target: NodeName, _ request: PauseNodeRequest) async throws(APIError) -> ClusterChange {
+        let node = try await self.node(named: target)
+        let (engine, by) = (context.engine, requester)
+        return try await begin(request.drain ? .drainNode : .pauseNode, of: target.rawValue) { report in
+            let from = await engine.configuration()?.lastEventID ?? 0
+            try await engine.propose(
+                .pauseNode(
+                    node: node.id, drain: request.drain, reason: "Requested by \(by).", untilUp: request.untilUp == true ? true : nil),
+                requestedBy: nil)
+            guard request.drain else { return "\(target) is paused and accepts no new VMs. Its current VMs keep running." }
+            return try await Self.awaitDrained(node, since: from, engine, report)
+        }
+    }
+
+    /// Tells which machines have left, and why others have not, until none is left.
+    private static func awaitDrained(
+        _ node: ClusterNode, since first: UInt64, _ engine: MemberRunner, _ report: @Sendable (String) async -> Void
+    ) async throws -> String {
+        return try await following(node, since: first, engine, report) { state in
+            guard let now = state.nodes[node.id] else { return "\(node.name) is no longer a cluster member." }
+            switch (now.presence, now.service) {
+            case (.up, .draining): return nil
+            case (_, .paused):
+                let end = now.isRestarting == true ? "its host has rebooted." : "you resume it: apus node resume \(node.name)"
+                return "\(node.name) is drained and accepts no VMs until \(end)"
+            case (_, .active): throw APIError(.refused, "\(node.name) was resumed before the drain completed.")
+            default: throw APIError(.failed, "\(node.name) went down during the drain. Its VMs restart on other nodes.")
+            }
+        }
+    }
+
+    public func resumeNode(_ target: NodeName, _ request: ResumeNodeRequest) async throws(APIError) -> ClusterChange {
+        let node = try await self.node(named: target)
+        let (engine, by) = (context.engine, requester)
+        let resume = ClusterCommand.resumeNode(node: node.id, failback: request.failback ? true : nil)
+        let from = await engine.configuration()?.lastEventID ?? 0
+        // It ends the draining that was ordered here, which may be waiting for a machine that cannot leave.
+        let endsDraining = await context.changes.current.map { $0.kind == .drainNode && $0.subject == target.rawValue } ?? false
+        if endsDraining {
+            let end = ContinuousClock.now + .seconds(5)
+            while await engine.configuration()?.nodes[node.id]?.service == .active, ContinuousClock.now < end,
+                await pause(for: .milliseconds(20))
+            {}
+            try await engine.propose(resume, requestedBy: by)
+            while await context.changes.current?.kind == .drainNode, ContinuousClock.now < end, await pause(for: .milliseconds(20)) {}
+        }
+        return try await begin(.resumeNode, of: target.rawValue) { report in
+            if !endsDraining { try await engine.propose(resume, requestedBy: by) }
+            guard request.failback else { return "\(target) is resumed and accepts VMs again." }
+            return try await Self.following(node, since: from, engine, report) { state in
+                guard let now = state.nodes[node.id], now.takesMachines else {
+                    throw APIError(.failed, "\(target) no longer accepts VMs.")
+                }
+                let isOver = !state.machines.values.contains {
+                    $0.isReturning == true && $0.drainedFrom == node.id && $0.desired == .running
+                }
+                return isOver ? "\(target) is resumed and accepts VMs again. Failback is complete." : nil
+            }
+        }
+    }
+
+    /// Reports the moves of machines, and what keeps them, until there is something to say at the end.
+    private static func following(
+        _ node: ClusterNode, since first: UInt64, _ engine: MemberRunner, _ report: @Sendable (String) async -> Void,
+        until end: (ClusterState) throws -> String?
+    ) async throws -> String {
+        var last = first
+        while true {
+            try await Task.sleep(for: .milliseconds(100))
+            guard let state = await engine.configuration() else { continue }
+            for event in state.history where event.id > last {
+                last = event.id
+                guard event.kind == .machineMoved || event.kind == .noted && event.node == node.id else { continue }
+                await report(event.sentence + (event.kind == .noted ? event.cause.map { " \($0)" } ?? "" : ""))
+            }
+            if let sentence = try end(state) { return sentence }
+        }
+    }
+
+    /// An operator's word in the place of a fence. Refused while anything shows that the node lives.
+    public func confirmNodeOff(_ target: NodeName) async throws(APIError) -> ClusterChange {
+        let node = try await self.node(named: target)
+        guard node.presence == .lost else {
+            let what = node.presence == .up ? "is up" : "is already stopped or fenced"
+            throw error(.refused, "\(target) \(what), so there is nothing to confirm.")
+        }
+        let (engine, by) = (context.engine, requester)
+        return try await begin(.confirmNodeOff, of: target.rawValue) { report in
+            await report("checking for heartbeats from \(target)")
+            let silence = try await Self.silence(of: node, engine)
+            guard let state = await engine.configuration() else {
+                throw APIError(.refused, "The cluster configuration is no longer available on this node.")
+            }
+            try await engine.propose(
+                state.confirmation(thatOff: node.id, reason: "\(by) confirmed that the node is powered off. \(silence)"), requestedBy: nil)
+            return "\(target) is confirmed off. Its VMs restart on other nodes. Keep the host powered off until you have checked it."
+        }
+    }
+
+    func node(named name: NodeName) async throws(APIError) -> ClusterNode {
+        guard let node = try await openState().node(named: name) else {
+            throw error(.notFound, "There is no node \(name) in the cluster. See: apus node list")
+        }
+        return node
+    }
+}

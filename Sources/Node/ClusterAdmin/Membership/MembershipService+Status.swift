@@ -1,0 +1,207 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import Foundation
+import Membership
+import NodeContext
+import NodeStorage
+
+/// The cluster as this node sees it.
+extension MembershipService: ClusterStatusOperations {
+    public func clusterStatus() async throws(APIError) -> ClusterStatusReport {
+        let view = try await memberView()
+        let quorum = view.standing.quorum(of: view.state, on: node)
+        var report = report(of: view, quorum)
+        // Without quorum there is more to worry about.
+        guard report.isOpen else { return report }
+        await outlook.renew(in: view.state, after: .seconds(10))
+        report.warnings += await outlook.warnings(in: view.state) + volumeMonitor.warnings
+        report.failoverObstacles = await outlook.failoverObstacles(in: view.state)
+        // Where no node can be spared, nobody is left to take its machines.
+        if quorum.canSpareNode { report.shortages = await outlook.shortages(in: view.state) }
+        return report
+    }
+
+    private func report(of view: ClusterMember.View, _ quorum: QuorumStanding) -> ClusterStatusReport {
+        let (state, standing) = (view.state, view.standing)
+        var witness: ClusterStatusReport.WitnessLine?
+        if state.witness.witness != .none {
+            witness = .init(
+                description: "\(state.witness.witness)", condition: state.witness.condition, votes: state.votes.witness,
+                holder: standing.witnessHolder.flatMap { state.nodes[$0]?.name }, problem: standing.witnessProblem)
+        }
+        let isIsolated = !standing.mayAct && gate.isIsolated
+        var report = ClusterStatusReport(
+            cluster: state.identity?.name.rawValue ?? member?.cluster.rawValue ?? "", node: node, isOpen: standing.mayAct,
+            configuration: standing.sentence { state.name(of: $0) },
+            leader: standing.log.leader.flatMap { state.nodes[$0]?.name }, model: state.quorum.model,
+            isModelAutomatic: state.quorum.isModelAutomatic, isDynamic: state.quorum.isDynamic,
+            secondsUntilStop: state.quorum.secondsUntilStop, votesPresent: quorum.votesPresent, votesNeeded: quorum.votesNeeded,
+            votesTotal: quorum.votesTotal, tolerance: quorum.sentence,
+            warnings: [
+                isIsolated ? [ClusterState.isolationWarning(about: node)] : [], linkWarnings(of: standing, state),
+                corosyncWarnings(of: standing, state), state.nodeWarnings(at: WallTime(Date())), state.quorumWarnings,
+                state.backupWarnings(at: WallTime(Date())), endingWarnings(),
+            ].flatMap(\.self),
+            nodes: state.nodes.values.sorted { $0.id < $1.id }.map { member in
+                .init(
+                    name: member.name, id: member.id, state: isIsolated && member.name == node ? .isolated : member.state,
+                    votes: state.votes.nodes[member.id, default: 0],
+                    isPresent: standing.members.contains(member.id), isCoordinator: state.coordinator == member.id,
+                    machines: state.machines(ownedBy: member.id).count)
+            }, witness: witness, index: state.appliedIndex)
+        report.memoryPercent = state.memoryPercent ?? MemoryPromise.usual
+        report.isIsolated = isIsolated
+        report.stopsPausedVMs = state.pauseLimitSeconds != nil
+        report.isolationLimitSeconds = state.isolationLimitSeconds
+        report.tokenMilliseconds = Int(state.tokenTimeout / .milliseconds(1))
+        report.usesMigrationNetwork = state.quorum.resilience?.usesMigrationNetwork ?? state.hasLevel(ClusterState.isolationLevel)
+        return report
+    }
+
+    /// One for each network with a broken link, naming whom this node does not reach by it.
+    private func linkWarnings(of standing: MembershipStanding, _ state: ClusterState) -> [String] {
+        Dictionary(grouping: standing.brokenLinks, by: \.link).sorted { $0.key < $1.key }.map { link, broken in
+            let nodes = broken.sorted { $0.node < $1.node }.compactMap { state.nodes[$0.node] }
+            guard broken.first?.isOnMigrationNetwork != true else {
+                let others = nodes.map { "\($0.name) (\($0.addresses.migration))" }.joined(separator: ", ")
+                return "From \(node) the migration network does not reach \(others), so it cannot replace a failed cluster network. "
+                    + "Check the network, and allow UDP port 5408 and the API port on it."
+            }
+            let others = nodes.map { "\($0.name) (\($0.addresses.rings.dropFirst(link).first ?? "no address"))" }.joined(separator: ", ")
+            // The API of older versions listens on the first address alone.
+            let isCutOff = link == 0 && !state.hasLevel(ClusterState.isolationLevel)
+            return "From \(node) the \(link == 0 ? "first" : "second") cluster network does not reach \(others). "
+                + "The cluster is using another network. Repair this network to restore redundancy."
+                + (isCutOff ? " Until then, VMs cannot migrate, and the VMs of other nodes are not shown." : "")
+        }
+    }
+
+    private func corosyncWarnings(of standing: MembershipStanding, _ state: ClusterState) -> [String] {
+        standing.outdatedCorosyncs.map { id in
+            let name = state.name(of: id)
+            return
+                "Corosync on \(name) still uses an older configuration than the other nodes, and counts votes accordingly. To "
+                + "find the cause, run `journalctl -u apusd` on \(name). "
+                + "To load the new configuration, run `apus node stop \(name)` and then `apus node start \(name)`."
+        }
+    }
+
+    public func setMemory(_ request: SetMemoryRequest) async throws(APIError) -> ClusterStatusReport {
+        try await change(.setMemoryPromise(percent: request.percent))
+        return try await clusterStatus()
+    }
+
+    public func setQuorum(_ request: SetQuorumRequest) async throws(APIError) -> ClusterStatusReport {
+        let state = try await memberView().state
+        if let contradiction = request.contradiction(with: state.quorum, state.witness.condition) { throw error(.refused, contradiction) }
+        if let problem = request.problem ?? request.resilience(in: state).problem { throw error(.invalid, problem) }
+        let resilienceChange = request.resilienceChange(in: state)
+        if let obstacle = resilienceChange.flatMap(state.obstacle) { throw error(.refused, obstacle) }
+        if request.isDynamic != nil || request.secondsUntilStop != nil {
+            try await change(
+                .setQuorumOptions(
+                    isDynamic: request.isDynamic ?? state.quorum.isDynamic,
+                    secondsUntilStop: request.secondsUntilStop ?? state.quorum.secondsUntilStop))
+        }
+        if let resilienceChange { try await change(resilienceChange) }
+        // Between the two changes the witness must not be the only one that decides while it is away.
+        if request.isWitnessInMaintenance == false { try await setWitnessMaintenance(false) }
+        if request.model != nil || request.isModelAutomatic != nil {
+            let isAutomatic = request.isModelAutomatic ?? (request.model == nil && state.quorum.isModelAutomatic)
+            try await change(.setQuorumModel(model: request.model ?? state.quorum.model, isAutomatic: isAutomatic))
+        }
+        if request.isWitnessInMaintenance == true { try await setWitnessMaintenance(true) }
+        let changesCorosync = request.tokenMilliseconds != nil || request.usesMigrationNetwork != nil
+        if request.isDynamic != nil || request.model != nil || request.isModelAutomatic != nil || changesCorosync {
+            await votesFollow(within: .seconds(5))
+        }
+        return try await clusterStatus()
+    }
+
+    /// The votes, and Corosync's count of them, follow a setting step by step; until then a report would tell of what was. Where nodes are
+    /// missing they may not follow before those are back.
+    private func votesFollow(within limit: Duration) async {
+        let end = ContinuousClock.now + limit
+        while await !context.engine.isSettled(), .now < end {
+            // Cancelled, whoever asked does not wait any more.
+            do { try await Task.sleep(for: .milliseconds(50)) } catch { return }
+        }
+    }
+
+    /// Returns once the votes have followed, so that whoever waits may pull the disk.
+    private func setWitnessMaintenance(_ isOn: Bool) async throws(APIError) {
+        try await change(.setWitnessMaintenance(isOn: isOn, reason: ""))
+        let end = ContinuousClock.now + .seconds(20)
+        while isOn {
+            let view = try await memberView()
+            if view.state.witness.condition != .maintenance { return }
+            if view.state.votes.witness == 0, view.standing.witnessHolder == nil { return }
+            guard ContinuousClock.now < end else {
+                throw error(
+                    .timeout,
+                    "The witness cannot enter maintenance yet: the online nodes would lose quorum without its vote. Do not "
+                        + "disconnect the witness. Start the other nodes, or cancel the maintenance with `apus cluster quorum set "
+                        + "--witness-maintenance off`."
+                )
+            }
+            do { try await Task.sleep(for: .milliseconds(100)) } catch { throw self.error(.timeout, "The request was canceled.") }
+        }
+    }
+
+    public func forceQuorum(_ request: ForceQuorumRequest) async throws(APIError) -> ClusterStatusReport {
+        guard !request.reason.isEmpty else {
+            throw error(.invalid, "Specify a reason for forcing quorum. The reason is recorded in the event log.")
+        }
+        let view = try await memberView()
+        guard !view.standing.members.isEmpty else {
+            throw error(
+                .refused, "Cannot force quorum because Corosync is not running on \(node). Start it with: apus node start \(node)")
+        }
+        try await context.engine.force(reason: request.reason, requestedBy: requester)
+        // Corosync's count follows the log's; whoever forces quorum wants to know whether machines may run.
+        let end = ContinuousClock.now + .seconds(10)
+        while ContinuousClock.now < end, try await memberView().standing.mayAct == false {
+            do { try await Task.sleep(for: .milliseconds(100)) } catch {
+                throw self.error(.timeout, "The request was canceled while waiting for quorum.")
+            }
+        }
+        return try await clusterStatus()
+    }
+
+    public func noteEvent(_ request: NoteEventRequest) async throws(APIError) {
+        let note = EventNote(node: nil, severity: request.severity ?? .information, cause: nil, sentence: request.sentence)
+        try await change(.noteEvent(note: note))
+    }
+
+    public func events(after: UInt64) async throws(APIError) -> [ClusterEvent] {
+        try await memberView().state.history.filter { $0.id > after }
+    }
+
+    public func events(before: UInt64) async throws(APIError) -> [ClusterEvent] {
+        try context.requireCluster()
+        return archive.events(before: before, atMost: 500)
+    }
+
+    public func followEvents(after: UInt64) async throws(APIError) -> AsyncThrowingStream<ClusterEvent, any Error> {
+        let first = try await events(after: after)
+        let (stream, continuation) = AsyncThrowingStream<ClusterEvent, any Error>.makeStream()
+        let task = Task {
+            var last = after
+            var fresh = first
+            while !Task.isCancelled {
+                for event in fresh {
+                    continuation.yield(event)
+                    last = max(last, event.id)
+                }
+                do {
+                    try await Task.sleep(for: .milliseconds(200))
+                    fresh = try await self.events(after: last)
+                } catch { return continuation.finish(throwing: error is CancellationError ? nil : error) }
+            }
+            continuation.finish()
+        }
+        continuation.onTermination = { _ in task.cancel() }
+        return stream
+    }
+}

@@ -1,0 +1,71 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import Foundation
+import Logging
+import Membership
+import NodeClient
+import NodeContext
+import VMRuntime
+
+/// Another witness for a cluster that runs.
+extension MembershipService {
+    public func setWitness(_ request: SetWitnessRequest) async throws(APIError) -> ClusterChange {
+        let member = try requireMember()
+        let view = try await memberView()
+        guard view.standing.mayAct else {
+            throw error(.refused, "\(node) cannot change the witness: its partition has no quorum. See: apus cluster status")
+        }
+        let wanted = try await witness(for: request, view.state)
+        guard wanted != view.state.witness.witness else {
+            throw error(.refused, wanted == .none ? "The cluster already has no witness." : "The \(wanted) is already the witness.")
+        }
+        if !view.state.quorum.isModelAutomatic, !view.state.quorum.model.fits(wanted) {
+            let model = view.state.quorum.model
+            throw error(
+                .refused,
+                "The configured quorum model, \(model), is not compatible with \(wanted). "
+                    + "Select the model automatically with `apus cluster quorum set --model auto`, or set a compatible witness.")
+        }
+        let operation = UUID()
+        let replacement = WitnessReplacement(
+            wanted, force: request.force, member: member, engine: context.engine, preparation: storage, requestedBy: requester,
+            operation: operation)
+        return try await begin(.setWitness, of: "\(request.witness)") { report in
+            try await self.drive(operation) { try await replacement.run(report) }
+        }
+    }
+
+    /// What the operator's choice comes to, as all nodes that are up see the disks.
+    private func witness(for request: SetWitnessRequest, _ state: ClusterState) async throws(APIError) -> Witness {
+        // What is on the present one is no question.
+        if case .disk(let id) = request.witness, state.witness.witness == .disk(id: id) { return state.witness.witness }
+        var views = [FormationRules.DiskView(node: node, disks: [])]
+        switch request.witness {
+        case .none, .share: break
+        case .auto, .disk:
+            do { views[0].disks = try await machines.disks() } catch { views[0].problem = error.message }
+            let replies = await peers.askAll { (peer) async throws(APIError) in try await peer.waiting(.seconds(15)).disks() }
+            let up = state.nodes.values.filter { $0.presence == .up && $0.name != node }.map(\.name).sorted()
+            for name in up {
+                switch replies[name] {
+                case .success(let disks): views.append(.init(node: name, disks: disks))
+                case .failure(let error): views.append(.init(node: name, disks: [], problem: error.message))
+                case nil: views.append(.init(node: name, disks: [], problem: "\(name) was not queried."))
+                }
+            }
+            // The number that decides is that of the members, also of those that are away.
+            let away = state.nodes.count - views.count
+            if away > 0, case .auto = request.witness {
+                throw error(
+                    .refused,
+                    "Cannot determine which disks all nodes can access, because some nodes are down. "
+                        + "Start them, or specify the disk with disk:ID.")
+            }
+        }
+        do throws(FormationRules.Refused) {
+            return try FormationRules.witness(
+                seenBy: views, choice: request.witness, force: request.force, current: state.witness.witness)
+        } catch { throw self.error(.refused, error.description) }
+    }
+}

@@ -1,0 +1,168 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import Executors
+import Foundation
+import Logging
+import NodeContext
+import NodeStorage
+import SharedDisks
+import VMRuntime
+
+/// Grows, drains and removes volumes. Every step follows from the configuration, so an interrupted operation can be repeated.
+package actor VolumeService: NodeComponent, VolumeOperations {
+    package nonisolated let environment: NodeEnvironment
+    nonisolated let storage: StorageAccess
+    private let machines: MachineService
+    /// nil with a fixed list of nodes.
+    private let access: VolumeAccess?
+    /// The volumes that this node is draining.
+    var drains: Set<DiskID> = []
+    /// The transfers that a task of this node is working on.
+    var activeTransfers: Set<UUID> = []
+
+    package init(environment: NodeEnvironment, storage: StorageAccess, access: VolumeAccess?, machines: MachineService) {
+        self.environment = environment
+        self.storage = storage
+        self.access = access
+        self.machines = machines
+    }
+
+    nonisolated var sharedRoom: SharedRoom { SharedRoom(environment: environment, storage: storage) }
+
+    package func growVolume(_ request: VolumeRequest) async throws(APIError) -> SharedDiskStatus {
+        try await requireQuorum(to: "grow a volume")
+        let (disk, label) = try await volume(request.volume)
+        guard let byteCount = disk.grownByteCount else { return disk }
+        if await registry.state?.hasLevel(ClusterState.volumeLevel) == false {
+            throw error(.refused, "Cannot grow \(label): a node runs an older version of Apus. Update all nodes first.")
+        }
+        // A node that cannot access the new space could not take over a VM that uses it.
+        try await performOnAllNodes(.rescan(disk: disk.id, byteCount: byteCount), failure: "Volume \(label) keeps its size.")
+        try await sharedRoom.change(.grow(disk: disk.id))
+        let grown = try await volume(request.volume).disk
+        guard grown.byteCount >= byteCount else {
+            throw error(.failed, "The coordinator still saw the old size of \(label). Repeat the command.")
+        }
+        await record("Volume \(label) was grown from \(disk.byteCount >> 20) MiB to \(grown.byteCount >> 20) MiB.")
+        return grown
+    }
+
+    package func resumeVolume(_ request: VolumeRequest) async throws(APIError) -> SharedDiskStatus {
+        try await setDraining(false, volume(request.volume).disk.id)
+        return try await volume(request.volume).disk
+    }
+
+    package func removeVolume(_ request: VolumeRequest) async throws(APIError) {
+        let state = try await state(to: "remove a volume")
+        let visible = try await sharedRoom.disks()
+        // The LUN may be unmapped already, and a repeated request finds the volume only on the SAN.
+        let known = state.volumes.filter { $0.value == request.volume || $0.key.rawValue == request.volume }
+        let id = if known.count == 1, let only = known.keys.first { only } else { try select(request.volume, among: visible).id }
+        let contents = state.contents(of: id)
+        guard contents.isEmpty else {
+            let names =
+                contents.prefix(5).map(\.description).joined(separator: ", ")
+                + (contents.count > 5 ? " and \(contents.count - 5) more" : "")
+            throw error(.refused, "Volume \(request.volume) still contains \(names). Drain it first: apus disk drain \(request.volume)")
+        }
+        do {
+            if state.disks[id] != nil { try await registry.settle(.removeDisk(disk: id), requestedBy: requester) { $0.disks[id] == nil } }
+            try await performOnAllNodes(
+                .release(disk: id), failure: "\(request.volume) has left the cluster, but do not unmap its LUN yet.")
+            if visible.contains(where: { $0.id == id }) { try await access?.clearRegistrations(at: storage.knownDisk(id)) }
+        } catch { throw translate(error, while: "Removing \(request.volume)") }
+    }
+
+    // MARK: Steps on other nodes
+
+    package func performVolumeStep(_ request: VolumeStepRequest) async throws(APIError) {
+        if registry.needsQuorum { _ = try await awaitState { $0.appliedIndex >= request.index } }
+        do {
+            switch request.step {
+            case .rescan(let id, let byteCount):
+                let found = try await storage.rescan(id).byteCount
+                guard found == byteCount else { throw error(.failed, "The LUN has \(found) bytes on \(node), not \(byteCount).") }
+            case .evacuate(let id, let disk, let destination): try await machines.evacuate(id, from: disk, to: destination)
+            case .reopenImages(let id): try await machines.reopenImages(of: id)
+            case .release(let id): if let disk = try await storage.surveyAgain().inventory.disk(id) { try await access?.release(disk) }
+            }
+        } catch { throw translate(error, while: "The volume operation") }
+    }
+
+    func perform(_ step: VolumeStep, on target: NodeName) async throws(APIError) {
+        let request = VolumeStepRequest(step: step, index: await registry.state?.appliedIndex ?? 0)
+        if target == node { return try await performVolumeStep(request) }
+        let deadline = if case .evacuate = step { Endpoints.performVolumeStep.description.deadline } else { Duration.seconds(240) }
+        guard let peer = peers.client(of: target, waiting: deadline) else {
+            throw error(.unreachable, "\(target) is not a cluster member.")
+        }
+        try await peer.performVolumeStep(request)
+    }
+
+    /// Skips nodes that are stopped or fenced.
+    private func performOnAllNodes(_ step: VolumeStep, failure: String) async throws(APIError) {
+        let state = await registry.state
+        let nodes = peers.nodes.map(\.name).filter { state?.node(named: $0)?.presence.isHarmless != true }
+        let results = await nodes.mapAtOnce { node in await Result { () async throws(APIError) in try await self.perform(step, on: node) } }
+        for case (let node, .failure(let cause)) in results.sorted(by: { $0.key < $1.key }) {
+            throw error(cause.code, "\(failure) \(node): \(cause.message) Correct this, then repeat the command.")
+        }
+    }
+
+    // MARK: The configuration
+
+    /// A volume of this cluster, by label or disk ID.
+    func volume(_ name: String) async throws(APIError) -> (disk: SharedDiskStatus, label: String) {
+        let disk = try select(name, among: try await sharedRoom.disks())
+        guard let label = disk.content.volume, disk.volumeState != .unused else {
+            throw error(.refused, "\(name) is not a volume of this cluster. See: apus disk list")
+        }
+        return (disk, label)
+    }
+
+    private func select(_ name: String, among disks: [SharedDiskStatus]) throws(APIError) -> SharedDiskStatus {
+        let matches = disks.filter { $0.id.rawValue == name || $0.content.volume == name }
+        guard let disk = matches.first else { throw error(.notFound, "\(node) sees no volume or disk \(name). See: apus disk list") }
+        guard matches.count == 1 else {
+            throw error(.refused, "Several disks have the label \(name). Use the disk ID from: apus disk list")
+        }
+        return disk
+    }
+
+    func state(to action: String) async throws(APIError) -> ClusterState {
+        try await requireQuorum(to: action)
+        guard let state = await registry.state else { throw error(.refused, "You cannot \(action) with a fixed list of nodes.") }
+        guard state.hasLevel(ClusterState.volumeLevel) else {
+            throw error(.refused, "Cannot \(action): a node runs an older version of Apus. Update all nodes first.")
+        }
+        return state
+    }
+
+    /// Waits until this node has applied a change that another node has committed.
+    func awaitState(where isReached: (ClusterState) -> Bool) async throws(APIError) -> ClusterState {
+        let end = ContinuousClock.now + .seconds(10)
+        repeat {
+            if let state = await registry.state, isReached(state) { return state }
+        } while await pause(for: .milliseconds(10)) && ContinuousClock.now < end
+        throw error(.timeout, "The configuration on \(node) is not up to date. See: apus cluster status")
+    }
+
+    func setDraining(_ isDraining: Bool, _ disk: DiskID) async throws(APIError) {
+        _ = try await state(to: "drain or resume a volume")
+        do {
+            try await registry.settle(.changeVolume(change: .setDraining(disk: disk, isDraining: isDraining)), requestedBy: requester) {
+                ($0.disks[disk]?.isDraining == true) == isDraining
+            }
+        } catch { throw translate(error, while: "Changing the volume") }
+    }
+
+    /// Records an event about work that has succeeded, so a failure is only logged.
+    func record(_ message: String) async {
+        guard registry.needsQuorum else { return }
+        let note = EventNote(node: nil, severity: .information, cause: nil, sentence: message)
+        do { try await registry.settle(.noteEvent(note: note), requestedBy: requester) { _ in true } } catch {
+            logger.warning("cannot record an event", metadata: ["event": "\(message)", "error": "\(error)"])
+        }
+    }
+}

@@ -1,0 +1,61 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import Foundation
+import Logging
+import NodeContext
+
+/// Machines that go back to the node they prefer.
+extension FailoverCoordinator {
+    /// How long a node must have been well before machines go back to it.
+    private static let probation = Duration.seconds(600)
+    /// How many go back at a time.
+    private static let atOnce = 2
+
+    func failBack() async {
+        guard let state = await stateToLead(.failback, every: .seconds(30)) else { return }
+        let now = ContinuousClock.now
+        let up = state.nodes.values.filter { $0.takesMachines }.map(\.id)
+        wellSince = Dictionary(uniqueKeysWithValues: up.map { ($0, wellSince[$0] ?? now) })
+        let well = Set(wellSince.filter { now - $0.value >= Self.probation }.keys)
+        let hour = Calendar.current.component(.hour, from: Date())
+        let due = state.machines.values.sorted { ($0.rank, $0.name) < ($1.rank, $1.name) }.compactMap { machine in
+            failback(of: machine, in: state, well: well, hour: hour).map { (machine, $0) }
+        }
+        for (machine, destination) in due.prefix(Self.atOnce) { await send(machine, to: destination, state) }
+    }
+
+    /// Machines that left a node when it was drained, and were ordered back when it was resumed.
+    func returnMachines() async {
+        guard let state = await stateToLead(.returns, every: .seconds(2)) else { return }
+        let returning = state.machines.values.filter { $0.isReturning == true && $0.desired == .running }.sorted { $0.name < $1.name }
+        returnProblems = returnProblems.filter { name, _ in returning.contains { $0.name == name } }
+        for machine in returning {
+            guard let home = machine.drainedFrom.flatMap({ state.nodes[$0] }), home.takesMachines,
+                let problem = await send(machine, to: home.name, state), returnProblems[machine.name] != problem
+            else { continue }
+            returnProblems[machine.name] = problem
+            await note("\(machine.name) cannot fail back to \(home.name) yet.", of: home.id, because: problem)
+        }
+    }
+
+    /// - Returns: Why it cannot go; nil when it is under way.
+    @discardableResult
+    private func send(_ machine: ClusterMachine, to destination: NodeName, _ state: ClusterState) async -> String? {
+        guard let owner = operations(of: state.name(of: machine.owner)) else { return nil }
+        do throws(APIError) {
+            guard try await !Self.underWay(from: owner).contains(machine.name) else { return nil }
+            _ = try await owner.startMigration(
+                MigrationOrder(vm: machine.name, from: state.nodes[machine.owner]?.name, destination: destination, kind: .live))
+            logger.notice("failing back a VM", metadata: ["vm": "\(machine.name)", "node": "\(destination)"])
+            return nil
+        } catch {
+            logger.info("cannot fail back a VM yet", metadata: ["vm": "\(machine.name)", "reason": "\(error)"])
+            return error.message
+        }
+    }
+
+    func operations(of name: String, waiting deadline: Duration = .seconds(5)) -> (any OperatorOperations & PeerOperations)? {
+        name == node.rawValue ? machines : peers.client(of: NodeName(unchecked: name), waiting: deadline)
+    }
+}

@@ -1,0 +1,180 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import Executors
+import FenceAgents
+import Logging
+import Membership
+import NodeContext
+import NodeStorage
+
+/// Lost nodes: their machines start elsewhere only when one level of fencing has proved that they write nothing any more.
+extension FailoverCoordinator {
+    /// How far the fencing of a node is.
+    struct Fence {
+        var isUnderWay = false
+        /// ``ClusterNode/lossIndex`` of the loss that it is for, and since when the node has been out of the ring.
+        var loss: UInt64?
+        var goneSince = ContinuousClock.now
+        /// Why it was not possible last, and since when it is not.
+        var problem: (reason: String, since: ContinuousClock.Instant)?
+        /// Whether the history knows that.
+        var isTold = false
+        /// The device is not asked again before; management boards shut those out who try too often.
+        var nextOrder = ContinuousClock.now
+        var deviceProblem = ""
+        var assessment: LostNodeAssessment?
+        /// Since when the volumes have carried the request to stop feeding its watchdog.
+        var resetRequest: (loss: UInt64, writtenAt: ContinuousClock.Instant)?
+    }
+    /// A session that has just been lost is back sooner: nobody need know of it, and no host is switched off for it.
+    private static let telling = Duration.seconds(5)
+    private static let escalating = Duration.seconds(3)
+    private static let untilNextOrder = Duration.seconds(10)
+
+    /// Lost nodes that nobody is fencing yet. Whoever takes them fences them.
+    ///
+    /// - Parameter ring: Who is in Corosync's ring now.
+    func takeLostNodes(_ state: ClusterState, ring: [NodeID]) -> [NodeID] {
+        let lost = state.nodes.values.filter { $0.presence == .lost }.map(\.id).sorted()
+        fences = fences.filter { $0.value.isUnderWay || lost.contains($0.key) }
+        for node in lost {
+            let loss = state.nodes[node]?.lossIndex
+            // One that was back for a moment has fed its watchdog.
+            if fences[node]?.loss != loss || ring.contains(node) { fences[node, default: Fence()].goneSince = .now }
+            fences[node]?.loss = loss
+        }
+        let free = lost.filter { fences[$0]?.isUnderWay != true }
+        for node in free { fences[node, default: Fence()].isUnderWay = true }
+        return free
+    }
+
+    func fence(_ node: NodeID) async {
+        defer { fences[node]?.isUnderWay = false }
+        guard let reason = await awaitReasonToFence(node), let state = await context.stateToLead(), state.nodes[node]?.presence == .lost,
+            state.nodes[node]?.lossIndex == fences[node]?.assessment?.loss
+        else { return }
+        let (name, began) = (state.name(of: node), ContinuousClock.now)
+        do {
+            let proof = [reason.explanation, try await prove(node, state)].compactMap(\.self).joined(separator: " ")
+            let command = ClusterCommand.nodeDown(node: node, presence: .fenced, reason: proof, loss: state.nodes[node]?.lossIndex)
+            let outcome = await context.engine.order(command, requestedBy: nil)
+            logger.notice("fenced a failed node", metadata: ["node": "\(name)", "how": "\(proof)", "entry": "\(outcome)"])
+            turns.put(())
+        } catch {
+            let since = fences[node]?.problem?.since ?? began
+            // Another reason is worth another event.
+            if fences[node]?.problem?.reason != "\(error)" { fences[node]?.isTold = false }
+            fences[node]?.problem = ("\(error)", since)
+            // A watchdog's time starts only after the other levels have been tried.
+            let telling = Self.telling + (state.nodes[node]?.untilReset ?? .zero)
+            guard fences[node]?.isTold == false, ContinuousClock.now - since >= telling, await isLost(node) else { return }
+            logger.error("cannot fence a failed node", metadata: ["node": "\(name)", "reason": "\(error)"])
+            let sentence =
+                "The VMs of \(name) cannot fail over because \(name) is not fenced and may still write to the volumes. "
+                + "See troubleshooting.md: A VM does not fail over. If you are sure that \(name) is powered off, confirm it with: "
+                + "apus node confirm-off \(name)"
+            // Otherwise it is told with the next try.
+            fences[node]?.isTold = await note(sentence, of: node, because: "\(error)", .error)
+        }
+    }
+
+    /// Goes through the levels until one proves that a node writes nothing any more.
+    ///
+    /// - Returns: What proved it, for the history.
+    private func prove(_ node: NodeID, _ state: ClusterState) async throws -> String {
+        var attempt = FencingAttempt(levels: state.fencingLevels(of: node))
+        var isOff = false
+        while let (level, isLast) = attempt.next {
+            let outcome: FencingOutcome
+            do {
+                outcome =
+                    switch level {
+                    case .reservations: .proven(try await removeRegistration(of: node, isFinal: isLast))
+                    case .agent: .proven(try await switchOff(node))
+                    case .watchdog:
+                        state.nodes[node]?.resetByWatchdog(
+                            after: try await timeWithoutWatchdogLease(of: node, absence: absence(of: node, state), state))
+                            ?? .failed("The node is no longer a cluster member.")
+                    }
+            } catch { outcome = .failed("\(error)") }
+            attempt.note(outcome, of: level)
+            if case .proven = outcome, level != .reservations { isOff = true }
+        }
+        switch attempt.outcome {
+        case .proven(let why):
+            // A host that is still on keeps its guests on the network until its lease expires.
+            if !isOff { try await heartbeats.awaitLeaseEnd(of: node, in: state) }
+            return why
+        case .failed(let why): throw FenceFailure(why)
+        }
+    }
+
+    /// For how long a node has been out of the ring since its last loss.
+    private func absence(of node: NodeID, _ state: ClusterState) -> Duration? {
+        fences[node].flatMap { $0.loss == state.nodes[node]?.lossIndex ? ContinuousClock.now - $0.goneSince : nil }
+    }
+
+    /// - Parameter isFinal: Nothing harder follows, so there is no need to try for a while.
+    private func removeRegistration(of node: NodeID, isFinal: Bool) async throws -> String {
+        let end = ContinuousClock.now + Self.escalating
+        while true {
+            do {
+                guard let state = await context.stateToLead() else { throw FenceFailure("Another node is now the leader.") }
+                return try await removeRegistration(of: node, from: nil, state)
+            } catch {
+                guard !isFinal, ContinuousClock.now < end, await pause(for: .milliseconds(500)) else { throw error }
+            }
+        }
+    }
+
+    /// The same at some volumes. Whoever reaches them does it: the leader may be the one that has lost its way.
+    ///
+    /// - Parameter disks: nil for all.
+    func removeRegistration(of node: NodeID, from disks: Set<DiskID>?, _ state: ClusterState) async throws -> String {
+        let victim = state.nodes[node]
+        let order = FenceOrder(node: node, isUp: victim?.presence == .up, loss: victim?.lossIndex, disks: disks?.sorted())
+        do { return try await volumes.fence(order) } catch let own as NoWayToVolumes {
+            var problems = [own.description]
+            let others = state.nodes.values.filter { $0.presence == .up && $0.id != node && $0.name.rawValue != self.node.rawValue }
+            for other in others.sorted(by: { $0.id < $1.id }) {
+                guard let peer = operations(of: other.name.rawValue, waiting: .seconds(8)) else { continue }
+                do throws(APIError) { return try await peer.fence(order).proof } catch {
+                    problems.append("\(other.name): \(error.message)")
+                }
+            }
+            throw FenceFailure(problems.joined(separator: " "))
+        }
+    }
+
+    private func switchOff(_ node: NodeID) async throws -> String {
+        if let fence = fences[node], ContinuousClock.now < fence.nextOrder { throw FenceFailure(fence.deviceProblem) }
+        // Right before: one that has come back meanwhile is not switched off.
+        guard let victim = await context.stateToLead()?.nodes[node], victim.presence == .lost, let device = victim.fenceDevice else {
+            throw FenceFailure("The node is no longer marked as failed, or another node is now the leader.")
+        }
+        logger.notice("powering off a failed node", metadata: ["node": "\(victim.name)", "agent": "\(device.agent)"])
+        let failure = await withTaskGroup(of: String?.self) { group in
+            group.addTask {
+                do { try await FenceAgent(device.agent).switchOff(at: device) } catch { return "\(error)" }
+                return nil
+            }
+            // Agents may wait before they act. One that is not to act any more is killed.
+            group.addTask {
+                while await self.isLost(node), await pause(for: .milliseconds(200)) {}
+                return "The node rejoined the cluster, or another node is now the leader."
+            }
+            let first = await group.next() ?? nil
+            group.cancelAll()
+            return first
+        }
+        guard let failure else { return "\(device.agent) on \(self.node) powered off the node, and the fence device confirmed it." }
+        let advice = "\(failure) Test the fence device with: apus node fencing \(victim.name) --test"
+        fences[node]?.deviceProblem = advice
+        fences[node]?.nextOrder = .now + Self.untilNextOrder
+        throw FenceFailure(advice)
+    }
+
+    /// Whether it is still lost, and this node the one to fence it.
+    private func isLost(_ node: NodeID) async -> Bool { await context.stateToLead()?.nodes[node]?.presence == .lost }
+}

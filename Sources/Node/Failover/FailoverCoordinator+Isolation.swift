@@ -1,0 +1,77 @@
+import ClusterModel
+import ClusterRules
+import Executors
+import Foundation
+import Logging
+import Membership
+import NodeContext
+import NodeStorage
+import Watchdog
+
+/// Tells isolated nodes from failed ones before they are fenced.
+extension FailoverCoordinator {
+    /// Watches a lost node, and records in the log whether it is isolated.
+    ///
+    /// - Returns: Why it is to be fenced now; nil if it is no longer lost or another node leads.
+    func awaitReasonToFence(_ id: NodeID) async -> LostNodeAssessment.FenceReason? {
+        var others: (facts: [NodeID: NodeFacts], askedAt: Duration)?
+        while let state = await context.stateToLead(), let node = state.nodes[id], node.presence == .lost {
+            let disks = await heartbeats.volumes(of: id, in: state)
+            var facts = LostNodeAssessment.Facts(observations: await heartbeats.observations(of: id, on: disks))
+            let now = BootClock.now
+            let unread = zip(disks, facts.observations).filter { $1.map { now - $0.readAt > HeartbeatTiming.timeout } ?? true }.map(\.0)
+            // Asking the other nodes takes time, which a plain failover must not wait for.
+            let isLasting = fences[id].map { ContinuousClock.now - $0.goneSince > HeartbeatTiming.timeout * 2 } ?? false
+            if isLasting, facts.condition == .networkLost || !unread.isEmpty {
+                if others.map({ now - $0.askedAt >= .seconds(1) }) ?? true { others = (await self.facts(state), now) }
+                let survivors = others?.facts.values.map(\.self) ?? []
+                facts.hasNetworkElsewhere = state.machines(ownedBy: id).contains { machine in
+                    machine.desired == .running && !machine.machine.definition.interfaces.isEmpty
+                        && survivors.contains { $0.hasNetwork(for: machine) }
+                }
+                for disk in unread where survivors.contains(where: { $0.disks.contains(disk) }) {
+                    if await storage.connectedDisk(disk) == nil { facts.isLeaderBlind = true }
+                }
+            }
+            let known = fences[id]?.assessment.flatMap { $0.loss == node.lossIndex ? $0 : nil }
+            var assessment = known ?? LostNodeAssessment(loss: node.lossIndex, at: now)
+            let verdict = assessment.verdict(on: node, facts, in: state, at: now, wallTime: WallTime(Date()))
+            fences[id]?.assessment = assessment
+            if let isIsolated = verdict.isIsolated, isIsolated != (node.isIsolated == true) {
+                // If this does not become an entry, the next round proposes it again.
+                _ = await context.engine.order(.setIsolated(node: id, loss: node.lossIndex, isIsolated: isIsolated), requestedBy: nil)
+            }
+            if let reason = verdict.fence { return reason }
+            guard await pause(for: .milliseconds(isLasting ? 250 : 10)) else { break }
+        }
+        return nil
+    }
+
+    /// For how long a node has been unable to feed its watchdog; nil if that is not known.
+    ///
+    /// An isolated node feeds it until it finds a reset request on its volumes, so the time counts from that write.
+    func timeWithoutWatchdogLease(of node: NodeID, absence: Duration?, _ state: ClusterState) async throws -> Duration? {
+        guard state.hasLevel(ClusterState.isolationLevel), let loss = state.nodes[node]?.lossIndex else { return absence }
+        let known = fences[node]?.resetRequest.flatMap { $0.loss == loss ? $0.writtenAt : nil }
+        // A failed attempt may have written some volumes and not others.
+        fences[node]?.resetRequest = nil
+        let wasThere = try await heartbeats.requestReset(of: node, loss: loss, in: state)
+        let writtenAt = (wasThere ? known : nil) ?? .now
+        fences[node]?.resetRequest = (loss, writtenAt)
+        return absence.map { min($0, .now - writtenAt) }
+    }
+}
+
+extension LostNodeAssessment.FenceReason {
+    /// Why a node that may be alive is fenced, for the event log; nil if it has simply failed.
+    var explanation: String? {
+        switch self {
+        case .noHeartbeat, .heartbeatStopped: nil
+        case .heartbeatUnreadable: "The leader could not read the storage heartbeat of the node."
+        case .requested: "An administrator requested fencing."
+        case .limitReached: "The node reached the isolation limit."
+        case .noRunningVMs: "The node was isolated, and none of its VMs was running."
+        case .networkLost: "The node was isolated, and its VMs had lost their network."
+        }
+    }
+}

@@ -1,0 +1,73 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import Foundation
+import Logging
+import Membership
+import NodeContext
+import NodeHost
+
+/// Hosts that get new packages: machines leave, packages are installed, the host restarts if it has to, machines come back. Then the next one.
+extension FailoverCoordinator {
+    func updateHosts() async {
+        guard let state = await context.stateToLead(), let update = state.update, update.isUnderWay,
+            let node = update.nodes.first.flatMap({ state.nodes[$0] })
+        else {
+            updating = nil
+            return
+        }
+        var host: (any HostOperations)? = node.name == self.node ? HostPackages(configuration) : nil
+        // One that is down would keep this waiting.
+        if host == nil, node.presence == .up { host = peers.client(of: node.name, waiting: .seconds(10)) }
+        let progress = try? await host?.hostUpdate()
+        var step = UpdateStep(
+            for: node, progress, hasMachines: await hasMachines(node), in: update,
+            isReturning: state.machines.values.contains { $0.isReturning == true && $0.desired == .running })
+        if step == .finish, let trouble = await trouble(with: node, state) { step = .wait(for: trouble) }
+        if updating?.step != step { updating = (step, .now) }
+        let minutes = if case .wait(_, let minutes) = step { minutes } else { 30 }
+        let isLate = updating.map { ContinuousClock.now - $0.since > .seconds(60 * minutes) } ?? false
+        do {
+            switch step {
+            case .order(let action):
+                if action == .install {
+                    let what = progress?.outlook.map { "Debian \($0.to)" } ?? "new packages"
+                    await note("Installing \(what) on \(node.name).", of: node.id, because: progress?.outlook?.remarks ?? "", .information)
+                }
+                if action == .restart {
+                    await note("Rebooting \(node.name) to load the new kernel.", of: node.id, because: "", .information)
+                }
+                try await host?.work(HostWork(update: update.id, action: action, packages: update.packages, release: update.release))
+            case .drain:
+                _ = await context.engine.order(
+                    .pauseNode(node: node.id, drain: true, reason: "The host is being updated."), requestedBy: nil)
+            case .finish: _ = await context.engine.order(.nodeUpdated(node: node.id), requestedBy: nil)
+            case .wait(let what, _):
+                if isLate { throw APIError(.timeout, "Timed out after \(minutes) minutes while waiting until \(what).") }
+            case .stop(let reason): throw APIError(.failed, reason)
+            }
+        } catch {
+            // What became of the order is seen at the next look.
+            if !isLate, let error = error as? APIError, [.unreachable, .timeout].contains(error.code) { return }
+            let reason = "\(error)"
+            logger.error("failed to update a host", metadata: ["node": "\(node.name)", "reason": "\(reason)"])
+            _ = await context.engine.order(.endUpdate(problem: reason), requestedBy: nil)
+        }
+    }
+
+    /// Also when it does not say: draining a node that has none is soon over.
+    private func hasMachines(_ node: ClusterNode) async -> Bool {
+        guard node.presence == .up, let known = try? await operations(of: node.name.rawValue)?.ownMachines() else { return true }
+        return known.contains { $0.runs(on: node) }
+    }
+
+    /// What keeps a node from being as good as before it was updated; nil for nothing.
+    private func trouble(with node: ClusterNode, _ state: ClusterState) async -> String? {
+        guard let facts = await facts(state, ofPaused: true)[node.id] else { return "\(node.name) responds" }
+        guard facts.isCompared != false else { return "\(node.name) has reconciled its VMs with the cluster configuration" }
+        if let missing = state.volumes.keys.filter({ !facts.disks.contains($0) }).min() {
+            return "\(node.name) can access the disk \(missing)"
+        }
+        return facts.unlinkedBridges?.first.map { "the bridge \($0) of \(node.name) has a link" }
+    }
+}

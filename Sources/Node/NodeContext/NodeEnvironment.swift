@@ -1,0 +1,66 @@
+import ClusterAPI
+import ClusterModel
+import Executors
+import Logging
+import Membership
+
+/// The node's configuration, its view of the cluster and its connections to the other nodes.
+package struct NodeEnvironment: Sendable {
+    package let configuration: NodeConfiguration
+    package let registry: any MachineRegistry
+    package let peers: Peers
+    package let logger: Logger
+    package let gate: QuorumGate
+    /// Events about local VMs that are not in the cluster's log yet.
+    package let pendingEvents = UntoldFindings()
+
+    package init(configuration: NodeConfiguration, registry: any MachineRegistry, peers: Peers, logger: Logger) {
+        self.configuration = configuration
+        self.registry = registry
+        self.peers = peers
+        self.logger = logger
+        gate = QuorumGate(isAlone: !registry.needsQuorum)
+    }
+}
+
+/// A part of the node service that uses the ``NodeEnvironment``.
+package protocol NodeComponent: NodePart {
+    nonisolated var environment: NodeEnvironment { get }
+}
+
+extension NodeComponent {
+    package nonisolated var configuration: NodeConfiguration { environment.configuration }
+    package nonisolated var registry: any MachineRegistry { environment.registry }
+    package nonisolated var peers: Peers { environment.peers }
+    package nonisolated var logger: Logger { environment.logger }
+    package nonisolated var gate: QuorumGate { environment.gate }
+
+    /// Notes something for the cluster's history, which can be told only with quorum.
+    package nonisolated func tell(_ machine: VMName, _ sentence: String, problem: String? = nil, _ severity: ClusterEvent.Severity? = nil) {
+        guard registry.needsQuorum else { return }
+        environment.pendingEvents.add(ReconciliationFinding(machine: machine, problem: problem, sentence: sentence, severity: severity))
+    }
+
+    /// For everything that starts, moves or changes something.
+    ///
+    /// Waits a moment where the answer is about to be yes: a cluster that was just formed, or a node that came or went.
+    package nonisolated func requireQuorum(to doing: String) async throws(APIError) {
+        try registry.requireCluster()
+        let end = ContinuousClock.now + .seconds(3)
+        while !gate.mayStart {
+            guard ContinuousClock.now < end, await isDeciding, await pause(for: .milliseconds(50)) else {
+                throw error(
+                    .refused,
+                    "\(node) cannot \(doing): its cluster partition has no quorum, or quorum is still being established. See: "
+                        + "apus cluster status")
+            }
+        }
+    }
+
+    private nonisolated var isDeciding: Bool {
+        get async {
+            guard let standing = await registry.view?.standing else { return false }
+            return standing.hasQuorum || !standing.isRingCertain
+        }
+    }
+}

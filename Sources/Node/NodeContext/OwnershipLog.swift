@@ -1,0 +1,86 @@
+import ClusterAPI
+import ClusterModel
+import Foundation
+import Membership
+import SharedDisks
+
+/// Where it stands which node may run a machine, and how that changes.
+///
+/// A node with a fixed list of nodes has the records on the shared disks alone (``DiskOwnership``); a member of a cluster has the
+/// replicated configuration before them (``ReplicatedOwnership``). Docs/decisions/0002.
+package protocol OwnershipLog: Sendable {
+    /// Who may run it. A node that runs a machine has read its own name here.
+    func read(_ machine: VirtualMachine) async throws -> OwnershipRecord
+    /// The same, for a machine that waits for its disk and is to leave the node: that disk cannot be read.
+    func readToLeave(_ machine: VirtualMachine) async throws -> OwnershipRecord
+    /// The same, for a destination that its source ordered to run a machine under this epoch.
+    func read(_ machine: VirtualMachine, orderedUnder epoch: UInt64) async throws -> OwnershipRecord
+    /// Names the next owner; the caller owns the machine and has let go of it. Returns when the outcome is certain, or when it is certain
+    /// that only forward is possible, which is what ``OwnershipWrite/unknown(_:)`` means.
+    func handOver(_ machine: VirtualMachine, to successor: OwnershipRecord) async -> OwnershipWrite
+    /// Names an owner so that no change that was ordered before can count any more.
+    ///
+    /// - Parameter record: Its epoch is the least that the new record gets.
+    /// - Returns: What stands now.
+    func outrank(_ current: OwnershipRecord, with record: OwnershipRecord, of machine: VirtualMachine) async throws -> OwnershipRecord
+    /// What stands, after everything that an earlier process of this node may still be changing has ended.
+    func resolve(_ machine: VirtualMachine) async throws -> OwnershipRecord
+}
+
+/// What a node knows of all machines, and orders for them: ``ReplicatedOwnership`` in a cluster, ``DiskOwnership`` with a fixed list of nodes.
+package protocol MachineRegistry: OwnershipLog {
+    /// Whether machines may run only in a partition with quorum.
+    var needsQuorum: Bool { get }
+    /// The replicated configuration as this node knows it; nil where there is none, and while the engine does not run.
+    var view: ClusterMember.View? { get async }
+    /// This node's number in it; nil while it belongs to no cluster.
+    var nodeID: NodeID? { get }
+    /// - Throws: On a free node: only members have machines.
+    func requireCluster() throws(APIError)
+    /// Orders a change of the configuration, and tells what is certain of it.
+    func order(_ command: ClusterCommand) async -> OrderOutcome
+
+    /// Orders a change until it is certain what became of it, or the operator has waited long enough.
+    ///
+    /// - Parameter isDone: Whether a state has the change, whoever made it.
+    /// - Throws: ``APIError``; with ``APIError/Code/timeout`` it may still be made.
+    func settle(_ command: ClusterCommand, requestedBy: String?, isDone: @Sendable (ClusterState) -> Bool) async throws
+
+    /// Who may run a machine that stayed here when its migration ended; nil when that cannot be read now.
+    ///
+    /// - Parameter epoch: Under which the source kept it, if it did.
+    func read(_ machine: VirtualMachine, keptUnder epoch: UInt64?) async -> OwnershipRecord?
+
+    // A machine comes and goes in steps, each safe to repeat. In between it is incomplete: it has its room, and is not started.
+
+    /// Machines may be on this volume from now on.
+    func takeIntoUse(_ disk: SharedDiskStatus, requestedBy: String) async throws
+    /// What machines have on a disk, except for one; nil where only the disk itself can tell.
+    func use(of disk: DiskID, besides machine: UUID) async throws -> VolumeUse?
+    /// Takes an incomplete machine into the cluster, before anything is written to the room chosen for it. `record` will be its first.
+    ///
+    /// - Throws: ``RoomWasTaken`` when that room belongs to another machine already.
+    func add(_ machine: VirtualMachine, _ record: OwnershipRecord) async throws
+    /// Its disks are as they should be: it can be started from now on.
+    func complete(_ machine: VirtualMachine, requestedBy: String) async throws
+    /// It is to go, and is not started any more. Refused unless this node owns it and it is stopped.
+    func retire(_ machine: VirtualMachine, requestedBy: String) async throws
+    /// An incomplete machine has no room left: it is gone.
+    func remove(_ machine: VirtualMachine, requestedBy: String) async throws
+    /// What the operator wants it to be.
+    func want(_ desired: DesiredState, of machine: VMName, requestedBy: String?) async throws
+}
+
+extension MachineRegistry {
+    /// The configuration in ``view``.
+    package var state: ClusterState? { get async { await view?.state } }
+}
+
+/// What is certain about a change of ownership.
+package enum OwnershipWrite: Hashable, Sendable {
+    case written
+    /// The owner is who it was.
+    case notWritten(String)
+    /// It may have been written, or may yet be.
+    case unknown(String)
+}

@@ -1,0 +1,133 @@
+import ClusterAPI
+import ClusterModel
+import Executors
+import NodeClient
+import Synchronization
+
+/// The nodes of the cluster as they are now known, and one client to each other node, with its connection kept.
+///
+/// The list changes while the service runs: nodes are added and evicted, and a free node that joins has none before.
+package final class Peers: Sendable {
+    private struct Directory: Sendable {
+        var cluster: String
+        var nodes: [NodeAddress]
+        var coordinator: NodeName
+        /// Addresses to use in place of those on the first cluster network.
+        var fallbacks: [NodeName: String] = [:]
+        var clients: [NodeName: (address: String, client: NodeClient)] = [:]
+    }
+    private let directory: Mutex<Directory>
+    private let node: NodeName
+    private let port: Int
+    private let identity: String
+
+    /// - Throws: When this node's certificates cannot be used.
+    package init(configuration: NodeConfiguration) throws(APIError) {
+        node = configuration.node
+        port = configuration.apiPort
+        identity = configuration.directories.identity
+        directory = Mutex(Directory(cluster: configuration.cluster, nodes: [], coordinator: configuration.node))
+        let coordinator = configuration.nodes.first?.name ?? configuration.node
+        try follow(cluster: configuration.cluster, nodes: configuration.nodes, coordinator: coordinator)
+    }
+
+    /// Takes over what the cluster's configuration says. Clients of nodes that stay where they are keep their connections.
+    ///
+    /// - Parameters:
+    ///   - cluster: The cluster's name; empty when this node belongs to none.
+    ///   - coordinator: The only node that writes volume metadata.
+    ///   - renewed: This node has new certificates: every client is made anew.
+    package func follow(cluster: String, nodes: [NodeAddress], coordinator: NodeName, renewed: Bool = false) throws(APIError) {
+        let (known, fallbacks) = directory.withLock { ($0.clients, $0.fallbacks) }
+        var clients: [NodeName: (address: String, client: NodeClient)] = [:]
+        for peer in nodes where peer.name != node {
+            let address = fallbacks[peer.name] ?? peer.cluster
+            if !renewed, let kept = known[peer.name], kept.address == address {
+                clients[peer.name] = kept
+            } else {
+                clients[peer.name] = (address, try NodeClient(address: address, port: port, node: peer.name, identity: identity))
+            }
+        }
+        // Clients that are let go close when their last call has ended.
+        directory.withLock { directory in
+            directory.cluster = cluster
+            directory.nodes = nodes
+            directory.coordinator = coordinator
+            directory.clients = clients
+        }
+    }
+
+    /// Reaches these nodes at other addresses, and all others on the first cluster network.
+    ///
+    /// - Returns: Whether that is a change.
+    package func use(fallbacks: [NodeName: String]) throws(APIError) -> Bool {
+        let before = directory.withLock { $0 }
+        guard fallbacks != before.fallbacks else { return false }
+        directory.withLock { $0.fallbacks = fallbacks }
+        do { try follow(cluster: before.cluster, nodes: before.nodes, coordinator: before.coordinator) } catch {
+            directory.withLock { $0.fallbacks = before.fallbacks }
+            throw error
+        }
+        return true
+    }
+
+    /// This node has new certificates: later connections are made with them.
+    package func renew() throws(APIError) {
+        let now = directory.withLock { $0 }
+        try follow(cluster: now.cluster, nodes: now.nodes, coordinator: now.coordinator, renewed: true)
+    }
+
+    /// The name of the cluster; empty when this node belongs to none.
+    package var cluster: String { directory.withLock { $0.cluster } }
+    /// Every node, this one included.
+    package var nodes: [NodeAddress] { directory.withLock { $0.nodes } }
+    /// The only node that writes volume metadata.
+    package var coordinator: NodeName { directory.withLock { $0.coordinator } }
+    package var isCoordinator: Bool { coordinator == node }
+    package func address(of node: NodeName) -> NodeAddress? { nodes.first { $0.name == node } }
+
+    package func client(of node: NodeName) -> (any NodeOperations)? { nodeClient(of: node) }
+    /// The same, with a deadline for every call.
+    package func client(of node: NodeName, waiting deadline: Duration) -> (any NodeOperations & ValidationOperations)? {
+        nodeClient(of: node)?.waiting(deadline)
+    }
+    private func nodeClient(of node: NodeName) -> NodeClient? { directory.withLock { $0.clients[node]?.client } }
+
+    /// Asks every other node at the same time; one that does not answer costs `patience` at most.
+    package func askAll<Reply: Sendable>(
+        waiting patience: Duration = patience, _ question: @escaping @Sendable (NodeClient) async throws(APIError) -> Reply
+    ) async -> [NodeName: Result<Reply, APIError>] {
+        await directory.withLock { $0.clients }.mapAtOnce { peer in
+            await Result { () async throws(APIError) in try await question(peer.client.waiting(patience)) }
+        }
+    }
+
+    /// Asks several nodes at the same time.
+    ///
+    /// - Parameters:
+    ///   - local: Answers if this node is among them.
+    ///   - remote: Converts the client of another node to the type of `local`.
+    package func ask<Service: Sendable, Reply: Sendable>(
+        _ names: [NodeName], waiting deadline: Duration, local: Service, remote: @escaping @Sendable (NodeClient) -> Service,
+        _ question: @escaping @Sendable (Service) async throws(APIError) -> Reply
+    ) async -> [NodeName: Result<Reply, APIError>] {
+        await names.mapAtOnce { name in
+            let peer = name == self.node ? local : self.nodeClient(of: name).map { remote($0.waiting(deadline)) }
+            return await Result { () async throws(APIError) in
+                guard let peer else { throw APIError(.unreachable, "The address of \(name) is not known yet. Try again.") }
+                return try await question(peer)
+            }
+        }
+    }
+
+    /// What those say that answer.
+    package func answers<Reply: Sendable>(
+        to question: @escaping @Sendable (NodeClient) async throws(APIError) -> Reply
+    ) async -> [NodeName: Reply] { await askAll(question).compactMapValues { try? $0.get() } }
+    package static let patience = Duration.seconds(2)
+
+    package func close() async {
+        let clients = directory.withLock { $0.clients }
+        for client in clients.values { await client.client.close() }
+    }
+}

@@ -1,0 +1,61 @@
+import ClusterModel
+import Foundation
+import QEMU
+
+/// What QEMU on this host can do: all of ``QEMUFacts``, and what the host itself adds.
+@dynamicMemberLookup
+package struct HostCapabilities: Sendable {
+    /// For what is no machine of the cluster, and for those that an earlier version started.
+    package var machineUser: MachineUser
+    /// Who gives each machine its own user.
+    package let users: MachineUsers
+    package let hypervisor: Hypervisor
+    package let cpu: HostCPU
+
+    package subscript<Value>(dynamicMember fact: KeyPath<QEMUFacts, Value>) -> Value { hypervisor.status.facts[keyPath: fact] }
+    package var qemuVersion: String { self.version }
+
+    /// - Throws: When there is no machine user, or QEMU cannot be asked.
+    package static func find(configuration: NodeConfiguration) async throws -> HostCapabilities {
+        let user = try MachineUser(named: configuration.machineUser)
+        let cpu = HostCPU(cpuinfo: try String(contentsOfFile: "/proc/cpuinfo", encoding: .utf8))
+        let hypervisor = try await Hypervisor(
+            Hypervisor.Host(
+                acceleration: configuration.acceleration ?? .auto, allowsVhostNet: configuration.vhostNet ?? true, cpu: cpu, user: user,
+                cache: configuration.directories.state + "/qemu-facts.json"))
+        let users = MachineUsers(like: user, in: configuration.machineIDs ?? .standard)
+        return HostCapabilities(machineUser: user, users: users, hypervisor: hypervisor, cpu: cpu)
+    }
+
+    /// Why this host's CPU cannot start a VM, as a message; nil if it can.
+    ///
+    /// Only features with a known spelling are checked. QEMU also accepts aliases and other CPU properties, and checks those itself.
+    package func obstacle(toStarting definition: VMDefinition, on node: NodeName) -> String? {
+        let status = hypervisor.status
+        if let problem = status.problem { return "\(node) cannot use KVM: \(problem)." }
+        let known = CPUFeatureCatalog.all.union(ProcessorLevel.v4.features).subtracting(status.facts.cpuFeatures)
+        let missing = definition.requiredCPUFeatures.filter(known.contains)
+        if !missing.isEmpty {
+            return "\(node) lacks CPU features that \(definition.name) uses: \(abbreviatedList(missing)). To use only features that all "
+                + "nodes share, run `apus vm set \(definition.name) cpu=best`."
+        }
+        if let needed = definition.addressBits, let bits = cpu.addressBits, bits < needed {
+            return "\(node) has \(bits) physical address bits, and the memory of \(definition.name) needs \(needed)."
+        }
+        return nil
+    }
+
+    /// The settings of a network adapter that is hot-plugged into a running VM.
+    package func adapterSettings(for process: MachineProcess) -> AdapterSettings {
+        AdapterSettings(
+            layout: process.layout, acceleration: process.acceleration, vhostNet: hypervisor.vhostNet,
+            disabledFeatures: self.kernelNetworkFeatures)
+    }
+}
+
+extension VMDefinition {
+    /// That of an adapter, by its position.
+    package func tap(_ index: Int) -> TapDevice { TapDevice(machine: id, adapter: interfacePorts[index]) }
+    /// By ``VMInterface/name``.
+    package var taps: [String: String] { Dictionary(interfaces.enumerated().map { ($1.name, tap($0).name) }) { $1 } }
+}

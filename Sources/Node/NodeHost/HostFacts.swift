@@ -1,0 +1,87 @@
+import ClusterModel
+import Foundation
+import QEMU
+
+/// What the kernel says about this host.
+package enum HostFacts {
+    /// Total and available memory in MiB.
+    package static func memoryMiB() throws -> (total: Int, available: Int) {
+        let (total, available) = try memoryBytes()
+        return (Int(total >> 20), Int(available >> 20))
+    }
+
+    /// Those without which machines of some kinds do not start here.
+    package static func missingPackages() -> [HostPackage] {
+        HostPackage.allCases.filter { package in
+            let file =
+                switch package {
+                case .ovmf: UEFIFirmware().codePath
+                case .swtpm: MachineTPM.program
+                }
+            return access(file, F_OK) != 0
+        }
+    }
+
+    /// proc(5): MemTotal, MemAvailable.
+    package static func memoryBytes() throws -> (total: UInt64, available: UInt64) {
+        let text = try String(contentsOfFile: "/proc/meminfo", encoding: .utf8)
+        func bytes(_ key: String) throws -> UInt64 {
+            for line in text.split(separator: "\n") where line.hasPrefix(key + ":") {
+                if let value = line.split(separator: " ").dropFirst().first.flatMap({ UInt64($0) }) { return value * 1_024 }
+            }
+            throw CocoaError(.fileReadCorruptFile, userInfo: [NSDebugDescriptionErrorKey: "/proc/meminfo has no \(key) line"])
+        }
+        return (try bytes("MemTotal"), try bytes("MemAvailable"))
+    }
+
+    /// Bridges of this host: interfaces that have a `bridge` folder in sysfs (Documentation/ABI/testing/sysfs-class-net).
+    ///
+    /// In a network namespace sysfs must have been mounted inside it; otherwise it shows another namespace's interfaces.
+    package static func bridges() -> [String] {
+        let root = "/sys/class/net"
+        let names = (try? FileManager.default.contentsOfDirectory(atPath: root)) ?? []
+        return names.filter { access("\(root)/\($0)/bridge", F_OK) == 0 }.sorted()
+    }
+
+    /// How many seconds a bridge lets pass before a new port of it may send and receive; nil when it does at once.
+    ///
+    /// With the kernel's spanning tree a port listens and then learns, for `forward_delay` each (hundredths of a second). A spanning tree in
+    /// user space (state 2) decides by itself, and knows ports without a switch behind them.
+    package static func portDelaySeconds(of bridge: String) -> Int? {
+        func number(_ name: String) -> Int? { line(of: "/sys/class/net/\(bridge)/bridge/\(name)").flatMap { Int($0) } }
+        guard number("stp_state") == 1, let delay = number("forward_delay"), delay > 0 else { return nil }
+        return (2 * delay + 99) / 100
+    }
+
+    /// Whether a bridge has ports that lead out of the host, and none of them has a link.
+    ///
+    /// Network cards, bonds and VLANs lead out; where a bridge has none of them, all ports do that are no machine's tap (`tun_flags` in sysfs).
+    package static func hasLostUplink(bridge: String) -> Bool {
+        let ports = ((try? FileManager.default.contentsOfDirectory(atPath: "/sys/class/net/\(bridge)/brif")) ?? []).filter {
+            access("/sys/class/net/\($0)/tun_flags", F_OK) != 0
+        }
+        let cards = ports.filter { port in
+            ["device", "bonding"].contains { access("/sys/class/net/\(port)/\($0)", F_OK) == 0 }
+                || access("/proc/net/vlan/\(port)", F_OK) == 0
+        }
+        let uplinks = cards.isEmpty ? ports : cards
+        // An interface that is down has no carrier that could be read.
+        return !uplinks.isEmpty && !uplinks.contains { line(of: "/sys/class/net/\($0)/carrier") == "1" }
+    }
+
+    /// Memory of a process that is in RAM, in bytes (proc(5): VmRSS); nil when it has ended.
+    package static func residentBytes(of process: Int32) -> UInt64? {
+        guard let text = try? String(contentsOfFile: "/proc/\(process)/status", encoding: .utf8) else { return nil }
+        let line = text.split(separator: "\n").first { $0.hasPrefix("VmRSS:") }
+        return line?.split(separator: " ").dropFirst().first.flatMap { UInt64($0) }.map { $0 * 1_024 }
+    }
+
+    /// Post-copy needs userfaultfd(2) to catch faults of the kernel too, which an unprivileged QEMU may use only when this is set
+    /// (Documentation/admin-guide/sysctl/vm.rst, `unprivileged_userfaultfd`).
+    package static func acceptsPostCopy() -> Bool { line(of: "/proc/sys/vm/unprivileged_userfaultfd") == "1" }
+
+    /// What a file of the kernel says that has one line; nil when it cannot be read.
+    static func line(of file: String) -> String? {
+        (try? String(contentsOfFile: file, encoding: .utf8))?.trimmingCharacters(in: .whitespacesAndNewlines)
+    }
+}

@@ -1,0 +1,46 @@
+import ClusterAPI
+import ClusterModel
+import Foundation
+import NodeClient
+import NodeContext
+import Subprocess
+
+/// Collects logs and host information for a support bundle.
+package struct SupportService: NodeComponent, SupportOperations {
+    package let environment: NodeEnvironment
+
+    package init(environment: NodeEnvironment) {
+        self.environment = environment
+    }
+
+    public func ownEvidence() async throws(APIError) -> HostEvidence {
+        let parts = await withTaskGroup(of: (Int, HostEvidence.Part).self) { group in
+            for (place, (part, command)) in HostEvidence.commands(days: 3).enumerated() {
+                group.addTask { (place, HostEvidence.Part(name: part, text: await Self.words(of: command))) }
+            }
+            return await group.reduce(into: []) { $0.append($1) }.sorted { $0.0 < $1.0 }.map(\.1)
+        }
+        return HostEvidence(node: node, parts: parts)
+    }
+
+    public func evidence() async throws(APIError) -> [HostEvidence] {
+        async let own = try? ownEvidence()
+        let others = await peers.askAll(waiting: .seconds(45)) { (peer) async throws(APIError) in try await peer.ownEvidence() }
+        let theirs = others.map { node, reply in
+            switch reply {
+            case .success(let evidence): evidence
+            case .failure(let error): HostEvidence(node: node, parts: [.init(name: "error", text: error.message)])
+            }
+        }
+        return ([await own].compactMap(\.self) + theirs).sorted { $0.node < $1.node }
+    }
+
+    private static func words(of command: String) async -> String {
+        do {
+            let result = try await Subprocess.run(
+                .name("timeout"), arguments: ["--kill-after=2", "30", "sh", "-c", command], input: .none, output: .string(limit: 1 << 16),
+                error: .string(limit: 1 << 16))
+            return result.standardError + result.standardOutput
+        } catch { return "Not available: \(error)" }
+    }
+}

@@ -1,0 +1,73 @@
+import ClusterAPI
+import ClusterModel
+import Executors
+import Foundation
+import Heartbeat
+import Logging
+import Membership
+import QEMU
+import Watchdog
+
+/// `apus-watchdog` of this node: started when it does not run, and left running when this service ends.
+package struct WatchdogProcess: Sendable {
+    private let settings: WatchdogSettings?
+    private let folder: WatchdogFolder
+    private let lease: LeaseFile
+    private let logger: Logger
+
+    package init(_ settings: WatchdogSettings?, runtime: String, logger: Logger) {
+        self.settings = settings
+        self.logger = logger
+        folder = WatchdogFolder(runtime: runtime)
+        lease = HeartbeatDirectory(runtime: runtime).watchdogLease
+    }
+
+    private var process: DetachedProgram? { DetachedProgram.running(record: folder.processRecord) }
+
+    /// After so long without quorum this host is reset; nil when that is not certain.
+    package var armedSeconds: Int? { process == nil ? nil : folder.armedSeconds }
+
+    /// One runs that `node.yaml` does not ask for, or not so.
+    package func isMistaken(as node: NodeID) -> Bool {
+        guard let process else { return false }
+        guard let arguments = arguments(of: node) else { return true }
+        return !process.wasStarted(with: arguments)
+    }
+
+    private func arguments(of node: NodeID) -> [String]? {
+        settings.map {
+            [
+                "--folder", folder.path, "--device", $0.device, "--seconds", "\($0.seconds)", "--node", "\(node.rawValue)", "--lease",
+                lease.path,
+            ]
+        }
+    }
+
+    /// Does nothing while one runs, or where there is no watchdog.
+    package func start(as node: NodeID) throws {
+        guard process == nil, let arguments = arguments(of: node) else { return }
+        try FileManager.default.createDirectory(
+            atPath: folder.path, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
+        folder.clear()
+        try DetachedProgram.start(
+            DetachedProgram.path(besideThisOne: "apus-watchdog"), arguments, log: folder.log, record: folder.processRecord)
+        logger.notice("arming the watchdog", metadata: ["log": "\(folder.log)"])
+    }
+
+    /// Only when the others do not count on it, or nothing runs here that could write.
+    package func disarm() async {
+        guard process != nil else { return }
+        do { try folder.orderDisarming() } catch { return logger.error("failed to disarm the watchdog", metadata: ["reason": "\(error)"]) }
+        let end = ContinuousClock.now + .seconds(5)
+        while process != nil, ContinuousClock.now < end, await pause(for: .milliseconds(50)) {}
+        if process == nil {
+            logger.notice("the watchdog is disarmed")
+        } else {
+            logger.error("failed to disarm the watchdog: its process did not exit", metadata: ["log": "\(folder.log)"])
+        }
+    }
+}
+
+extension DetachedProgram {
+    package func wasStarted(with arguments: [String]) -> Bool { Array(self.arguments.dropFirst().prefix(arguments.count)) == arguments }
+}

@@ -1,0 +1,80 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import Membership
+import NodeContext
+import NodeStorage
+import QEMU
+import VMRuntime
+
+/// Reports load, load history, capacity forecasts, Prometheus metrics and the task list.
+package struct MonitoringService: NodeComponent, MonitoringOperations {
+    package let environment: NodeEnvironment
+    /// nil with a fixed list of nodes.
+    let context: ClusterContext?
+    let machines: MachineService
+    let storage: StorageAccess
+    let otherWork: OtherWork
+    let sampler: ClusterLoads
+    /// The last inventory of the shared disks. The storage layer logs why it cannot be read.
+    let disksSeen = Outlook<[SharedDiskStatus]>()
+    private let cluster: any ClusterStatusOperations
+    private let hypervisor: Hypervisor
+
+    package init(
+        environment: NodeEnvironment, context: ClusterContext?, cluster: any ClusterStatusOperations, machines: MachineService,
+        storage: StorageAccess, hypervisor: Hypervisor, otherWork: OtherWork
+    ) {
+        self.environment = environment
+        self.context = context
+        self.cluster = cluster
+        self.machines = machines
+        self.storage = storage
+        self.hypervisor = hypervisor
+        self.otherWork = otherWork
+        sampler = ClusterLoads(environment: environment, machines: machines, storage: storage)
+    }
+
+    /// Measures the load until it is canceled.
+    package func run() async { await sampler.measureForever() }
+
+    /// Cancels queries that are still running.
+    package func close() async {
+        await disksSeen.close()
+        await sampler.close()
+    }
+
+    public func load() async throws(APIError) -> NodeLoad { try await sampler.own().load }
+    public func loads() async throws(APIError) -> [NodeLoad] { await sampler.all() }
+
+    public func metrics() async throws(APIError) -> MetricsPage {
+        let node = configuration.node
+        // A node that is no member now, or not yet, has no report, and the rest to tell all the same.
+        let report = context == nil ? nil : try? await cluster.clusterStatus()
+        let state = await registry.state
+        var metrics = NodeMetrics(node: node, version: ApusVersion.current)
+        if context?.member != nil { (metrics.isOpen, metrics.isIsolated) = (report?.isOpen ?? false, gate.isIsolated) }
+        metrics.load = try? await sampler.own()
+        // Its source tells of one that is on its way here.
+        metrics.machines = try await machines.ownMachines().filter { $0.state != .incoming }
+        metrics.isKVMWorking = hypervisor.status.isKVMWorking
+        metrics.dataPath = storage.dataPath?.status
+        metrics.volumes = state?.volumes ?? [:]
+        metrics.migrations = machines.migrationHistory.endings
+        metrics.lastBlackoutMilliseconds = machines.migrationHistory.records().lazy.compactMap(\.blackoutMilliseconds).first
+        if isTellingOfAll(report) {
+            await disksSeen.renew(after: .seconds(60)) { [storage] _ in try? await storage.inventory() }
+            metrics.cluster = .init(
+                report: report, machines: state?.machines.mapValues(\.desired) ?? [:], backups: state?.lastBackups ?? [:],
+                disks: await disksSeen.known?.map { state?.annotated($0) ?? $0 })
+        }
+        return metrics.page
+    }
+
+    /// The coordinator does. One that is cut off may still take itself for it, so it needs quorum too.
+    private func isTellingOfAll(_ report: ClusterStatusReport?) -> Bool {
+        guard context != nil else { return peers.isCoordinator }
+        guard let report, report.isOpen else { return false }
+        return report.nodes.contains { $0.isCoordinator && $0.name == configuration.node }
+    }
+}

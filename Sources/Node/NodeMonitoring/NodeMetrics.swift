@@ -1,0 +1,205 @@
+import ClusterAPI
+import ClusterModel
+import DataPath
+import NodeStorage
+
+/// What a node tells Prometheus, as values.
+struct NodeMetrics {
+    var node: NodeName
+    var version: String
+    /// Whether this node's partition may run machines; nil where there is no quorum to have, with a fixed list of nodes.
+    var isOpen: Bool?
+    /// Whether this node keeps its VMs running without quorum; nil with a fixed list of nodes.
+    var isIsolated: Bool?
+    /// nil before anything was measured.
+    var load: LoadAccount?
+    /// Those that this node answers for.
+    var machines: [VMStatus] = []
+    /// nil where machines reach the SAN by themselves.
+    var dataPath: DataPathStatus?
+    /// What volumes are called.
+    var volumes: [DiskID: String] = [:]
+    /// Migrations that left this node and ended, since the service started.
+    var migrations: [MigrationOutcome: Int] = [:]
+    var lastBlackoutMilliseconds: Double?
+    /// Whether new VMs run under KVM; nil if unknown.
+    var isKVMWorking: Bool?
+    /// Set on one node alone.
+    var cluster: Cluster?
+
+    /// What concerns no node more than another.
+    struct Cluster {
+        /// nil with a fixed list of nodes.
+        var report: ClusterStatusReport?
+        /// By the configuration: whether each is to run.
+        var machines: [VMName: DesiredState] = [:]
+        /// When machines were as their newest backup by a plan has them; of those that belong to one and have none: 1970.
+        var backups: [VMName: WallTime] = [:]
+        /// nil while they cannot be read.
+        var disks: [SharedDiskStatus]?
+    }
+
+    var page: MetricsPage {
+        var text = MetricsText()
+        addNode(to: &text)
+        addMachines(to: &text)
+        addUsage(to: &text)
+        addDataPath(to: &text)
+        addMigrations(to: &text)
+        if let cluster { cluster.add(to: &text) }
+        return text.page
+    }
+
+    private func addNode(to text: inout MetricsText) {
+        let name = node.rawValue
+        text.add(.gauge, "apus_node_info", "Apus version of the node.", [(["node": name, "version": version], 1)])
+        text.add(
+            .gauge, "apus_cluster_open", "Whether the node is in a partition that has quorum and can run VMs.",
+            isOpen.map { [(["node": name], $0 ? 1 : 0)] } ?? [])
+        text.add(
+            .gauge, "apus_node_isolated", "Whether the node has no quorum and keeps its VMs running.",
+            isIsolated.map { [(["node": name], $0 ? 1 : 0)] } ?? [])
+        text.add(
+            .gauge, "apus_node_kvm_available", "Whether the node starts VMs under KVM: 0 if it emulates them or KVM has failed.",
+            isKVMWorking.map { [(["node": name], $0 ? 1 : 0)] } ?? [])
+        guard let last = load?.last else { return }
+        text.add(
+            .counter, "apus_node_cpu_seconds_total", "Total time of all CPUs of the host, by mode.",
+            [("busy", last.processors.busy), ("idle", last.processors.idle)].map { mode, ticks in
+                (["node": name, "mode": mode], Double(ticks) / KernelCounters.ticksPerSecond)
+            })
+        text.add(.gauge, "apus_node_memory_bytes", "Total memory of the host.", [(["node": name], Double(last.memoryBytes))])
+        text.add(
+            .gauge, "apus_node_memory_available_bytes", "Host memory available for new VMs.",
+            [(["node": name], Double(last.memoryAvailableBytes))])
+    }
+
+    private func addMachines(to text: inout MetricsText) {
+        text.add(
+            .gauge, "apus_machine_state", "State of a VM, reported by its owner: 1 for the current state.",
+            machines.map {
+                (["machine": $0.machine.name.rawValue, "owner": $0.owner?.rawValue ?? "", "state": $0.state.rawValue], 1)
+            })
+        text.add(
+            .gauge, "apus_machine_vcpus", "Number of vCPUs of a VM.",
+            machines.map { (["machine": $0.machine.name.rawValue], Double($0.machine.definition.vcpus)) })
+        text.add(
+            .gauge, "apus_machine_memory_bytes", "Configured memory of a VM.",
+            machines.map { (["machine": $0.machine.name.rawValue], Double($0.machine.definition.memoryMiB) * 1_048_576) })
+    }
+
+    private static let usage: [(UsageCounts.Figure, name: String, help: String)] = [
+        (.processorTicks, "cpu_seconds_total", "CPU time used by the QEMU process of a VM on this node."),
+        (.receivedBytes, "network_receive_bytes_total", "Bytes received by the network adapters of a VM."),
+        (.sentBytes, "network_transmit_bytes_total", "Bytes sent by the network adapters of a VM."),
+        (.reads, "disk_reads_completed_total", "Completed read requests on the disks of a VM."),
+        (.readBytes, "disk_read_bytes_total", "Bytes read from the disks of a VM."),
+        (.writes, "disk_writes_completed_total", "Completed write requests on the disks of a VM."),
+        (.writtenBytes, "disk_written_bytes_total", "Bytes written to the disks of a VM."),
+    ]
+
+    private func addUsage(to text: inout MetricsText) {
+        let used = (load?.machines ?? [:]).sorted { $0.key < $1.key }
+        text.add(
+            .gauge, "apus_machine_memory_resident_bytes", "Resident host memory of the QEMU process of a VM.",
+            used.map { (["machine": $0.key.rawValue], Double($0.value.residentBytes)) })
+        for (figure, name, help) in Self.usage {
+            let unit = figure == .processorTicks ? KernelCounters.ticksPerSecond : 1
+            text.add(
+                .counter, "apus_machine_\(name)", help,
+                used.compactMap { machine, use in
+                    use.counts.totals[figure].map { (["machine": machine.rawValue], Double($0) / unit) }
+                })
+        }
+    }
+
+    private func addDataPath(to text: inout MetricsText) {
+        guard let dataPath else { return }
+        text.add(
+            .gauge, "apus_node_san_connected", "Whether the node has a session to the SAN.",
+            [(["node": node.rawValue], dataPath.session == 0 ? 0 : 1)])
+        let used = dataPath.disks.filter { $0.openCount > 0 }
+        func labels(_ disk: DataPathStatus.Disk) -> MetricsText.Labels {
+            ["node": node.rawValue, "disk": disk.disk.rawValue, "volume": volumes[disk.disk] ?? ""]
+        }
+        text.add(
+            .gauge, "apus_disk_oldest_request_seconds", "Age of the oldest pending request from the VMs of this node to a shared disk.",
+            used.map { (labels($0), Double($0.oldestMilliseconds ?? 0) / 1_000) })
+        text.add(
+            .gauge, "apus_disk_fenced", "Whether this node is fenced from a shared disk that its VMs use.",
+            used.map { (labels($0), $0.state == .refused ? 1 : 0) })
+    }
+
+    private func addMigrations(to text: inout MetricsText) {
+        text.add(
+            .counter, "apus_migrations_total", "Outgoing migrations of this node, by outcome.",
+            MigrationOutcome.allCases.map { outcome -> (MetricsText.Labels, Double) in
+                (["node": node.rawValue, "outcome": outcome.rawValue], Double(migrations[outcome] ?? 0))
+            })
+        guard let lastBlackoutMilliseconds else { return }
+        text.add(
+            .gauge, "apus_migration_last_blackout_seconds", "Downtime (blackout) of the last outgoing migration of this node.",
+            [(["node": node.rawValue], lastBlackoutMilliseconds / 1_000)])
+    }
+}
+
+extension NodeMetrics.Cluster {
+    fileprivate func add(to text: inout MetricsText) {
+        if let report {
+            addVotes(of: report, to: &text)
+            addNodes(of: report, to: &text)
+        }
+        text.add(
+            .gauge, "apus_machine_should_run", "Whether the desired state of a VM is running.",
+            machines.sorted { $0.key < $1.key }.map { (["machine": $0.key.rawValue], $0.value == .running ? 1 : 0) })
+        text.add(
+            .gauge, "apus_machine_last_backup_timestamp_seconds",
+            "Unix time of the newest backup of a VM in a backup plan, or 0 if the VM has no backup.",
+            backups.sorted { $0.key < $1.key }.map { (["machine": $0.key.rawValue], Double($0.value.rawValue) / 1_000) })
+        addDisks(to: &text)
+    }
+
+    private func addVotes(of report: ClusterStatusReport, to text: inout MetricsText) {
+        let labels: MetricsText.Labels = ["cluster": report.cluster]
+        text.add(
+            .gauge, "apus_cluster_votes_present", "Current votes of the online nodes and the witness.",
+            [(labels, Double(report.votesPresent))])
+        text.add(.gauge, "apus_cluster_votes_needed", "Votes required for quorum.", [(labels, Double(report.votesNeeded))])
+        text.add(.gauge, "apus_cluster_votes_configured", "Total configured votes.", [(labels, Double(report.votesTotal))])
+        text.add(
+            .gauge, "apus_cluster_warnings", "Number of warnings in `apus cluster status`.", [(labels, Double(report.warnings.count))])
+    }
+
+    private func addNodes(of report: ClusterStatusReport, to text: inout MetricsText) {
+        text.add(
+            .gauge, "apus_node_up", "Whether a node is online in the cluster.",
+            report.nodes.map { (["node": $0.name.rawValue], $0.isPresent ? 1 : 0) })
+        text.add(
+            .gauge, "apus_node_state", "Cluster state of a node: 1 for the current state.",
+            report.nodes.map { (["node": $0.name.rawValue, "state": $0.state.rawValue], 1) })
+        text.add(
+            .gauge, "apus_node_machines", "Number of VMs that a node owns, running or not.",
+            report.nodes.map { (["node": $0.name.rawValue], Double($0.machines)) })
+        guard let shortages = report.shortages else { return }
+        let counts = Dictionary(shortages.map { ($0.node, $0.count) }) { $1 }
+        text.add(
+            .gauge, "apus_node_loss_stranded_machines",
+            "Number of VMs that the other nodes lack the capacity to restart if this node fails.",
+            report.nodes.map { (["node": $0.name.rawValue], Double(counts[$0.name] ?? 0)) })
+    }
+
+    private func addDisks(to text: inout MetricsText) {
+        let disks = disks ?? []
+        func labels(_ disk: SharedDiskStatus) -> MetricsText.Labels { ["disk": disk.id.rawValue, "volume": disk.content.volume ?? ""] }
+        text.add(.gauge, "apus_disk_size_bytes", "Size of a shared disk.", disks.map { (labels($0), Double($0.byteCount)) })
+        text.add(
+            .gauge, "apus_disk_free_bytes", "Unallocated space on a volume.",
+            disks.compactMap { disk in disk.freeByteCount.map { (labels(disk), Double($0)) } })
+        text.add(
+            .gauge, "apus_disk_extents", "Allocated extents of a volume.",
+            disks.filter { $0.extentLimit != nil }.map { (labels($0), Double($0.extents.count)) })
+        text.add(
+            .gauge, "apus_disk_extents_limit", "Maximum number of extents of a volume.",
+            disks.compactMap { disk in disk.extentLimit.map { (labels(disk), Double($0)) } })
+    }
+}

@@ -1,0 +1,339 @@
+import ClusterModel
+import ClusterRules
+import DataPath
+import DurableFiles
+import Executors
+import Foundation
+import Heartbeat
+import Logging
+import MachineRules
+import Membership
+import NodeContext
+import NodeHost
+import SCSI
+import SharedDisks
+
+/// This node's right to write to the cluster's volumes: its registration there, and, for the leader, taking that right from others.
+///
+/// A volume is reserved for registered nodes (Write Exclusive, Registrants Only). A node registers there only while none of its machines has a
+/// session of its own, which the registration would not cover; so where every node that is up is registered, nobody is locked out by a reservation.
+package actor VolumeAccess {
+    let context: ClusterContext
+    let storage: StorageAccess
+    let logger: Logger
+    private let watchdog: WatchdogProcess
+    private var registration = Registration()
+    /// Why this node does not register at some volumes yet.
+    private var held: [DiskID: String] = [:]
+    private var barriers: PassedBarriers
+    var fences: [Victim: FenceProof] = [:]
+
+    private struct Registration: Hashable {
+        /// ``DataPathSession/number``.
+        var session: UInt64 = 0
+        var keys: [DiskID: NodeReservationKey] = [:]
+        /// Registered, and no entry of the log has shown yet that this node was not fenced before.
+        var unconfirmed: [DiskID: NodeReservationKey] = [:]
+        /// Their array has no reservations: other fences keep a lost node from writing there.
+        var unreservable: Set<DiskID> = []
+        /// Machines are served from these, with these keys.
+        var served: [DiskID: NodeReservationKey?] = [:]
+    }
+    struct Victim: Hashable {
+        var node: NodeID
+        var disk: DiskID
+        /// ``ClusterNode/lossIndex``: what was found for one loss proves nothing for the next.
+        var loss: UInt64?
+    }
+
+    enum Errand: Hashable {
+        case register(DiskID)
+        case reserve(DiskID)
+        case fence(Victim)
+    }
+    /// Each command at a disk has ``DiskPatience``. Nobody here waits for that long.
+    let errands = DiskErrands<Errand>()
+    /// Who looks after all volumes, and after the machines on them, waits so long for one that is slow. What a QEMU that has ended leaves behind is gone
+    /// sooner, too, unless it waits for a disk.
+    static let waiting = Duration.seconds(2)
+
+    package init(context: ClusterContext, storage: StorageAccess, watchdog: WatchdogProcess, logger: Logger) {
+        self.context = context
+        self.storage = storage
+        self.watchdog = watchdog
+        self.logger = logger
+        barriers = PassedBarriers(file: context.folder.path + "/volume-barriers")
+    }
+
+    struct Place {
+        var session: any ServingSession
+        var disks: [SharedDisk]
+        var cluster: UUID
+        var node: NodeID
+        var state: ClusterState
+
+        func reservations(_ disk: SharedDisk) -> PersistentReservations {
+            PersistentReservations(
+                disk.lun, of: session, disk: disk.id.description, survivePowerLoss: session.keepsRegistrations)
+        }
+        /// Whether it is one under which a node of this cluster registers.
+        func isKey(_ key: ReservationKey, of node: NodeID) -> Bool {
+            let key = NodeReservationKey(rawValue: key.rawValue)
+            return key.belongs(to: cluster) && key.node == node
+        }
+        func name(_ disk: DiskID) -> String { state.volumes[disk] ?? disk.description }
+    }
+
+    /// - Returns: Nil while this node must not write: it is no member that is up in an open epoch.
+    func place() async throws -> Place? {
+        guard let member = context.member, let view = await context.engine.view, view.standing.isCurrent,
+            view.state.nodes[member.nodeID]?.presence == .up, let link = try await storage.servedLink()
+        else { return nil }
+        let volumes = view.state.volumes
+        let disks = link.inventory.items.map(\.disk).filter { volumes[$0.id] != nil }
+        return Place(session: link.session, disks: disks, cluster: member.clusterID, node: member.nodeID, state: view.state)
+    }
+
+    // MARK: This node
+
+    /// Whether what is known of registrations is of this session.
+    func isRegistered(through place: Place) -> Bool { registration.session == place.session.number }
+    func key(at disk: DiskID) -> NodeReservationKey? { registration.keys[disk] }
+
+    /// What lets this node's VMs write to a volume; nil unless this service has admitted them.
+    package func access(to disk: DiskID) -> HeartbeatAssignment.Access? {
+        guard let served = registration.served[disk] else { return nil }
+        return served.map { .registered(key: $0.rawValue) } ?? (registration.unreservable.contains(disk) ? .unreserved : nil)
+    }
+
+    /// Those where this node is not registered, as far as it knows.
+    private func missingRegistrations(_ place: Place) -> [SharedDisk] {
+        if !isRegistered(through: place) {
+            registration = Registration(session: place.session.number)
+            // What the process before this one registered stands as long as the data path does.
+            for disk in place.session.status.disks {
+                if let key = disk.key, place.isKey(ReservationKey(rawValue: key), of: place.node) {
+                    registration.keys[disk.disk] = NodeReservationKey(rawValue: key)
+                }
+            }
+        }
+        for disk in place.session.status.disks where disk.state == .refused { registration.keys[disk.disk] = nil }
+        return place.disks.filter { registration.keys[$0.id] == nil && !registration.unreservable.contains($0.id) }
+    }
+
+    /// Registers at every volume where that is missing. Cheap when nothing is.
+    ///
+    /// - Parameters:
+    ///   - ownSessions: Disks to which a machine here has a session of its own. Asked only when a registration is missing.
+    ///   - clearing: Ends what is not this node's to run any more, and takes its disks away. Called before a registration, under which it could write.
+    ///     Returns the machines whose disks may be open here, by their identifiers.
+    package func register(
+        exceptFor ownSessions: @Sendable () async -> Set<DiskID>, after clearing: @Sendable () async throws -> Set<UUID>
+    ) async throws {
+        guard let place = try await place() else { return }
+        var missing = missingRegistrations(place)
+        guard !missing.isEmpty else { return }
+        let own = await ownSessions()
+        missing.removeAll { own.contains($0.id) }
+        guard !missing.isEmpty else { return }
+        for disk in missing {
+            // One that does not answer now may have them.
+            let isReservable = try? await Self.areSupported(place.reservations(disk), until: .now + Self.waiting)
+            if isReservable == false { registration.unreservable.insert(disk.id) }
+        }
+        missing.removeAll { registration.unreservable.contains($0.id) }
+        guard !missing.isEmpty else { return }
+        // Where machines may have sent something through this session.
+        let used = Set(place.session.status.disks.filter { $0.state != .held }.map(\.disk))
+        var mayBeOpen: Set<UUID> = []
+        var problems: [String: String] = [:]
+        for step in RegistrationStep.allCases {
+            switch step {
+            case .endForeign: mayBeOpen = try await clearing()
+            case .awaitSilence:
+                let busy = await awaitSilence(besides: mayBeOpen, at: missing, place)
+                missing.removeAll { busy.contains($0.id) }
+            case .holdWrites:
+                try await place.session.hold(missing.map(\.id))
+                registration.served = [:]
+            case .register:
+                problems = await atEach(missing.filter { registration.unconfirmed[$0.id] == nil }, place) { [errands] disk in
+                    try await errands.run(.register(disk.id), waiting: Self.waiting, sinceBegin: true) {
+                        try await self.register(at: disk, isUsed: used.contains(disk.id), place)
+                    }
+                }
+            case .confirm: try await confirm(registration.unconfirmed.filter { disk, _ in missing.contains { $0.id == disk } }, place)
+            }
+        }
+        if let problem = problems.values.min() { throw FenceFailure(problem) }
+    }
+
+    /// Waits until nothing can reach the volumes any more that was asked for by machines which do not belong here. Where the host's kernel has the disks,
+    /// a registration lets everything through that the kernel still holds back.
+    ///
+    /// - Returns: Volumes to which something is still under way. This node must not register there yet.
+    private func awaitSilence(besides machines: Set<UUID>, at disks: [SharedDisk], _ place: Place) async -> Set<DiskID> {
+        guard let dataPath = storage.dataPath else { return [] }
+        let busy = await dataPath.awaitSilence(besides: machines, at: disks.map(\.lun), within: Self.waiting)
+        let reasons = Dictionary(uniqueKeysWithValues: disks.compactMap { disk in busy[disk.lun].map { (disk.id, $0) } })
+        for (disk, reason) in reasons.sorted(by: { $0.key < $1.key }) where held[disk] == nil {
+            logger.notice(
+                "waiting for pending requests to complete before registering with a volume",
+                metadata: ["volume": "\(place.name(disk))", "reason": "\(reason)"])
+        }
+        held = reasons
+        return Set(reasons.keys)
+    }
+
+    /// Side by side: one that is slow holds nobody up.
+    ///
+    /// - Returns: What did not succeed, by the volumes' labels.
+    func atEach(
+        _ disks: [SharedDisk], _ place: Place, _ work: @escaping @Sendable (SharedDisk) async throws -> Void
+    ) async -> [String: String] {
+        // Not by their labels: two volumes may have the same, and a fence must leave out none.
+        let outcomes = await Dictionary(disks.map { ($0.id, $0) }) { first, _ in first }.mapAtOnce { disk in
+            await Result { () async throws in try await work(disk) }
+        }
+        var problems: [String: String] = [:]
+        for case (let disk, .failure(let error)) in outcomes { problems[place.name(disk)] = "The volume \(place.name(disk)): \(error)" }
+        return problems
+    }
+
+    private func confirm(_ keys: [DiskID: NodeReservationKey], _ place: Place) async throws {
+        guard !keys.isEmpty else { return }
+        let order = ClusterCommand.recordReconciliation(node: place.node, findings: [])
+        let isConfirmed = if case .applied = await context.engine.order(order, requestedBy: nil) { true } else { false }
+        let now = try await self.place()
+        for disk in keys.keys { registration.unconfirmed[disk] = nil }
+        guard isConfirmed, now?.session.number == place.session.number else {
+            for disk in place.disks {
+                guard let key = keys[disk.id] else { continue }
+                try? await place.reservations(disk).withdraw(ReservationKey(key), until: .now + DiskPatience.question)
+            }
+            return
+        }
+        registration.keys.merge(keys) { _, new in new }
+        logger.notice(
+            "registered with the volumes",
+            metadata: [
+                "keys": "\(Set(keys.values.map(\.description)).sorted().joined(separator: ", "))",
+                "volumes": "\(keys.keys.map { place.name($0) }.sorted().joined(separator: ", "))",
+            ])
+    }
+
+    private func register(at disk: SharedDisk, isUsed: Bool, _ place: Place) async throws {
+        let (reservations, end) = (place.reservations(disk), ContinuousClock.now + DiskPatience.change)
+        let key = NodeReservationKey(cluster: place.cluster, node: place.node, epoch: try nextEpoch())
+        let isOld: @Sendable (ReservationKey) -> Bool = { $0 != ReservationKey(key) && place.isKey($0, of: place.node) }
+        let standing = try await reservations.keys(until: .now + DiskPatience.question).keys.first(where: isOld)
+        // Once registered, machines that are still here would write at once, and they may be another node's: ``confirm(_:_:)`` tells.
+        if standing == nil, let kernel = place.session as? KernelDiskSession { try await kernel.suspend(disk.id, at: disk.lun) }
+        // Fenced while the session lived: what machines had asked for is refused, unless it arrives after the new key.
+        let isFenced = isUsed && standing == nil
+        if isFenced {
+            try barriers.note(disk.id, isPassed: false)
+            try await reservations.barrier(until: end)
+        }
+        if let standing {
+            try await renew(standing, to: ReservationKey(key), reservations, place, until: end)
+        } else {
+            try await reservations.registerIgnoringExisting(ReservationKey(key), until: end)
+        }
+        // What an earlier session of this node left has its own key still, and may be writing: it loses that right.
+        let isLeft = try await reservations.keys(until: end).keys.contains(where: isOld)
+        if isLeft || !isFenced && barriers.isDue(at: disk.id, keyStood: standing != nil) {
+            try barriers.note(disk.id, isPassed: false)
+            _ = try await reservations.fence(where: isOld, key: ReservationKey(key), until: end)
+        }
+        if isLeft {
+            if let kernel = place.session as? KernelDiskSession { try await kernel.suspend(disk.id, at: disk.lun) }
+            try await reservations.registerAnew(ReservationKey(key), until: end)
+        }
+        try barriers.note(disk.id, isPassed: true)
+        if isRegistered(through: place) { registration.unconfirmed[disk.id] = key }
+    }
+
+    /// Machines may be running under the old key. If this node stands still here and is fenced meanwhile, the disk refuses the new one.
+    private func renew(
+        _ old: ReservationKey, to new: ReservationKey, _ reservations: PersistentReservations, _ place: Place,
+        until end: ContinuousClock.Instant
+    ) async throws {
+        do throws(ReservationError) { try await reservations.register(new, replacing: old, until: end) } catch {
+            guard case .conflict = error else { throw error }
+            // Or the old key is of another session, or of some of the paths.
+            guard try await reservations.keys(until: .now + DiskPatience.question).keys.contains(where: { place.isKey($0, of: place.node) })
+            else { throw FenceFailure("This node was fenced from the volume during registration.") }
+            try await reservations.registerIgnoringExisting(new, until: end)
+        }
+    }
+
+    /// Has the machines served that are here.
+    ///
+    /// - Parameter clearing: As for ``register(exceptFor:after:)``.
+    package func serve(after clearing: @Sendable () async throws -> Set<UUID>) async throws {
+        guard let place = try await place(), isRegistered(through: place) else { return }
+        // A host that was reset and is back before it was missed: the others count on a watchdog that is not armed yet.
+        guard place.state.nodes[place.node]?.watchdogSeconds == nil || watchdog.armedSeconds != nil else { return }
+        let served = Dictionary(uniqueKeysWithValues: place.disks.map { ($0.id, registration.keys[$0.id]) })
+        let refused = place.session.status.disks.contains { $0.state == .refused && registration.keys[$0.disk] != nil }
+        guard served != registration.served || refused else { return }
+        for step in AdmissionStep.allCases {
+            switch step {
+            case .endForeign: _ = try await clearing()
+            case .serve: try await place.session.admit(place.disks.map { DataPathUnit($0, key: registration.keys[$0.id]?.rawValue) })
+            }
+        }
+        registration.served = served
+    }
+
+    /// Stops serving a disk that has left the cluster, and removes this node's registration there.
+    package func release(_ disk: SharedDisk) async throws {
+        guard let place = try await place() else { throw FenceFailure("This node has no quorum.") }
+        guard place.state.disks[disk.id] == nil else { throw FenceFailure("The cluster still uses \(place.name(disk.id)).") }
+        try await place.session.hold([disk.id])
+        try await (storage.dataPath as? KernelDiskPath)?.release(disk.id, at: disk.lun)
+        registration.unreservable.remove(disk.id)
+        guard let key = registration.keys.removeValue(forKey: disk.id) else { return }
+        try await place.reservations(disk).unregister(ReservationKey(key), until: .now + DiskPatience.change)
+    }
+
+    /// Removes the registrations that absent nodes and earlier sessions have left at a disk that has left the cluster.
+    package func clearRegistrations(at disk: SharedDisk) async throws {
+        guard let place = try await place() else { throw FenceFailure("This node has no quorum.") }
+        guard place.state.disks[disk.id] == nil else { throw FenceFailure("The cluster still uses \(place.name(disk.id)).") }
+        let (reservations, end) = (place.reservations(disk), ContinuousClock.now + DiskPatience.change)
+        guard try await Self.areSupported(reservations, until: end) else { return }
+        let keys = try await reservations.keys(until: end).keys
+        if let foreign = keys.first(where: { !NodeReservationKey(rawValue: $0.rawValue).belongs(to: place.cluster) }) {
+            throw FenceFailure("Another system is registered with \(disk.id) using key \(foreign). Do not unmap the LUN from that system.")
+        }
+        try await storage.endReservations(on: disk, cluster: place.cluster)
+    }
+
+    /// Rises with every registration, so that a key that was taken away is never in use again.
+    func nextEpoch() throws -> UInt16 {
+        let file = context.folder.path + "/volume-epoch"
+        let last = (try? String(contentsOfFile: file, encoding: .utf8)).flatMap { UInt16($0) } ?? 0
+        let next = last &+ 1 == 0 ? 1 : last &+ 1
+        try DurableFile.replace(file, with: Array("\(next)".utf8))
+        return next
+    }
+}
+
+extension ReservationKey {
+    init(_ key: NodeReservationKey) { self.init(rawValue: key.rawValue) }
+}
+
+extension DataPathUnit {
+    fileprivate init(_ disk: SharedDisk, key: UInt64?) {
+        let block = disk.blockByteCount
+        // A mebibyte where the disk does not say: every array takes that.
+        let largest = min(disk.limits.maximumTransferBlocks.map { Int($0) * block } ?? 1 << 20, 4 << 20)
+        self.init(
+            disk: disk.id, lun: disk.lun.rawValue, blockByteCount: block, largestTransfer: max(largest, block),
+            writeSameBlockCount: Int(clamping: min(disk.limits.maximumWriteSameBlocks ?? 0, UInt64(256 << 20) / UInt64(block))),
+            canUnmap: disk.limits.maximumUnmapBlocks != nil,
+            unmapBlockCount: disk.limits.maximumUnmapBlocks.map { Int($0) }, key: key)
+    }
+}

@@ -1,0 +1,98 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import Foundation
+import Membership
+import NodeClient
+import NodeContext
+
+/// Shared disks, and the room that machines and images have there. Volume metadata is written by the coordinator alone; others pass the request on.
+///
+/// A change of it is carried out to its end: a write that is cut short may reach the disk after the next one, and give room back to a machine that is no
+/// more.
+package struct SharedRoom: NodeComponent {
+    package let environment: NodeEnvironment
+    package let storage: StorageAccess
+
+    package init(environment: NodeEnvironment, storage: StorageAccess) {
+        self.environment = environment
+        self.storage = storage
+    }
+
+    package func disks() async throws(APIError) -> [SharedDiskStatus] {
+        let disks: [SharedDiskStatus]
+        do { disks = try await storage.inventory() } catch { throw translate(error, while: "Listing the shared disks") }
+        guard let state = await registry.state else { return disks }
+        return disks.map(state.annotated)
+    }
+
+    package func initializeDisk(_ request: InitializeDiskRequest) async throws(APIError) -> SharedDiskStatus {
+        try await requireQuorum(to: "initialize a disk")
+        guard peers.isCoordinator else { return try await coordinator().initializeDisk(request) }
+        do {
+            try await requireUnused(request.disk)
+            let status = try await storage.initialize(request.disk, label: request.label, cluster: peers.cluster, force: request.force)
+            try await registry.takeIntoUse(status, requestedBy: requester)
+            return status
+        } catch { throw translate(error, while: "Initializing \(request.disk)") }
+    }
+
+    package func allocate(_ request: AllocationRequest) async throws(APIError) -> VirtualMachine {
+        try await requireQuorum(to: "write volume metadata")
+        guard peers.isCoordinator else { return try await coordinator().allocate(request) }
+        do { return try await toItsEnd { try await storage.allocate(request, in: registry) } } catch {
+            throw translate(error, while: "Allocating space for \(request.definition.name)")
+        }
+    }
+
+    package func release(_ machine: VirtualMachine) async throws(APIError) {
+        try await requireQuorum(to: "write volume metadata")
+        guard peers.isCoordinator else { return try await coordinator().release(machine) }
+        if let inLog = await registry.state?.machines[machine.name]?.machine, inLog.definition.id == machine.definition.id,
+            inLog.isIncomplete != true
+        {
+            throw error(.refused, "\(machine.name) still has space allocated. Delete it with: apus vm delete \(machine.name)")
+        }
+        do { try await toItsEnd { try await storage.release(machine, in: registry) } } catch {
+            throw translate(error, while: "Freeing the space of \(machine.name)")
+        }
+    }
+
+    @discardableResult
+    package func change(_ order: RoomOrder) async throws(APIError) -> RoomGrant {
+        try await requireQuorum(to: "write volume metadata")
+        guard peers.isCoordinator else { return try await coordinator().changeRoom(order) }
+        do { return try await toItsEnd { try await storage.carryOut(order, in: registry) } } catch {
+            throw translate(error, while: "Changing the space allocation")
+        }
+    }
+
+    /// What the configuration says of a disk outweighs `--force`: machines, or the witness, are on it.
+    private func requireUnused(_ id: DiskID) async throws(APIError) {
+        guard let state = await registry.state else { return }
+        if state.witness.witness == .disk(id: id) {
+            throw error(
+                .refused,
+                "\(id) is the witness of the cluster. Choose another disk, or change the witness first: "
+                    + "apus cluster quorum set --witness")
+        }
+        let machines = state.machines.values.filter { $0.machine.disks.contains(id) }.map(\.name.rawValue).sorted()
+        let images = (state.images ?? [:]).filter { $0.value.extent.disk == id }.map { "the image \($0.key)" }.sorted()
+        let users = machines + images
+        guard users.isEmpty else {
+            throw error(.refused, "\(id) is used by \(users.joined(separator: ", ")). Delete or move that data first.")
+        }
+    }
+
+    private func coordinator() throws(APIError) -> any OperatorOperations & PeerOperations {
+        guard let client = peers.client(of: peers.coordinator) else {
+            throw error(.unreachable, "The coordinator \(peers.coordinator) is not in the node list of this node.")
+        }
+        return client
+    }
+}
+
+extension DiskContent {
+    /// What operators call it; nil for anything but a Cluster Shared Volume.
+    package var volume: String? { if case .clusterSharedVolume(_, let label) = self { label } else { nil } }
+}

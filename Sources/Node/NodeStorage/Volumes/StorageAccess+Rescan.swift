@@ -1,0 +1,56 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import Executors
+import SharedDisks
+
+/// Follows LUNs that have grown on the array.
+extension StorageAccess {
+    /// Adopts the size that the array reports for a disk.
+    @discardableResult
+    package func rescan(_ id: DiskID) async throws -> SharedDisk {
+        var found = try await disk(id)
+        guard found.byteCount < found.arrayByteCount, let kernel = dataPath as? KernelDiskPath else { return found }
+        try await kernel.session.rescan(found.lun)
+        // NVMe controllers rescan in the background.
+        let end = ContinuousClock.now + .seconds(10)
+        repeat {
+            found = try await disk(id)
+            if found.byteCount == found.arrayByteCount { return found }
+        } while await pause(for: .milliseconds(500)) && ContinuousClock.now < end
+        throw APIError(
+            .failed, "The block device of \(id) on \(name) kept its old size after a rescan. Check its paths: multipath -ll", node: name)
+    }
+
+    /// Rescans a disk if some of the extents lie beyond its known end: the volume has grown while this node was away.
+    func rescanIfNeeded(_ id: DiskID, for extents: [Extent]) async throws {
+        guard let known = connectedDisk(id), extents.contains(where: { $0.disk == id && $0.byteOffset + $0.byteCount > known.byteCount })
+        else { return }
+        try await rescan(id)
+    }
+
+    /// A volume, with access to all of the extents.
+    func volume(_ id: DiskID, covering extents: [Extent]) async throws -> ClusterSharedVolume {
+        try await rescanIfNeeded(id, for: extents)
+        return try await volume(id)
+    }
+
+    /// Reads the status of one volume, and rescans it if it has grown while this node was away.
+    ///
+    /// Unlike a survey, a failed read does not make this node forget the disk.
+    func currentStatus(of id: DiskID) async throws -> SharedDiskStatus {
+        let known = try await knownDisk(id)
+        let status = try await known.attached(to: known.transport).status()
+        let isTruncated = if case .damaged = status.content { status.grownByteCount != nil } else { false }
+        return isTruncated || status.byteCount > known.byteCount ? try await rescan(id).status() : status
+    }
+}
+
+extension StorageAccess {
+    /// What every volume says that this node sees.
+    package func readings() async throws -> [VolumeReading] {
+        var readings: [VolumeReading] = []
+        for (_, volume) in try await surveyAgain().volumes.sorted(by: { $0.key < $1.key }) { readings.append(try await volume.reading()) }
+        return readings
+    }
+}

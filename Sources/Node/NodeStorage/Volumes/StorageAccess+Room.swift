@@ -1,0 +1,140 @@
+import ClusterAPI
+import ClusterModel
+import DataPath
+import Foundation
+import Logging
+import Membership
+import NodeContext
+import QEMU
+import SharedDisks
+
+/// Room for machines. Only the coordinator gives and takes it; a machine's owner writes what is in it.
+extension StorageAccess {
+    /// Gives a machine room and an ownership slot: first in the cluster's configuration, if there is one, then on the disk.
+    ///
+    /// - Returns: The machine, incomplete: what was on the disk before is still there.
+    func allocate(_ request: AllocationRequest, in registry: any MachineRegistry) async throws -> VirtualMachine {
+        let definition = request.definition
+        var requests = definition.disks.map {
+            let byteCount = $0.isThin == true ? request.thinRoom?[$0.name] ?? ThinRoom.first(for: $0.byteCount) : $0.byteCount
+            return RoomRequest(name: VirtualMachine.extentName(definition.name, $0.name), byteCount: byteCount)
+        }
+        if definition.firmware == .uefi {
+            let name = VirtualMachine.extentName(definition.name, VirtualMachine.firmwareVariablesName)
+            requests.append(RoomRequest(name: name, byteCount: UEFIFirmware().variablesByteCount))
+        }
+        return try await untilNotTaken { [requests] in
+            let volume = try await volume(labelled: request.volume, in: registry)
+            do {
+                let allotment = try await reclaiming(on: volume.disk.id, in: registry) {
+                    try await volume.allot(requests, to: definition.id, owner: request.owner) {
+                        try await registry.use(of: volume.disk.id, besides: definition.id)
+                    } commit: { allotment in
+                        try await registry.add(Self.machine(definition, allotment), allotment.record)
+                    }
+                }
+                return Self.machine(definition, allotment)
+            } catch let failure as IncompleteAllotment {
+                do { try await release(Self.machine(definition, failure.allotment), in: registry) } catch {
+                    logger.error("failed to free allocated space", metadata: ["vm": "\(definition.name)", "error": "\(error)"])
+                }
+                throw failure.cause
+            }
+        }
+    }
+
+    /// Looks for another volume, or another place, when the cluster gave the room to somebody else meanwhile.
+    func untilNotTaken<Result>(_ body: () async throws -> Result) async throws -> Result {
+        for _ in 1..<5 { do { return try await body() } catch is RoomWasTaken {} }
+        return try await body()
+    }
+
+    private static func machine(_ definition: VMDefinition, _ allotment: Allotment) -> VirtualMachine {
+        let extents = allotment.extents.map(\.extent)
+        let disks = zip(definition.disks.map(\.name), extents)
+        return VirtualMachine(
+            definition: definition, extents: Dictionary(disks) { first, _ in first },
+            firmwareVariables: definition.firmware == .uefi ? extents.last : nil, ownershipSlot: allotment.slot, isIncomplete: true)
+    }
+
+    /// - Parameter label: nil for the one with the most room.
+    package func volume(labelled label: String?, in registry: any MachineRegistry) async throws -> ClusterSharedVolume {
+        let found = try await surveyAgain()
+        let known = await registry.state?.disks ?? [:]
+        if let label {
+            guard let volume = found.volumes.values.first(where: { $0.label == label }) else {
+                let known = found.volumes.values.map(\.label).sorted().joined(separator: ", ")
+                throw APIError(.notFound, "There is no volume \(label). Available volumes: \(known.isEmpty ? "none" : known).", node: name)
+            }
+            guard known[volume.disk.id]?.isDraining != true else {
+                throw APIError(
+                    .refused, "Volume \(label) is being drained. Choose another volume, or run: apus disk resume \(label)", node: name)
+            }
+            return volume
+        }
+        let draining = Set(known.filter { $0.value.isDraining == true }.keys)
+        let candidates = found.inventory.statuses.filter { draining.isEmpty || known[$0.id] != nil && !draining.contains($0.id) }
+        guard let id = Self.roomiest(candidates, inUse: Set(known.keys)), let volume = found.volumes[id] else {
+            guard draining.isEmpty else {
+                throw APIError(
+                    .refused, "All volumes are being drained. Add one with `apus disk init`, or run `apus disk resume`.", node: name)
+            }
+            throw APIError(
+                .refused,
+                "The cluster has no volume yet. List the shared disks with `apus disk list`, then run: "
+                    + "apus disk init DISK --label NAME",
+                node: name)
+        }
+        return volume
+    }
+
+    /// The volume with the most room, of those that the cluster uses: others on the same SAN may be another cluster's. Its first one may be any.
+    package static func roomiest(_ disks: [SharedDiskStatus], inUse: Set<DiskID>) -> DiskID? {
+        let volumes = disks.filter { $0.freeByteCount != nil }
+        let own = volumes.filter { inUse.contains($0.id) }
+        return (own.isEmpty ? volumes : own).max { ($0.freeByteCount ?? 0, $1.id) < ($1.freeByteCount ?? 0, $0.id) }?.id
+    }
+
+    /// Takes back what a machine has, and nothing that another one has by now. Safe to repeat.
+    func release(_ machine: VirtualMachine, in registry: any MachineRegistry) async throws {
+        let extents = Dictionary(grouping: machine.namedExtents, by: \.extent.disk)
+        for disk in Set(extents.keys).union([machine.ownershipSlot.disk]).sorted() {
+            try await volume(disk).takeBack(extents[disk] ?? [], machine.ownershipSlot, of: machine.definition.id) {
+                try await registry.use(of: disk, besides: machine.definition.id)
+            }
+        }
+    }
+
+    /// Makes an extent read as zeros.
+    package func clear(_ extent: Extent, progress: @Sendable (UInt64) -> Void) async throws {
+        try await volume(extent.disk, covering: [extent]).clear(extent, progress: progress)
+    }
+
+    /// A disk of a machine, or any other room, by its bytes.
+    ///
+    /// - Parameter byteCount: nil for all that the extents have.
+    package func bytes(of extents: [Extent], byteCount: UInt64? = nil) async throws -> StoredBytes {
+        guard let export = DataPathExport(extents, byteCount: byteCount) else {
+            throw APIError(.failed, "The extents are on different shared disks.", node: name)
+        }
+        // The flush after a large copy can take much longer than a query.
+        return StoredBytes(disk: try await volume(export.disk, covering: extents).disk.patient, export: export)
+    }
+}
+
+/// The cluster gave the room to another machine meanwhile: another coordinator was quicker.
+struct RoomWasTaken: Error {}
+
+extension MachineRegistry {
+    /// Orders a change that gives room to somebody.
+    ///
+    /// - Throws: ``RoomWasTaken`` when it was refused because of that.
+    func settle(
+        _ command: ClusterCommand, isTaken: @Sendable (ClusterState) -> Bool, isDone: @Sendable (ClusterState) -> Bool
+    ) async throws {
+        do { try await settle(command, requestedBy: nil, isDone: isDone) } catch let refusal as APIError where refusal.code == .refused {
+            guard let state = await state, isTaken(state) else { throw refusal }
+            throw RoomWasTaken()
+        }
+    }
+}

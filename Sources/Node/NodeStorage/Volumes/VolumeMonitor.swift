@@ -1,0 +1,49 @@
+import ClusterModel
+import ClusterRules
+import Executors
+import Logging
+import NodeContext
+
+/// Checks the volumes for low space, few free extents and grown LUNs. The coordinator records each new warning as an event.
+package actor VolumeMonitor: NodeComponent {
+    package nonisolated let environment: NodeEnvironment
+    private let storage: StorageAccess
+    private var found: [DiskID: [VolumeWarning]] = [:]
+    /// When the volumes were last read, and the log index at that time.
+    private var lastCheck: (time: ContinuousClock.Instant, index: UInt64)?
+
+    package init(environment: NodeEnvironment, storage: StorageAccess) {
+        self.environment = environment
+        self.storage = storage
+    }
+
+    /// The results of the last check.
+    package var warnings: [String] { found.values.joined().map(\.description).sorted() }
+
+    /// Runs until it is cancelled. It checks once a minute, and after a configuration change while there are warnings.
+    package func run() async {
+        while await pause(about: .seconds(5)) {
+            guard gate.mayStart, let state = await registry.state else { continue }
+            if let lastCheck, ContinuousClock.now - lastCheck.time < .seconds(60), warnings.isEmpty || lastCheck.index == state.appliedIndex
+            {
+                continue
+            }
+            lastCheck = (.now, state.appliedIndex)
+            found = found.filter { state.disks[$0.key] != nil }
+            for (disk, label) in state.volumes {
+                do { try await check(disk, in: state) } catch {
+                    logger.info("cannot check a volume", metadata: ["volume": "\(label)", "error": "\(error)"])
+                }
+            }
+        }
+    }
+
+    private func check(_ disk: DiskID, in state: ClusterState) async throws {
+        let warnings = VolumeWarning.all(for: state.annotated(try await storage.currentStatus(of: disk)))
+        for warning in warnings where peers.isCoordinator && found[disk]?.contains(warning) != true {
+            let note = EventNote(node: nil, severity: .warning, cause: nil, sentence: warning.description)
+            try await registry.settle(.noteEvent(note: note), requestedBy: nil) { _ in true }
+        }
+        found[disk] = warnings
+    }
+}

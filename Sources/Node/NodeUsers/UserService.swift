@@ -1,0 +1,36 @@
+import ClusterAPI
+import ClusterModel
+import Executors
+import Foundation
+import Membership
+import NodeContext
+import PAM
+
+/// Manages users, API tokens, two-factor authentication and single sign-on, and authenticates users of the web console.
+package actor UserService: ClusterComponent {
+    package nonisolated let environment: NodeEnvironment
+    package nonisolated let context: ClusterContext
+    nonisolated let localUsers: LocalUsers
+    nonisolated let hostPasswords = HostPasswords()
+    nonisolated let hostAccounts: HostAccounts
+    nonisolated let signOnDesk = SignOnDesk()
+    /// Sessions that were signed out on this node, and that the cluster does not know of yet.
+    var untoldSessions: [UUID: WallTime] = [:]
+
+    package init(environment: NodeEnvironment, context: ClusterContext) {
+        self.environment = environment
+        self.context = context
+        hostAccounts = HostAccounts(hostPasswords)
+        localUsers = LocalUsers(state: environment.configuration.directories.state)
+    }
+
+    /// Replicates local users and signed-out sessions while the node has quorum. Runs until it is canceled.
+    package func run() async {
+        repeat {
+            guard await context.memberState().phase == .open, let state = await context.engine.configuration(), state.destroyedAt == nil
+            else { continue }
+            await bringLocalUsers(into: state)
+            await tellEndedSessions()
+        } while await pause(about: .seconds(1))
+    }
+}

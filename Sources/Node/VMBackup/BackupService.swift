@@ -1,0 +1,53 @@
+import ClusterAPI
+import ClusterModel
+import NodeContext
+import NodeHost
+import NodeStorage
+import VMRuntime
+
+/// Answers requests about backup plans, repositories, restores and configuration backups, and runs the plans while this node leads.
+package struct BackupService: ClusterComponent {
+    package let environment: NodeEnvironment
+    package let context: ClusterContext
+    let machines: MachineService
+    let catalog: BackupCatalog
+    let verifier: BackupVerifier
+    let fileRestorer: FileRestorer
+    let checker: RepositoryChecker
+    private let storage: StorageAccess
+    private let volumes: VolumeAccess
+
+    package init(
+        environment: NodeEnvironment, context: ClusterContext, machines: MachineService, host: HostCapabilities, storage: StorageAccess,
+        volumes: VolumeAccess
+    ) {
+        self.environment = environment
+        self.context = context
+        self.machines = machines
+        self.storage = storage
+        self.volumes = volumes
+        catalog = BackupCatalog(environment: environment)
+        verifier = BackupVerifier(environment: environment, host: host) { try await machines.availableMemoryMiB() }
+        fileRestorer = FileRestorer(environment: environment, host: host)
+        checker = RepositoryChecker(environment: environment)
+    }
+
+    /// Runs until it is canceled.
+    package func run() async {
+        await withTaskGroup(of: Void.self) { group in
+            group.addTask { await verifier.clearAway() }
+            group.addTask {
+                await BackupCoordinator(
+                    environment: environment, context: context, machines: machines, verifier: verifier, checker: checker
+                )
+                .run()
+            }
+        }
+    }
+
+    func restoration(of file: ClusterBackupFile, startsMachines: Bool) -> ClusterRestoration {
+        ClusterRestoration(
+            environment: environment, file: file, startsMachines: startsMachines, machines: machines, storage: storage, volumes: volumes,
+            requester: requester)
+    }
+}

@@ -1,0 +1,268 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import Executors
+import Foundation
+import Membership
+import NodeContext
+import NodeStorage
+import SharedDisks
+import VMRuntime
+
+/// Brings what a backup of a former cluster has into this one: its volumes, and what lies on them; its users and settings.
+///
+/// Each step is a change of the configuration of its own, and is left out where that has it already. So a restoration that broke off is ordered
+/// again, as is one that lacked a volume.
+package struct ClusterRestoration: Sendable {
+    let environment: NodeEnvironment
+    let file: ClusterBackupFile
+    /// Whether the VMs that were running are started.
+    let startsMachines: Bool
+    let machines: MachineService
+    let storage: StorageAccess
+    let volumes: VolumeAccess
+    let requester: String
+
+    var backup: ClusterBackup { file.configuration }
+    package var former: FormerCluster { FormerCluster(backup: backup, storage: storage, port: environment.configuration.apiPort) }
+    var catalog: BackupCatalog { BackupCatalog(environment: environment) }
+    /// What the history says of each change.
+    private var by: String { "\(requester), from the backup of \(backup.cluster.name)" }
+
+    /// How long the nodes of a new cluster may take to tell each other which version they have.
+    private static let levelPatience = Duration.seconds(30)
+    /// How long the owner of a machine may take to learn that it has it.
+    private static let ownerPatience = Duration.seconds(60)
+
+    /// - Returns: Sentences about what was found.
+    package func run(_ report: @escaping @Sendable (String) async -> Void) async throws -> String {
+        try await awaitLevel()
+        var plan = try await plan()
+        if !plan.isEmpty {
+            let isFirst = !plan.disks.isEmpty
+            await report(try await former.requireSilence())
+            try await takeOver(plan, report)
+            // What was read before may have been changed until now.
+            plan = try await self.plan()
+            try await carryOut(plan, report)
+            if isFirst { try await restoreSettings() }
+        }
+        try await restorePeople()
+        let plans = try await restorePlans(backup.backupPlans ?? [])
+        let started = startsMachines ? try await start(report) : nil
+        let sentences = try await summary(plan, started) + plans.restored + plans.missing
+        try await note(sentences, isComplete: plan.waiting.isEmpty && plan.left.isEmpty && plans.missing.isEmpty)
+        return sentences.joined(separator: "\n")
+    }
+
+    func state() async throws(APIError) -> ClusterState {
+        guard let view = await environment.registry.view, view.standing.isCurrent else {
+            throw APIError(
+                .unreachable, "This node has no quorum. Repeat the command when `apus cluster status` shows that the cluster has quorum.")
+        }
+        return view.state
+    }
+
+    private func awaitLevel() async throws {
+        let end = ContinuousClock.now + Self.levelPatience
+        // Where it is not raised, the first change that needs it says why.
+        while ContinuousClock.now < end, (try? await state())?.hasLevel(ClusterCoding.version) != true {
+            try await Task.sleep(for: .milliseconds(200))
+        }
+    }
+
+    private func plan() async throws -> RestorePlan {
+        RestorePlan(backup, readings: try await storage.readings(), in: try await state())
+    }
+
+    func order(_ command: ClusterCommand, isDone: @Sendable (ClusterState) -> Bool) async throws {
+        try await environment.registry.settle(command, requestedBy: by, isDone: isDone)
+    }
+
+    // MARK: Volumes and machines
+
+    private func takeOver(_ plan: RestorePlan, _ report: @Sendable (String) async -> Void) async throws {
+        let done: [String: String]
+        do { done = try await volumes.takeOver(plan.volumes, from: backup.cluster.id) } catch let failure as FenceFailure {
+            throw APIError(.refused, "\(failure) Nothing was restored.")
+        }
+        for (label, what) in done.sorted(by: { $0.key < $1.key }) { await report("\(label): taken over, \(what)") }
+    }
+
+    private func carryOut(_ plan: RestorePlan, _ report: @Sendable (String) async -> Void) async throws {
+        for disk in plan.disks { try await order(.addDisk(disk: disk)) { $0.disks[disk.id] != nil } }
+        for (name, image) in plan.images.sorted(by: { $0.key < $1.key }) {
+            try await order(.setImage(name: name, image: image)) { $0.images?[name] == image }
+        }
+        try await restoreNetworks()
+        let state = try await state()
+        guard let own = environment.registry.nodeID else { return }
+        // Before those that are there now: they may have the same names.
+        for machine in plan.deletedMachines where state.machines[machine.name] == nil {
+            try await add(machine, to: own)
+            try await order(.shelveMachine(machine: machine.name, epoch: machine.epoch)) { $0.machines[machine.name] == nil }
+        }
+        let placement = place(plan.machines, on: try await machines.placementFacts(in: state), beside: state.machines.values)
+        for machine in plan.machines {
+            try await add(machine, to: placement.nodes[machine.name] ?? own)
+            if let planned = machine.planned {
+                try await order(.planMachine(machine: machine.name, definition: planned)) { $0.machines[machine.name]?.planned == planned }
+            }
+        }
+        if !plan.machines.isEmpty { await report("VMs added to the configuration: \(plan.machines.count)") }
+    }
+
+    private func add(_ machine: ClusterMachine, to owner: NodeID) async throws {
+        let id = machine.machine.definition.id
+        try await order(.addMachine(machine: machine.machine, owner: owner, epoch: machine.epoch)) {
+            $0.machines[machine.name]?.machine.definition.id == id
+        }
+        guard let policy = machine.policy, policy != MachinePolicy() else { return }
+        try await order(.setPolicy(machine: machine.name, policy: policy)) { $0.machines[machine.name]?.policy == policy }
+    }
+
+    // MARK: People and settings
+
+    func restoreNetworks() async throws {
+        let state = try await state()
+        for network in backup.networks ?? [] where state.machineNetworks?[network.name] == nil {
+            try await order(.setNetwork(network: network)) { $0.machineNetworks?[network.name] == network }
+        }
+    }
+
+    /// Restores the plans whose repositories the cluster knows. The backup has no repository keys.
+    ///
+    /// - Returns: A sentence for each plan that was restored, and for each that was not.
+    func restorePlans(_ plans: [BackupPlan]) async throws -> (restored: [String], missing: [String]) {
+        let known = try await state().backups
+        var (restored, missing): ([String], [String]) = ([], [])
+        for plan in plans where known?.plans[plan.name] == nil {
+            guard known?.locations.contains(plan.repository) == true else {
+                missing.append(
+                    "The backup plan \(plan.name) is not restored, and its VMs are not backed up. Run `apus backup repository add "
+                        + "\(plan.repository) --key-file -`, then repeat the restore.")
+                continue
+            }
+            try await order(.changeBackups(change: .setPlan(plan: plan, adoptedOwners: []))) { $0.backups?.plans[plan.name]?.plan == plan }
+            restored.append(
+                "The backup plan \(plan.name) is restored. It prunes the backups of the original cluster only after you run: "
+                    + "apus backup add \(plan.name) --adopt"
+            )
+        }
+        return (restored, missing)
+    }
+
+    func restorePeople() async throws {
+        let state = try await state()
+        for user in backup.users where state.users?[user.name] == nil {
+            try await order(.setUser(change: UserChange(bringing: user))) { $0.users?[user.name] != nil }
+            for token in user.tokens {
+                try await order(.addAccessToken(user: user.name, token: token)) { $0.users?[user.name]?.tokens.contains(token) == true }
+            }
+        }
+        if let provider = backup.signOn, state.signOn == nil {
+            try await order(.setSignOn(provider: provider)) { $0.signOn == provider }
+        }
+        for receiver in backup.receivers where state.receivers?[receiver.name] == nil {
+            try await order(.setReceiver(receiver: receiver)) { $0.receivers?[receiver.name]?.receiver == receiver }
+        }
+    }
+
+    func restoreSettings() async throws {
+        let (state, quorum) = (try await state(), backup.quorum)
+        if (state.quorum.isDynamic, state.quorum.secondsUntilStop) != (quorum.isDynamic, quorum.secondsUntilStop) {
+            let options = ClusterCommand.setQuorumOptions(isDynamic: quorum.isDynamic, secondsUntilStop: quorum.secondsUntilStop)
+            try await order(options) { $0.quorum.secondsUntilStop == quorum.secondsUntilStop && $0.quorum.isDynamic == quorum.isDynamic }
+        }
+        if let resilience = quorum.resilience, state.quorum.resilience == nil {
+            try await order(.setResilience(settings: resilience)) { $0.quorum.resilience != nil }
+        }
+        if let levels = backup.fencingOrder, state.fencingOrder == nil {
+            try await order(.setFencingOrder(levels: levels)) { $0.fencingOrder == levels }
+        }
+        if let percent = backup.memoryPercent, state.memoryPercent == nil {
+            try await order(.setMemoryPromise(percent: percent)) { $0.memoryPercent == percent }
+        }
+    }
+
+    // MARK: Starting
+
+    /// Those that ran and are here, the ones of high priority first.
+    private func toStart(_ state: ClusterState) -> [ClusterMachine] {
+        backup.machines.filter { former in
+            guard former.desired == .running, let now = state.machines[former.name] else { return false }
+            return now.machine.definition.id == former.machine.definition.id && now.desired == .stopped
+        }
+    }
+
+    /// - Returns: Why some were not started: sentences.
+    func start(_ report: @Sendable (String) async -> Void) async throws -> [String] {
+        var problems: [String] = []
+        for (_, alike) in Dictionary(grouping: toStart(try await state()), by: \.rank).sorted(by: { $0.key < $1.key }) {
+            problems += await alike.map(\.name).mapAtOnce(start).values.compactMap(\.self)
+            await report("VMs requested to start: \(alike.count)")
+        }
+        return problems.sorted()
+    }
+
+    private func start(_ name: VMName) async -> String? {
+        let end = ContinuousClock.now + Self.ownerPatience
+        while true {
+            do throws(APIError) {
+                _ = try await machines.startMachine(name)
+                return nil
+            } catch {
+                guard [.unreachable, .notFound].contains(error.code), ContinuousClock.now < end, !Task.isCancelled else {
+                    return "\(name) was not started: \(error.message)"
+                }
+                // Ends early when cancelled, which is seen above.
+                try? await Task.sleep(for: .milliseconds(500))
+            }
+        }
+    }
+
+    // MARK: What was found
+
+    private func summary(_ plan: RestorePlan, _ started: [String]?) async throws -> [String] {
+        let state = try await state()
+        let here = backup.machines.count { state.machines[$0.name]?.machine.definition.id == $0.machine.definition.id }
+        var sentences = ["\(here) of the \(backup.machines.count) VMs of the cluster \(backup.cluster.name) are restored."]
+        if let started {
+            sentences += started
+        } else if case let off = toStart(state).count, off > 0 {
+            sentences.append("Stopped VMs that were running at backup time: \(off). To start them, run: apus cluster restore FILE --start")
+        }
+        for (label, names) in plan.waiting.sorted(by: { $0.key < $1.key }) {
+            sentences.append(
+                "The volume \(label) is not visible, so these VMs are not restored yet: \(Self.list(names.map(\.rawValue))). "
+                    + "Give the nodes access to the volume, then run: apus cluster restore FILE")
+        }
+        let left = plan.left.sorted { $0.key < $1.key }.map { "\($0): \($1)" }
+        if !left.isEmpty { sentences.append("These VMs were not restored, and their disks are unchanged: \(Self.list(left)).") }
+        if !plan.onlyOnDisks.isEmpty {
+            sentences.append("These VMs are on the volumes but not in the backup, and were left unchanged: \(Self.list(plan.onlyOnDisks)).")
+        }
+        return sentences
+    }
+
+    static func list(_ names: [String]) -> String {
+        let most = 50
+        return names.prefix(most).joined(separator: ", ") + (names.count > most ? " and \(names.count - most) more" : "")
+    }
+
+    func note(_ sentences: [String], isComplete: Bool) async throws {
+        let note = EventNote(
+            node: nil, severity: isComplete ? .information : .warning, cause: nil, sentence: sentences.joined(separator: " "))
+        try await order(.noteEvent(note: note)) { $0.history.last?.sentence == note.sentence }
+    }
+}
+
+extension RestorePlan {
+    /// The volumes that it needs, by their disks, with their labels.
+    fileprivate var volumes: [DiskID: String] {
+        labels.filter { disk, _ in
+            disks.contains { $0.id == disk } || images.values.contains { $0.extent.disk == disk }
+                || (machines + deletedMachines).contains { $0.machine.disks.contains(disk) }
+        }
+    }
+}

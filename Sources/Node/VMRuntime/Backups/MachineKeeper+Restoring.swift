@@ -1,0 +1,168 @@
+import ClusterAPI
+import ClusterModel
+import DiskImages
+import Executors
+import Foundation
+import Logging
+import NodeContext
+import NodeStorage
+import QEMU
+import QMP
+import Restic
+
+/// How far a machine is whose disks come from a backup while it runs.
+struct Restoring {
+    /// Shows the backup to its QEMU, until it is cancelled or fails; nil while nothing does.
+    var showing: Task<Void, Never>?
+    /// Of the disks, from 0 to 1.
+    var fraction: Double?
+    /// Why it does not go on now.
+    var problem: String?
+    var nextTry = ContinuousClock.now
+}
+
+/// A machine that was started from a backup reads there what its disks do not have yet, and QEMU brings that over meanwhile.
+///
+/// Which blocks a disk has its image says, and which backup has the others the configuration. So any node goes on where another one has died
+/// (Docs/decisions/0038-a-machine-starts-from-its-backup.md).
+extension MachineKeeper {
+    /// Why nothing else can be done to its disks; nil when they are whole.
+    var restoringRefusal: String? {
+        guard stored.machine.origin != nil else { return nil }
+        let cure =
+            local == nil
+            ? "The restore continues only while the VM is running. Start it with: apus vm start \(name)"
+            : "Check the progress with: apus vm show \(name)"
+        return "\(name) cannot be migrated, changed or copied until its disks are fully restored from the backup. \(cure)"
+    }
+
+    var restoringNote: String? {
+        guard stored.machine.origin != nil else { return nil }
+        guard local != nil else { return "The disk restore continues when the VM starts." }
+        let restoring = copies.restoring
+        return "Restoring disks from the backup: \(Int((restoring.fraction ?? 0) * 100))%." + (restoring.problem.map { " \($0)" } ?? "")
+    }
+
+    /// Before its QEMU is started.
+    ///
+    /// - Returns: As ``MachineHostSettings/origins``.
+    func showOrigin(of machine: VirtualMachine, to user: MachineUser) async throws -> [String: String] {
+        await endShowing()
+        guard let origin = machine.origin else { return [:] }
+        for await outcome in beginShowing(origin, of: machine.definition, to: user) { return try outcome.get() }
+        throw CancellationError()
+    }
+
+    /// For a QEMU that this service has found, or whose repository was away. Its guest waits meanwhile.
+    func keepShowingOrigin() {
+        guard let origin = stored.machine.origin, let local, copies.restoring.showing == nil, copies.restoring.nextTry <= .now else {
+            return
+        }
+        _ = beginShowing(origin, of: stored.machine.definition, to: local.process.user)
+    }
+
+    /// - Returns: Is told the sockets once they are there, or why not.
+    private func beginShowing(
+        _ origin: BackupOrigin, of definition: VMDefinition, to user: MachineUser
+    ) -> Inbox<Result<[String: String], any Error>> {
+        let told = Inbox<Result<[String: String], any Error>>()
+        copies.restoring.showing = Task {
+            do {
+                let repository = try await catalog.repository(at: origin.repository)
+                guard let backup = try await repository.backups().first(where: { $0.id == origin.id }) else {
+                    throw error(.notFound, "\(origin.repository) no longer contains the backup \(origin.id.prefix(8)).")
+                }
+                try await repository.reading(backup, at: configuration.restoringPlace(of: definition.id)) { open in
+                    try await ImageSocket.serve(
+                        open.disks(of: definition), at: self.configuration.socketPrefix("\(definition.id)"), for: user.userID
+                    ) {
+                        told.put(.success($0))
+                        await waitForCancellation()
+                    }
+                }
+            } catch {
+                told.put(.failure(error))
+                if !Task.isCancelled { noteRestoring(error) }
+            }
+            told.finish()
+            copies.restoring.showing = nil
+        }
+        return told
+    }
+
+    func endShowing() async {
+        guard let showing = copies.restoring.showing else { return }
+        showing.cancel()
+        await showing.value
+    }
+
+    private func noteRestoring(_ error: any Error) {
+        let problem = "\(error)"
+        if copies.restoring.problem == nil, local != nil {
+            tell(
+                name,
+                "The disk restore of \(name) has stalled. The guest waits whenever it needs data that is not restored yet. \(problem)",
+                .warning)
+        }
+        (copies.restoring.problem, copies.restoring.nextTry) = (problem, .now + .seconds(5))
+    }
+
+    /// While it runs: has QEMU bring the disks over, and tells the cluster when they are whole.
+    func bringOverOrigin(_ local: LocalMachine) async {
+        guard let origin = stored.machine.origin, copies.restoring.nextTry <= .now else { return }
+        do {
+            if let fraction = try await local.streamOrigins() {
+                if fraction > copies.restoring.fraction ?? 0 { copies.restoring.problem = nil }
+                copies.restoring.fraction = fraction
+                return
+            }
+            // What says that they have it must be on the volume before nobody reads the backup any more.
+            try await local.writeMaps()
+            let name = name
+            try await registry.settle(.changeBackups(change: .endRestore(machine: name, origin: origin)), requestedBy: nil) {
+                $0.machines[name]?.machine.origin == nil
+            }
+            try update { $0.machine.origin = nil }
+        } catch { noteRestoring(error) }
+    }
+
+    /// When the cluster knows that its disks are whole, whoever has told it.
+    func endRestoring() async {
+        guard stored.machine.origin == nil, copies.restoring.showing != nil else { return }
+        await endShowing()
+        copies.restoring = Restoring()
+    }
+}
+
+extension LocalMachine {
+    /// Has QEMU copy into its thin disks what they still read from a backup. Safe to repeat.
+    ///
+    /// - Returns: How far that is, from 0 to 1; nil when they read nothing there any more.
+    /// - Throws: When it had broken off. It goes on there.
+    fileprivate func streamOrigins() async throws -> Double? {
+        let nodes = Set(try await monitor.execute(.queryNamedBlockNodes).compactMap(\.nodeName))
+        let jobs = try await monitor.execute(.queryJobs)
+        var left: UInt64?
+        var hasFailed = false
+        for thin in thinDisks {
+            let origin = DiskAttachment.originNode(of: thin.node)
+            guard nodes.contains(origin) else { continue }
+            let job = jobs.first { $0.id == origin }
+            if job == nil {
+                // Refused as long as the disk reads there.
+                if try await monitor.removeUnused(of: [origin]).isEmpty { continue }
+                try await monitor.execute(.blockStream(id: origin, into: thin.node))
+            } else if job?.status == .paused {
+                do throws(QMPError) {
+                    try await monitor.execute(.jobResume(id: origin))
+                    hasFailed = true
+                } catch { guard error.isRefusal else { throw error } }
+            }
+            left = (left ?? 0) + thin.disk.byteCount - min(job?.current ?? 0, thin.disk.byteCount)
+        }
+        if hasFailed {
+            throw APIError(.failed, "Failed to read the backup or to write to the volume. The restore is retried automatically.")
+        }
+        return left.map { 1 - Double($0) / Double(thinDisks.reduce(0) { $0 + $1.disk.byteCount }) }
+    }
+}

@@ -1,0 +1,48 @@
+import ClusterAPI
+import ClusterModel
+import Foundation
+import NodeContext
+import NodeStorage
+import Restic
+import VMDefinitions
+
+/// What a machine has of a backup, beside what is on its disks.
+struct BackupParts: Sendable {
+    /// Those of its UEFI, with what its TPM kept.
+    var variables: [UInt8]?
+    /// Its disks are left empty, and read from there; nil when they are copied at once.
+    var origin: BackupOrigin?
+}
+
+/// A machine that is made of a backup.
+extension MachineMaker {
+    /// The machine has the UUID and MAC addresses that it had, unless another one has them now.
+    ///
+    /// - Parameter isLazy: Its disks are thin, and get what the backup has while it runs.
+    func create(_ name: VMName, from found: FoundBackup, volume: String?, isLazy: Bool) async throws(APIError) -> VMStatus {
+        let others = await machineStatuses().map(\.machine)
+        let deleted = await registry.state?.deletedMachines?.map(\.machine) ?? []
+        let id = (others + deleted).contains { $0.definition.id == found.backup.machineID } ? UUID() : found.backup.machineID
+        return try await begin(name, id) { (progress) async throws(APIError) in
+            do {
+                return try await found.repository.reading(found.backup, at: self.configuration.restoringPlace(of: id)) { open in
+                    let known = try open.machine()
+                    var definition = known
+                    (definition.name, definition.id) = (name, id)
+                    if macConflict(of: definition, among: others) != nil { definition = known.copy(named: name, id: id) }
+                    var parts = BackupParts(variables: try await open.variables())
+                    if isLazy, !definition.disks.isEmpty {
+                        for index in definition.disks.indices { definition.disks[index].isThin = true }
+                        parts.origin = BackupOrigin(repository: found.repository.location, id: found.backup.id)
+                    }
+                    try await self.checkIsNew(definition)
+                    self.tell(name, "\(name) is being restored from backup \(found.kept.summary).", .information)
+                    return try await self.make(
+                        CreateMachineRequest(definition: definition, volume: volume),
+                        from: open.disks(of: definition).mapValues(DiskSource.backup),
+                        nil, parts, progress)
+                }
+            } catch { throw self.translate(error, while: "Restoring \(name)") }
+        }
+    }
+}

@@ -1,0 +1,56 @@
+import ClusterModel
+import Foundation
+import Logging
+import Membership
+import NodeContext
+import NodeStorage
+import QEMU
+import QMP
+
+/// TPMs of machines that came from another node.
+extension MachineKeeper {
+    /// Brings what a machine's TPM has kept on this node so far to its volume, where it keeps everything from then on. Safe to repeat.
+    ///
+    /// Only once the machine is this node's. A machine runs also when that fails: its TPM works, and this is done at the next look.
+    func settleTPM(_ local: LocalMachine) async {
+        guard local.machine.definition.isTrusted, await local.mayNeed(.settledTPM) else { return }
+        do {
+            try await bringTPMState(of: local)
+            await local.note(.settledTPM, isMet: true)
+        } catch {
+            logger.error("failed to save the TPM state to the volume", metadata: ["vm": "\(name)", "reason": "\(error)"])
+        }
+    }
+
+    private func bringTPMState(of local: LocalMachine) async throws {
+        let (machine, folder) = (local.machine, local.process.folder)
+        let arrived = MachineTPM.arrivedState(in: folder)
+        guard let variables = machine.firmwareVariables, FileManager.default.fileExists(atPath: arrived) else { return }
+        let attachments = try await storage.attachments(
+            of: machine, for: local.process.user, images: registry.state?.images ?? [:])
+        guard let attachment = attachments.firmwareVariables else { return }
+        let nodes = MachineTPM(beside: attachment, isIncoming: true).nodesOnVolume
+        let monitor = try await QMPClient.connect(to: MachineTPM.storageSocket(in: folder), within: .seconds(2), logger: logger)
+        do {
+            let known = try await monitor.execute(.queryNamedBlockNodes)
+            // Done already, by a service that ended then: what is on the volume is newer.
+            if known.contains(where: { $0.file.contains(arrived) }) {
+                let state = try Data(contentsOf: URL(filePath: arrived)).dropFirst(Int(MachineTPM.stateOffset))
+                let bytes = try await storage.bytes(of: [variables])
+                try await bytes.write([UInt8](state), at: MachineTPM.stateOffset)
+                try await bytes.synchronize()
+                for options in try nodes.opened.map(LocalMachine.members) {
+                    if known.contains(where: { .string($0.nodeName ?? "") == options["node-name"] }) { continue }
+                    try await monitor.execute(.blockdevAdd(options))
+                }
+                try await monitor.execute(.blockdevReopen(LocalMachine.members(nodes.shown)))
+                try await monitor.execute(.blockdevDel(nodeName: "tpm-arrived"))
+            }
+            try FileManager.default.removeItem(atPath: arrived)
+        } catch {
+            await monitor.close()
+            throw error
+        }
+        await monitor.close()
+    }
+}

@@ -1,0 +1,47 @@
+import ClusterAPI
+import ClusterModel
+import Logging
+import MachineRules
+import NodeContext
+import NodeStorage
+
+/// Thin disks get more room before they are full, and those that found none as soon as there is some.
+extension MachineKeeper {
+    /// How often a volume is asked again that had no room.
+    private static let pauseWhenFull = Duration.seconds(5)
+
+    /// - Returns: Whether a disk has more room now.
+    func giveRoom(_ local: LocalMachine) async -> Bool {
+        guard registry.needsQuorum, await local.mayNeed(.room), since.full == nil || since.nextRoom <= .now else { return false }
+        do {
+            let filling = try await local.fillingDisks()
+            guard !filling.isEmpty else { return false }
+            if stored.machine.moves != nil {
+                // Where a disk goes there is only as much room as it had when that began.
+                queue.turns.endCopy()
+                try await endMoves()
+                tell(
+                    name,
+                    "The disk move of \(name) was canceled because its thin disks had to grow on the source volume. Move the disks again.",
+                    .warning)
+            }
+            let needed = filling.mapValues { ThinRoom.next(after: $0.room, for: $0.disk.byteCount) }
+            guard let machine = try await sharedRoom.change(.extend(machine: name, disks: needed)).machine else { return false }
+            try update { $0.machine = machine }
+            try await followDefinition()
+            if since.full != nil { tell(name, "The disks of \(name) have free space again.") }
+            since.full = nil
+            return true
+        } catch {
+            since.nextRoom = .now + Self.pauseWhenFull
+            guard since.full == nil else { return false }
+            since.full = .now
+            logger.error("failed to grow a thin disk", metadata: ["vm": "\(name)", "reason": "\(error)"])
+            tell(
+                name,
+                "A thin disk of \(name) cannot grow: \(error) When the disk is full, \(name) pauses, and resumes automatically "
+                    + "when space is available. Free up space on the volume, or grow the volume.", .warning)
+            return false
+        }
+    }
+}

@@ -1,0 +1,42 @@
+import ClusterAPI
+import ClusterModel
+import Executors
+import MachineRules
+import NodeContext
+import QEMU
+
+/// The machine's screen and serial port.
+extension MachineKeeper {
+    func openChannel(_ kind: MachineChannelKind) async throws(APIError) -> any MachineChannel {
+        // A service that has just begun may not have found it yet.
+        if local == nil { await look() }
+        let notRunning = error(.refused, "\(name) is not running. Start it with: apus vm start \(name)")
+        guard let local, !local.process.hasEnded else { throw notRunning }
+        guard kind != .screen || stored.machine.definition.vnc else {
+            throw error(.refused, "\(name) has no display because its definition sets `vnc: false`. Use the serial console instead.")
+        }
+        do {
+            return try await local.channels.open(kind) { await self.ending(of: local) }
+        } catch {
+            // A QEMU that is exiting closes its sockets before the process ends.
+            if error.code != .busy, await local.process.hasEnded(within: .seconds(2)) { throw notRunning }
+            throw error
+        }
+    }
+
+    /// Why a QEMU ended the connections to it. What becomes of a machine is known here a moment later.
+    private func ending(of local: LocalMachine) async -> ChannelEnding {
+        guard await local.process.hasEnded(within: .seconds(2)) else { return .failed("QEMU closed the connection.") }
+        let end = ContinuousClock.now + .seconds(5)
+        while ContinuousClock.now < end {
+            if isForgotten { return .moved }
+            if let owner = record?.owner, owner != node { return .moved }
+            if self.local !== local, queue.turns.isFree, !isMigrating {
+                let isAtRest = !stored.shouldRun || stored.awaitsNode == true
+                return isAtRest ? .stopped : .failed(rest.note ?? "QEMU exited and was restarted.")
+            }
+            guard await pause(for: .milliseconds(50)) else { break }
+        }
+        return .failed("QEMU exited.")
+    }
+}

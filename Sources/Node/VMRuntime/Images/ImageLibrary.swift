@@ -1,0 +1,184 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import Crypto
+import DiskImages
+import Foundation
+import Logging
+import Membership
+import NodeContext
+import NodeStorage
+
+/// Disk images that the cluster keeps: installation media, and what new disks begin with.
+actor ImageLibrary: MachinePart {
+    nonisolated let tools: MachineTools
+    /// Images that are being made here, and how far they are.
+    private var underWay: [ImageName: Addition] = [:]
+    nonisolated let uploads: UploadFolder
+
+    private struct Addition {
+        var progress = DiskProgress()
+        var beganAt = Date()
+        /// What is being loaded from a web server.
+        var file: FileUpload?
+    }
+
+    init(tools: MachineTools) {
+        self.tools = tools
+        uploads = UploadFolder(state: tools.environment.configuration.directories.state, node: tools.environment.configuration.node)
+    }
+
+    func images() async throws(APIError) -> [ImageStatus] {
+        try registry.requireCluster()
+        guard let state = await registry.state else { return [] }
+        let kept = (state.images ?? [:]).map { status(of: $0.key, $0.value, in: state) }
+        // What is still loaded has no room yet.
+        let loaded = underWay.compactMap { name, addition -> ImageStatus? in
+            guard state.images?[name] == nil, let file = addition.file else { return nil }
+            return ImageStatus(
+                name: name, volume: "", byteCount: file.byteCount, digest: nil, addedAt: addition.beganAt, usedBy: [], note: Self.note(file)
+            )
+        }
+        return (kept + loaded).sorted { $0.name < $1.name }
+    }
+
+    private static func note(_ file: FileUpload) -> String {
+        let size = try? FileManager.default.attributesOfItem(atPath: file.path)[.size] as? UInt64
+        let received = size.flatMap(\.self) ?? 0
+        return "Downloading: "
+            + (file.byteCount > 0 ? "\(min(received * 100 / file.byteCount, 100))%." : "\(received >> 20) MiB received.")
+    }
+
+    private func status(of name: ImageName, _ image: LibraryImage, in state: ClusterState) -> ImageStatus {
+        var note: String?
+        if image.digest == nil {
+            let maker = image.maker.map { state.name(of: $0) } ?? "a node"
+            note =
+                underWay[name].map { "Adding the image: \(Int(($0.progress.fraction ?? 0) * 100))%." }
+                ?? "The image is incomplete: \(maker) is still adding it or was interrupted."
+        }
+        return ImageStatus(
+            name: name, volume: state.volumes[image.extent.disk] ?? "", byteCount: image.byteCount, digest: image.digest,
+            addedAt: image.addedAt.date, usedBy: state.users(of: name), note: note)
+    }
+
+    func add(_ request: AddImageRequest) async throws(APIError) -> ImageStatus {
+        let name = request.name
+        guard name.rawValue.utf8.count <= LibraryImage.maximumNameLength else {
+            throw error(.invalid, "An image name can have at most \(LibraryImage.maximumNameLength) characters. Choose a shorter name.")
+        }
+        let webFile = WebFile(request.path)
+        guard webFile != nil || request.path.hasPrefix("/") else {
+            throw error(.invalid, "Specify the image as an absolute path on \(node) or as a URL: https://...")
+        }
+        if await registry.state?.images?[name] != nil || underWay[name] != nil {
+            throw error(
+                .refused,
+                "An image named \(name) already exists. Choose another name, or remove that image first: apus image remove \(name)")
+        }
+        let addition = Addition()
+        underWay[name] = addition
+        defer { underWay[name] = nil }
+        return try await toItsEnd { () async throws(APIError) in
+            guard let webFile else { return try await self.add(request, addition.progress) }
+            var request = request
+            request.path = try await self.load(webFile, for: name)
+            do throws(APIError) { return try await self.add(request, addition.progress) } catch {
+                // Whoever orders it again has it loaded again.
+                await self.uploads.finish(request.path)
+                throw error
+            }
+        }
+    }
+
+    /// - Returns: Where it is.
+    private func load(_ file: WebFile, for name: ImageName) async throws(APIError) -> String {
+        let byteCount = await file.byteCount() ?? 0
+        let upload = try await uploads.begin(loading: UploadRequest(fileName: file.name, byteCount: byteCount))
+        underWay[name]?.file = upload
+        do { try await file.fetch(to: upload.path, mostBytes: await uploads.room() ?? 0) } catch {
+            await uploads.finish(upload.path)
+            throw self.error(.failed, "\(error)")
+        }
+        return upload.path
+    }
+
+    private func add(_ request: AddImageRequest, _ progress: DiskProgress) async throws(APIError) -> ImageStatus {
+        let name = request.name
+        let file: DiskImage
+        do {
+            file = try await DiskImage.open(request.path, unpackingIn: configuration.directories.state) { progress.note(unpacked: $0) }
+        } catch { throw self.error(.invalid, "\(error)") }
+        guard file.byteCount > 0 else { throw error(.invalid, "\(request.path) is empty.") }
+        let order = RoomOrder.makeImage(name: name, byteCount: file.byteCount, volume: request.volume, maker: node)
+        guard var image = try await sharedRoom.change(order).image else { throw error(.failed, "Failed to allocate space for \(name).") }
+        do {
+            progress.begin(total: image.extent.byteCount + file.byteCount * 2)
+            let bytes = try await storage.bytes(of: [image.extent])
+            try await bytes.zero(at: 0, count: bytes.byteCount) { progress.advance(to: $0) }
+            progress.endStep(of: image.extent.byteCount)
+            let total = Double(file.byteCount)
+            try await file.write(to: bytes) { progress.advance(to: UInt64($0 * total)) }
+            progress.endStep(of: file.byteCount)
+            // Of what the volume gives back: it tells that all has arrived.
+            image.digest = try await digest(of: bytes, byteCount: image.byteCount) { progress.advance(to: $0) }
+            image.maker = nil
+            let whole = image
+            try await registry.settle(.setImage(name: name, image: whole), requestedBy: requester) { $0.images?[name] == whole }
+        } catch {
+            let cause = translate(error, while: "Adding \(name)")
+            do { try await sharedRoom.change(.removeImage(name: name)) } catch {
+                logger.error("failed to remove an incomplete image, will retry later", metadata: ["image": "\(name)", "error": "\(error)"])
+            }
+            throw cause
+        }
+        await uploads.finish(request.path)
+        guard let state = await registry.state else { throw error(.unreachable, "\(node) has lost quorum.") }
+        return status(of: name, image, in: state)
+    }
+
+    private func digest(of bytes: StoredBytes, byteCount: UInt64, progress: (UInt64) -> Void) async throws -> String {
+        var hash = SHA256()
+        var offset: UInt64 = 0
+        while offset < byteCount {
+            let count = min(4 << 20, byteCount - offset)
+            let whole = (count + 4_095) / 4_096 * 4_096
+            hash.update(data: try await bytes.read(at: offset, count: Int(whole)).prefix(Int(count)))
+            offset += count
+            progress(offset)
+        }
+        return hash.finalize().map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
+    }
+
+    func remove(_ name: ImageName) async throws(APIError) {
+        guard await registry.state?.images?[name] != nil else {
+            throw error(.notFound, "There is no image \(name). See: apus image list")
+        }
+        guard underWay[name] == nil else { throw error(.refused, "\(name) is still being added.") }
+        try await sharedRoom.change(.removeImage(name: name))
+    }
+
+    /// Removes what this node did not finish.
+    func tidy() async {
+        await uploads.tidy()
+        guard let state = await registry.state, let id = registry.nodeID else { return }
+        for (name, image) in state.images ?? [:] where image.digest == nil && image.maker == id && underWay[name] == nil {
+            await sharedRoom.finish("an incomplete image", name.rawValue, .removeImage(name: name))
+        }
+    }
+}
+
+extension MachinePart {
+    /// The bytes of an image that the cluster keeps.
+    nonisolated func storedImage(named text: String) async throws -> StoredBytes {
+        let name: ImageName
+        do { name = try ImageName(text) } catch {
+            throw self.error(
+                .invalid, "\"\(text)\" is neither an absolute path on \(node) nor the name of an image in the image library.")
+        }
+        guard let image = await registry.state?.images?[name], image.digest != nil else {
+            throw error(.notFound, "The image library has no image \(name). Specify a file by its absolute path, or see: apus image list")
+        }
+        return try await storage.bytes(of: [image.extent], byteCount: image.wholeByteCount)
+    }
+}

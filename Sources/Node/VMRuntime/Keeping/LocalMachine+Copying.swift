@@ -1,0 +1,277 @@
+import ClusterModel
+import Executors
+import Foundation
+import NodeContext
+import QEMU
+import QMP
+
+/// Copies of a machine's disks while it runs.
+///
+/// Before the guest writes over something, QEMU copies what was there. So the guest waits for the place that the copy goes to, which may be slow, full or
+/// gone. Therefore each disk gets a filter that gives the copy up when that fails or lasts too long, and not the guest:
+///
+///     device -> limiter -> top -> filter -> disk          the job reads the disk as it was from the view,
+///                                   ^                     and writes it to where the filter copies, too
+///                                  view <- job
+///
+/// The filter copies the whole range of a request under one timeout, and a discard or write-zeroes request can cover 2 GiB. The limiter
+/// therefore ignores discards, which are advisory, and splits write-zeroes requests.
+///
+/// `blockdev-backup` has a filter of its own, which fails the guest's write instead; here it stands above the view, where nobody writes.
+///
+/// For a program that reads the disk in an order of its own there is no job: QEMU shows the view at a socket.
+extension LocalMachine {
+    /// How many seconds the guest waits at most, once for each copy. More than 4 would be less: QEMU 7.2 keeps them as nanoseconds in 32 bits
+    /// (block/copy-before-write.c, `cbw_timeout_ns`), so that 5 are 0.7.
+    private static let patience: Int64 = 4
+    /// The largest write-zeroes request that reaches the filter: about the size of a guest's largest ordinary write.
+    private static let maximumZeroBytes: Int64 = 1 << 20
+
+    /// The nodes of QEMU's block layer that a copy of a disk consists of.
+    private struct DiskCopy: Hashable, Sendable {
+        static let prefix = "copy-"
+        /// The disk, and the device that shows it to the guest.
+        var disk: String
+        /// Where it is copied to, and the job.
+        var target: String { Self.prefix + disk }
+        /// Must be above `top`: once the filter has a parent, it blocks other writers to the disk.
+        var limiter: String { target + "-limiter" }
+        /// Stands between device and disk only because it can be put onto something else, for several disks at one moment.
+        var top: String { target + "-top" }
+        var filter: String { target + "-filter" }
+        /// The disk as it was when the filter was put before it.
+        var view: String { target + "-view" }
+
+        /// `blkdebug` is the QEMU driver with a configurable write-zeroes limit. Without rules it injects no errors.
+        var limiterOptions: [String: QMPValue] {
+            [
+                "driver": "blkdebug", "node-name": .string(limiter), "image": .string(top), "discard": "ignore",
+                "max-write-zero": .integer(LocalMachine.maximumZeroBytes),
+            ]
+        }
+        func topOptions(on node: String) -> [String: QMPValue] {
+            ["driver": "raw", "node-name": .string(top), "file": .string(node), "discard": "unmap"]
+        }
+        var filterOptions: [String: QMPValue] {
+            [
+                "driver": "copy-before-write", "node-name": .string(filter), "file": .string(disk), "target": .string(target),
+                "on-cbw-error": "break-snapshot", "cbw-timeout": .integer(LocalMachine.patience), "discard": "unmap",
+            ]
+        }
+        var viewOptions: [String: QMPValue] { ["driver": "snapshot-access", "node-name": .string(view), "file": .string(filter)] }
+    }
+
+    /// Copies disks into others, all as they are at one moment: as if the power had been cut then. The guest goes on meanwhile.
+    ///
+    /// - Parameters:
+    ///   - targets: Where each disk goes, by ``VMDisk/name``; exactly as large as the disk.
+    ///   - thin: The names of those that are empty thin disks.
+    ///   - progress: From 0 to 1.
+    func copyDisks(to targets: [String: DiskAttachment], thin: Set<String> = [], progress: @Sendable (Double) -> Void) async throws {
+        try await clearAwayCopies()
+        note(.endOfCopies, isMet: false)
+        do {
+            let copies = try await copyGate.run { () async throws in
+                let copies = try await self.prepareCopies(in: targets, thin: thin)
+                try await self.keepDisks(copies)
+                if !copies.isEmpty { try await self.monitor.execute(.backUp(copies.map { ($0.view, $0.target) })) }
+                return copies
+            }
+            try await awaitCopies(copies, progress)
+        } catch {
+            // Also when somebody else has cleared away in the middle. The first error says more; what is left does not hold the guest up, and goes
+            // before anything else is done to the machine.
+            note(.endOfCopies, isMet: false)
+            try? await clearAwayCopies()
+            throw error
+        }
+        try await clearAwayCopies()
+    }
+
+    /// Shows disks as they are at one moment, for as long as `body` runs. The guest goes on meanwhile.
+    ///
+    /// - Parameters:
+    ///   - targets: Keep what the guest writes over meanwhile, by ``VMDisk/name``; each exactly as large as the disk, and empty.
+    ///   - notes: The last are shown with the disks of which they are complete.
+    ///   - body: Gets the path of a socket where they are, by NBD under their names; and why the guest's file systems were not frozen for that
+    ///     moment, if they were not.
+    func showDisks<Result: Sendable>(
+        keepingOld targets: [String: DiskAttachment], noting notes: ChangeNotes, _ body: @Sendable (String, String?) async throws -> Result
+    ) async throws -> Result {
+        try await clearAwayCopies()
+        note(.endOfCopies, isMet: false)
+        let outcome: Swift.Result<Result, any Error>
+        do {
+            let socket = process.folder.file("shown.sock")
+            let unfrozen = try await copyGate.run { () async throws in
+                let noted = try await self.beginNotes(notes, on: self.machine.definition.diskPorts.map(MachineDevice.diskID))
+                let copies = try await self.prepareCopies(in: targets, thin: [])
+                let unfrozen = try await self.frozen { try await self.keepDisks(copies) }
+                try await self.monitor.execute(.nbdServerStart(path: socket))
+                for (copy, disk) in zip(copies, self.machine.definition.disks.map(\.name).filter { targets[$0] != nil }) {
+                    var bitmap: (node: String, name: String)?
+                    if let last = notes.last, noted.contains(copy.disk) {
+                        try await self.monitor.execute(.bitmapDisable(last, of: copy.disk))
+                        bitmap = (copy.disk, last)
+                    }
+                    try await self.monitor.execute(
+                        .blockExportAdd(id: copy.view, nodeName: copy.view, name: disk, writable: false, bitmap: bitmap))
+                }
+                return unfrozen
+            }
+            outcome = .success(try await body(socket, unfrozen))
+        } catch { outcome = .failure(error) }
+        note(.endOfCopies, isMet: false)
+        do { try await clearAwayCopies() } catch { if case .success = outcome { throw error } }
+        return try outcome.get()
+    }
+
+    /// Does something while the guest's file systems are whole on its disks, or else all the same.
+    ///
+    /// - Returns: Why they were not, as a sentence.
+    private func frozen(_ work: @Sendable () async throws -> Void) async throws -> String? {
+        guard machine.definition.freezesForBackup != false else {
+            try await work()
+            return "Freezing is turned off for this VM (backupFreeze=no)."
+        }
+        let isRunning = try await monitor.execute(.queryStatus).running
+        guard isRunning, try await monitor.isAgentThere else {
+            try await work()
+            return isRunning ? "The VM has no guest agent. Install qemu-guest-agent in the guest." : "The VM was paused."
+        }
+        let socket = process.folder.agentSocket
+        let refusal = await GuestAgent.freeze(at: socket)
+        let outcome = await Swift.Result(of: work)
+        // Windows thaws by itself after ten seconds, and says so now.
+        let late = await toItsEnd { await GuestAgent.thaw(at: socket) }
+        try outcome.get()
+        return refusal ?? late.map { "Failed to thaw the guest file systems. The guest may be unable to write. \($0)" }
+    }
+
+    /// A service that died in the middle of a backup may have left the guest frozen.
+    func thawAfterCopy() async throws {
+        let nodes = try await monitor.execute(.queryNamedBlockNodes).compactMap(\.nodeName)
+        guard nodes.contains(where: { $0.hasPrefix(DiskCopy.prefix) }), try await monitor.isAgentThere else { return }
+        if let problem = await GuestAgent.thaw(at: process.folder.agentSocket, within: .seconds(5)) { throw CopyFailure(reason: problem) }
+    }
+
+    private func prepareCopies(in targets: [String: DiskAttachment], thin: Set<String>) async throws -> [DiskCopy] {
+        let definition = machine.definition
+        var copies: [DiskCopy] = []
+        for (disk, port) in zip(definition.disks, definition.diskPorts) {
+            guard let target = targets[disk.name] else { continue }
+            let copy = DiskCopy(disk: MachineDevice.diskID(port))
+            copies.append(copy)
+            for options in target.copyNodeOptions(node: copy.target, byteCount: disk.byteCount, isThin: thin.contains(disk.name)) {
+                try await monitor.execute(.blockdevAdd(Self.members(options)))
+            }
+            try await monitor.execute(.blockdevAdd(copy.topOptions(on: copy.disk)))
+            try await monitor.execute(.blockdevAdd(copy.limiterOptions))
+            try await monitor.execute(.setDrive(ofDevice: Self.path(of: copy.disk), to: copy.limiter))
+            try await monitor.execute(.blockdevAdd(copy.filterOptions))
+        }
+        return copies
+    }
+
+    /// Has QEMU keep disks as they are at one moment.
+    private func keepDisks(_ copies: [DiskCopy]) async throws {
+        guard !copies.isEmpty else { return }
+        // This is the moment.
+        try await monitor.execute(.blockdevReopen(all: copies.map { $0.topOptions(on: $0.filter) }))
+        for copy in copies { try await monitor.execute(.blockdevAdd(copy.viewOptions)) }
+    }
+
+    private func awaitCopies(_ copies: [DiskCopy], _ progress: @Sendable (Double) -> Void) async throws {
+        let ids = Set(copies.map(\.target))
+        while true {
+            let jobs = try await monitor.execute(.queryJobs).filter { ids.contains($0.id) }
+            guard jobs.count == ids.count else { throw CopyFailure(reason: "another operation canceled the copy job") }
+            let (done, all) = jobs.reduce((0.0, 0.0)) { ($0.0 + Double($1.current), $0.1 + Double($1.total)) }
+            if all > 0 { progress(done / all) }
+            if let error = jobs.lazy.compactMap(\.error).first { throw CopyFailure(reason: Self.explain(error)) }
+            if jobs.allSatisfy({ $0.status == .concluded }) { return }
+            try await Task.sleep(for: .milliseconds(100))
+        }
+    }
+
+    /// What a view says whose filter has given up (block/copy-before-write.c, `cbw_snapshot_read_lock`).
+    private static func explain(_ error: String) -> String {
+        error == String(cString: strerror(EACCES))
+            ? "the destination failed or accepted no data for \(patience) s, so the copy was aborted to unblock the guest" : error
+    }
+
+    /// Ends copies that go on, and removes what they consist of: also those of a service that died, and of an earlier version. Safe to repeat.
+    func clearAwayCopies() async throws {
+        guard mayNeed(.endOfCopies) else { return }
+        // In a task of its own: the monitor does nothing for one that is cancelled, and a cancelled copy has to be cleared away, too.
+        try await Task { try await copyGate.run { () async throws in try await self.removeCopies() } }.value
+    }
+
+    private func removeCopies() async throws {
+        guard mayNeed(.endOfCopies) else { return }
+        try await endJobs()
+        let nodes = Set(try await monitor.execute(.queryNamedBlockNodes).compactMap(\.nodeName))
+        let copies = Set(
+            nodes.filter { $0.hasPrefix(DiskCopy.prefix) }.compactMap {
+                $0.dropFirst(DiskCopy.prefix.count).split(separator: "-").first.map { DiskCopy(disk: String($0)) }
+            })
+        let views = copies.map(\.view).filter(nodes.contains)
+        if !views.isEmpty {
+            // Whoever reads them there has them open. Where nobody does there is no server, and QEMU refuses.
+            do throws(QMPError) { try await monitor.execute(.nbdServerStop) } catch { guard error.isRefusal else { throw error } }
+        }
+        for view in views { try await monitor.execute(.blockdevDel(nodeName: view)) }
+        // The filter lets nobody else write to the disk as long as somebody uses it.
+        let tops = copies.filter { nodes.contains($0.top) }
+        if !tops.isEmpty { try await monitor.execute(.blockdevReopen(all: tops.map { $0.topOptions(on: $0.disk) })) }
+        for copy in tops {
+            do throws(QMPError) {
+                let device = Self.path(of: copy.disk)
+                // Whoever began it may not have got so far, and QEMU does not survive being told twice.
+                let drive = try await monitor.execute(.drive(ofDevice: device))
+                // Earlier versions have no limiter and attach the device to `top`.
+                if drive == copy.limiter || drive == copy.top {
+                    try await monitor.execute(.setDrive(ofDevice: device, to: copy.disk))
+                }
+            } catch {
+                // The guest has let go of the device.
+                guard error.isRefusal else { throw error }
+            }
+            if nodes.contains(copy.limiter) { try await monitor.execute(.blockdevDel(nodeName: copy.limiter)) }
+            try await monitor.execute(.blockdevDel(nodeName: copy.top))
+        }
+        for copy in copies {
+            if nodes.contains(copy.filter) { try await monitor.execute(.blockdevDel(nodeName: copy.filter)) }
+            try await removeBackends(of: copy.target)
+        }
+        note(.endOfCopies, isMet: true)
+    }
+
+    private func endJobs() async throws {
+        let end = ContinuousClock.now + .seconds(15)
+        while true {
+            let jobs = try await monitor.execute(.queryJobs).filter { $0.id.hasPrefix(DiskCopy.prefix) }
+            if jobs.isEmpty { return }
+            guard ContinuousClock.now < end else {
+                throw CopyFailure(reason: "QEMU has not stopped an earlier copy job. Try again in a moment")
+            }
+            for job in jobs {
+                // Refused when it has just ended by itself, or is gone.
+                if job.status == .concluded {
+                    _ = try? await monitor.execute(.jobDismiss(id: job.id))
+                } else {
+                    _ = try? await monitor.execute(.jobCancel(id: job.id))
+                }
+            }
+            try await Task.sleep(for: .milliseconds(50))
+        }
+    }
+
+    private static func path(of device: String) -> String { devices + "/" + device }
+}
+
+/// A copy of a disk that was not made.
+struct CopyFailure: Error, CustomStringConvertible {
+    var reason: String
+    var description: String { "Failed to copy the disks: \(reason)." }
+}

@@ -1,0 +1,281 @@
+import ClusterModel
+import Executors
+import Foundation
+import Logging
+import MachineRules
+import MigrationRules
+import NodeHost
+import QEMU
+import QMP
+import SwitchoverFrames
+import Synchronization
+
+/// One machine whose QEMU is on this node: its process, its monitor, and what it is doing.
+///
+/// It knows nothing of ownership: whoever holds it decides whether it may run.
+package actor LocalMachine {
+    /// As it is now: devices may have come and gone since it was booted. Nobody knows how far that was with a QEMU that was found.
+    private nonisolated let current: Mutex<(machine: VirtualMachine, isCertain: Bool)>
+    package nonisolated let process: MachineProcess
+    package nonisolated let monitor: QMPClient
+    nonisolated let channels: OpenChannels
+    private let logger: Logger
+    private(set) var guest: ObservedGuest
+    private var needs: Set<Need>
+    /// It was killed and its process is still there: it waits in the kernel, and may write until it is gone.
+    private(set) var isEnding = false
+    /// A transfer was given up here, and QEMU has been silent since: its main loop may wait for the dead connection.
+    private(set) var isHeldByTransfer = false
+    private var watcher: Task<Void, Never>?
+    private let clock: GuestClock
+    /// Copies are begun and cleared away by one at a time.
+    let copyGate = SerialGate()
+
+    /// What it may need of its node. Of a QEMU that was found nobody knows it.
+    enum Need: CaseIterable {
+        /// More room: a thin disk may have been written so far.
+        case room
+        /// That what its TPM keeps on this node goes to the volume, where it belongs. Nor is that known of one that is being sent here.
+        case settledTPM
+        /// That copies of its disks end, and what is left of them in QEMU goes.
+        case endOfCopies
+        /// Its multiqueue taps may still steer all frames to one queue after a migration.
+        case steeringByFlow
+    }
+
+    private init(machine: VirtualMachine, process: MachineProcess, monitor: QMPClient, state: VMRunState, logger: Logger) {
+        current = Mutex((machine, false))
+        self.process = process
+        self.monitor = monitor
+        channels = OpenChannels(machine: machine.name, folder: process.folder)
+        guest = ObservedGuest(machine.name, state: state)
+        self.logger = logger
+        var clockLogger = logger
+        clockLogger[metadataKey: "vm"] = "\(machine.name)"
+        clock = GuestClock(monitor: monitor, agentSocket: process.folder.agentSocket, isBooting: state == .starting, logger: clockLogger)
+        needs = state == .unknown ? Set(Need.allCases) : [.room, .settledTPM]
+    }
+
+    /// Connects to a QEMU that was started or found.
+    package static func attach(
+        to process: MachineProcess, machine: VirtualMachine, state: VMRunState, logger: Logger
+    ) async throws -> LocalMachine {
+        // A QEMU that was just started has answered once, so it is at most slow. One that was found may hang.
+        let timeout = Duration.seconds(state == .unknown ? 5 : 30)
+        let monitor = try await QMPClient.connect(to: process.folder.controlSocket, within: timeout, logger: logger)
+        let local = LocalMachine(machine: machine, process: process, monitor: monitor, state: state, logger: logger)
+        await local.watch()
+        return local
+    }
+
+    package nonisolated var machine: VirtualMachine { current.withLock { $0.machine } }
+    /// Whether its devices are known to be those of this machine.
+    nonisolated func follows(_ machine: VirtualMachine) -> Bool { current.withLock { $0.isCertain && $0.machine == machine } }
+    nonisolated func noteFollowed(_ machine: VirtualMachine) { current.withLock { $0 = (machine, true) } }
+
+    func mayNeed(_ need: Need) -> Bool { needs.contains(need) }
+    func note(_ need: Need, isMet: Bool) { if isMet { needs.remove(need) } else { needs.insert(need) } }
+
+    var state: VMRunState { guest.state }
+    var note: String? { guest.note }
+    var hasShutDown: Bool { guest.hasShutDown }
+    var breakdown: Breakdown? { guest.breakdown }
+    package func set(_ state: VMRunState, note: String? = nil) { guest.set(state, note: note) }
+
+    private func watch() async {
+        let events = await monitor.events()
+        watcher = Task { [weak self, clock] in
+            for await event in events {
+                await self?.follow(event.kind)
+                await clock.follow(event.kind)
+            }
+            await clock.cancel()
+        }
+    }
+
+    private func follow(_ event: QMPEvent.Kind) {
+        guest.follow(event)
+        switch event {
+        case .writeThreshold, .blockIOError: needs.insert(.room)
+        default: break
+        }
+    }
+
+    /// The machine stays here after a transfer that failed, and QEMU does not answer: see ``isHeldByTransfer``.
+    func noteSilenceAfterTransfer(_ error: QMPError) {
+        isHeldByTransfer = true
+        set(.unknown, note: "A migration failed, and QEMU has not responded since. The guest resumes when QEMU responds. \(error)")
+    }
+
+    /// Sets the steering of its multiqueue taps. A failure is only logged: it can cost frames or throughput, but must not stop a migration.
+    func steerFrames(_ steering: TapSteering) {
+        guard steering == .firstQueue || mayNeed(.steeringByFlow), !process.hasEnded else { return }
+        note(.steeringByFlow, isMet: steering == .byFlow)
+        let definition = machine.definition
+        for (index, interface) in definition.interfaces.enumerated() where (interface.queues ?? 1) > 1 {
+            do { try steering.apply(to: definition.tap(index).name, openIn: process.processID) } catch {
+                logger.warning("failed to set queue steering", metadata: ["vm": "\(machine.name)", "error": "\(error)"])
+            }
+        }
+    }
+
+    /// Lets the guest run, and waits until it does.
+    package func run() async throws {
+        try await monitor.execute(.cont)
+        // One that sleeps takes no notice, and QEMU before 8.2 moves it to where nothing can wake it. Guests cannot sleep since ``HardwareLayout/wakeful``.
+        if try await monitor.execute(.queryStatus).status == .suspended { try await monitor.execute(.systemWakeup) }
+        guest.obeyed(isHalted: false)
+    }
+
+    /// Lets a guest go on whose disk refused a request, which QEMU then sends again.
+    ///
+    /// - Returns: Whether the disk took it. An array that refuses does so at once.
+    func retryDisk() async throws -> Bool {
+        guest.isRetrying = true
+        defer { guest.isRetrying = false }
+        try await monitor.execute(.cont)
+        try await Task.sleep(for: .milliseconds(200))
+        guard try await condition() == .running else { return false }
+        guest.obeyed(isHalted: false)
+        set(.running)
+        return true
+    }
+
+    /// Stops the guest's processors; its memory stays.
+    func pause() async throws {
+        try await monitor.execute(.stop)
+        guest.obeyed(isHalted: true)
+    }
+
+    /// What matters for ownership, asked from QEMU.
+    func condition() async throws -> QEMUCondition {
+        let status = try await monitor.execute(.queryStatus).status
+        let transfer = try await monitor.execute(.queryMigrate).status
+        isHeldByTransfer = false
+        let hasRefusedDisk = status == .postMigrate ? try await monitor.execute(.queryBlock).contains { $0.hasFailed } : false
+        return guest.condition(status, transfer, hasRefusedDisk: hasRefusedDisk)
+    }
+
+    /// How far a machine that is received has arrived. Started with `-S`, it is paused once all of it is here (run-state.json, `paused`); one
+    /// that waited for its disk when it left comes waiting for it.
+    func arrival() async throws -> ReceivedCopy {
+        switch try await monitor.execute(.queryStatus).status {
+        case .running: return .running
+        case .incomingMigration: return .receiving
+        case .paused, .preLaunch, .ioError:
+            switch try await monitor.execute(.queryMigrate).status {
+            case .completed, .postcopyActive, .postcopyPaused, .postcopyRecover: return .received
+            default: return .receiving
+            }
+        default: return .none
+        }
+    }
+
+    /// ``condition()`` of a machine on its way to this node, where paused means that all of it is here.
+    func arrivingCondition() async throws -> QEMUCondition {
+        switch try await arrival() {
+        case .receiving: .receiving
+        case .received: .received
+        case .running: .running
+        case .none: try await condition()
+        }
+    }
+
+    /// Whether a machine that arrived by post-copy still lacks some of its memory.
+    func lacksMemory() async throws -> Bool { try await [.postcopyActive, .postcopyPaused, .postcopyRecover].contains(arrivalOfMemory()) }
+
+    /// Whether the link of its post-copy is broken.
+    func waitsForMemory() async throws -> Bool { try await arrivalOfMemory() == .postcopyPaused }
+
+    private func arrivalOfMemory() async throws -> QMPMigrationStatus {
+        do { return try await monitor.execute(.queryMigrate, within: .seconds(2)).status } catch let error where error.isSilence {
+            if try await waitsForMemoryAndHangs() { return .postcopyPaused }
+            throw error
+        }
+    }
+
+    /// Whether QEMU is silent because its main loop itself waits for a page that the broken link was to bring: its devices read and
+    /// write the guest's memory. Such a QEMU answers only what is out of band. Of that, no command asks; but `migrate-recover` is taken while
+    /// post-copy is paused, and refused at any other time (migration.c, `qmp_migrate_recover`). The socket that it opens is in the
+    /// machine's folder, and is closed by the next `migrate-recover`.
+    private func waitsForMemoryAndHangs() async throws -> Bool {
+        do throws(QMPError) {
+            try await monitor.execute(.migrateRecover(at: "unix:" + process.folder.file("asked.sock")), within: .seconds(2))
+            return true
+        } catch {
+            guard case .refused = error else { throw error }
+            return false
+        }
+    }
+
+    /// Of its memory. What the guest never touched is not there, and is not sent.
+    nonisolated var touchedBytes: UInt64 {
+        let size = UInt64(machine.definition.memoryMiB) << 20
+        return HostFacts.residentBytes(of: process.processID).map { min($0, size) } ?? size
+    }
+
+    /// How fast the guest changes memory, sampled for a second (migration.json, `calc-dirty-rate`).
+    func dirtyBytesPerSecond() async throws -> UInt64 {
+        try await monitor.execute(.calcDirtyRate(seconds: 1))
+        let timeout = MigrationTimeouts(memoryBytes: UInt64(machine.definition.memoryMiB) << 20).stalled
+        let end = ContinuousClock.now + timeout
+        while ContinuousClock.now < end {
+            let rate = try await monitor.execute(.queryDirtyRate, within: timeout)
+            if rate.status == .measured, let mebibytes = rate.mebibytesPerSecond { return UInt64(max(mebibytes, 0)) << 20 }
+            try await Task.sleep(for: .milliseconds(20))
+        }
+        throw QMPError.timeout(command: "query-dirty-rate", deadline: timeout)
+    }
+
+    /// By its agent where there is one, because many guests ignore the power button.
+    func askToShutDown() async throws { if try await !askAgentToShutDown() { try await monitor.execute(.systemPowerdown) } }
+
+    /// - Returns: Whether an agent in the guest took the order.
+    private func askAgentToShutDown() async throws -> Bool {
+        guard try await monitor.isAgentThere else { return false }
+        return await GuestAgent.shutDown(at: process.folder.agentSocket, within: .seconds(2))
+    }
+
+    /// Whether QEMU ended, or the guest shut down, in time.
+    func waitForShutdown(within deadline: Duration) async -> Bool {
+        let end = ContinuousClock.now + deadline
+        while ContinuousClock.now < end {
+            if await process.hasEnded(within: .milliseconds(50)) { return true }
+            if (try? await condition()) == .shutdown { return true }
+            if Task.isCancelled { return false }
+        }
+        return false
+    }
+
+    /// Ends QEMU without asking the guest, and waits until it is gone.
+    ///
+    /// - Throws: When its process is still there. It dies as soon as the kernel lets it, but until then it may write to its disks.
+    package func end() async throws(MachineProcessError) {
+        watcher?.cancel()
+        // A QEMU that hangs does not answer; then it is killed.
+        _ = try? await monitor.quit(within: .milliseconds(500))
+        if await !process.hasEnded(within: .seconds(1)) {
+            do { try await process.kill() } catch {
+                logger.error("failed to stop QEMU", metadata: ["vm": "\(machine.name)", "error": "\(error)"])
+                isEnding = true
+                set(.ioError, note: "The VM was powered off, but its QEMU process has not exited yet. \(error)")
+                throw error
+            }
+        }
+        await monitor.close()
+    }
+
+    func detach() async {
+        watcher?.cancel()
+        await monitor.close()
+    }
+}
+
+extension QMPClient {
+    /// Whether a program in the guest has opened the agent's channel: else nobody would answer.
+    package nonisolated var isAgentThere: Bool {
+        get async throws {
+            try await execute(.queryCharacterDevices).contains { $0.label == QEMUCommandLine.agentChannel && $0.isFrontendOpen }
+        }
+    }
+}

@@ -1,0 +1,283 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import Foundation
+import Logging
+import MachineRules
+import MigrationRules
+import NodeContext
+import NodeStorage
+import QEMU
+import SwitchoverFrames
+
+/// Looking after the machine: gathering what ``MachineLife`` needs to know.
+extension MachineKeeper {
+    /// How a note begins that is gone with its cause.
+    private static let ownerUnknown = "Cannot determine the owner of the VM: "
+    /// How often a machine is looked at that is off, and is to be.
+    static let restInterval = Duration.seconds(10)
+
+    /// Whether this epoch's first look has found no dispute.
+    var isSettled: Bool { !registry.needsQuorum || quorum.settledIn != nil && quorum.settledIn == gate.openEpoch }
+    private var isUnderWay: Bool { stored.incoming != nil || stored.outgoing != nil }
+
+    /// Looks at the machine, and does what is to be done about it. Not while somebody else does something to it, or a migration takes it away.
+    func look() async {
+        if isMigrating { return await growDisksWhileQueued() }
+        guard stored.machine.isIncomplete != true else { return }
+        await ifFree(for: .look) { await lookAfter() }
+    }
+
+    private func lookAfter() async {
+        await adopt()
+        keepShowingOrigin()
+        let mayStart = gate.mayStart
+        guard mayStart || gate.openEpoch != nil && !isUnderWay else {
+            // What runs here has to be known also without quorum. What QEMU does not say now it says the next time; until then it counts as running.
+            if let local { try? await settleState(local) }
+            return
+        }
+        if local == nil, stored.awaitsNode == true, isSettled { return await endRest() }
+        // What cannot be asked may run, and is neither replaced nor forgotten.
+        let isSilent = await isSilent()
+        if isSilent, isSettled || isUnderWay { return }
+        var qemu: QEMUCondition? = isSilent ? .running : nil
+        if let local, !isSilent {
+            shortenConsole(of: local)
+            if local.process.hasEnded {
+                qemu = await hasEnded(local)
+            } else {
+                guard let now = await condition(of: local) else { return }
+                qemu = now
+                if now == .received, isExpectedSoon { return }
+                if now == .running, since.refusedDisk != nil {
+                    since.refusedDisk = nil
+                    await local.set(.running)
+                }
+                if now == .running, isSettled, record != nil, stored.incoming == nil, stored.epoch != nil { return await care(for: local) }
+            }
+        } else if local == nil, isSettled, record != nil, !stored.shouldRun, !isUnderWay {
+            since.nextLook = .now + Self.restInterval
+            return
+        }
+        guard let life = await life(qemu) else { return }
+        guard await settle(life), mayStart || !life.next.setsGoing else { return }
+        if local == nil, stored.awaitsNode == true { await endRest() } else { await carryOut(life) }
+    }
+
+    /// - Returns: What its guest did last; nil when QEMU ended by itself.
+    private func hasEnded(_ ended: LocalMachine) async -> QEMUCondition? {
+        rest.note = await clearAway(ended)
+        local = nil
+        // Its guest had switched itself off: that is no crash.
+        if await ended.hasShutDown { return .shutdown }
+        // Until it is decided what becomes of it. Whoever reads "stopped" meanwhile would start it.
+        if stored.shouldRun { rest.state = .starting }
+        return nil
+    }
+
+    /// - Returns: nil when its monitor does not answer, which says nothing about the machine.
+    private func condition(of local: LocalMachine) async -> QEMUCondition? {
+        do { return try await stored.incoming != nil ? local.arrivingCondition() : local.condition() } catch {
+            if await local.isHeldByTransfer { await free(local) } else { await local.set(.unknown, note: silence(of: local.process)) }
+            return nil
+        }
+    }
+
+    /// Ends the connection that a silent QEMU waits for.
+    private func free(_ local: LocalMachine) async {
+        do { try await local.monitor.breakMigrationConnections() } catch { log("failed to stop an aborted migration in QEMU", error) }
+    }
+
+    /// Whether a QEMU is there that does not answer, or was killed and is not gone yet.
+    private func isSilent() async -> Bool {
+        if let local { return await local.isEnding && !local.process.hasEnded }
+        let process = unreachableProcess
+        if let process {
+            rest.note = silence(of: process)
+            rest.state = .unknown
+        } else if rest.state == .unknown {
+            rest.note = nil
+            rest.state = .stopped
+        }
+        rest.silentProcess = process?.processID
+        return process != nil
+    }
+
+    /// A machine that has just arrived is left to its source, which orders it to run and brings the frames it missed. Only when nothing is
+    /// heard the record on the disk is asked.
+    private var isExpectedSoon: Bool {
+        let arrived = since.arrived ?? .now
+        since.arrived = arrived
+        return ContinuousClock.now - arrived < .seconds(2)
+    }
+
+    // MARK: What is known of it
+
+    /// - Returns: nil when it is not known who may run it, or somebody else has begun to do something to the machine.
+    private func life(_ found: QEMUCondition?) async -> MachineLife? {
+        let machine = stored.machine
+        var qemu = found
+        var disk: OwnershipRecord?
+        var isReadable = true
+        do {
+            // The log is looked at afterwards, so it is not older. At the first look the disk may know of something that the log does not.
+            let isFirst = !isSettled && !isUnderWay
+            let isKnown = await isKnownToRest
+            let known = record
+            let read = try await yielding { () async throws -> OwnershipRecord? in
+                if isKnown { return known }
+                return try await isFirst ? storage.findOwnership(machine.ownershipSlot, of: machine.definition.id) : registry.read(machine)
+            }
+            guard let read else { return nil }
+            disk = read
+            if !isFirst { record = read }
+        } catch {
+            guard !isSettled, !isUnderWay else {
+                rest.note = Self.ownerUnknown + "\(error)"
+                return nil
+            }
+            isReadable = false
+        }
+        if qemu == .receiving, record?.owner == node, let local {
+            // Ownership is committed only once all of the machine is here, so what QEMU said before the record was read may be old: by it a
+            // whole machine would be thrown away as half of one. The next look decides.
+            guard let now = try? await local.arrivingCondition(), now == .receiving else { return nil }
+            qemu = now
+        }
+        let state = await registry.state
+        guard let log = logFacts(state) else { return nil }
+        var life = MachineLife(
+            log: log, record: isReadable ? recordFacts(disk, state) : .unreadable, qemu: qemu, epoch: stored.incoming?.epoch ?? stored.epoch
+        )
+        life.isArriving = stored.incoming != nil
+        life.isLeaving = stored.outgoing != nil
+        life.isFirstLook = !isSettled
+        life.shouldRun = stored.shouldRun
+        life.crashPolicy = machine.definition.onCrash
+        return life
+    }
+
+    /// Whether the machine is off, and the log still says what was read in this epoch: then it need not be read again to be started. The log is asked
+    /// once more before it runs.
+    private var isKnownToRest: Bool {
+        get async {
+            guard local == nil, isSettled, !isUnderWay, let record, record.owner == node, let state = await registry.state,
+                let inLog = state.machines[name]
+            else { return false }
+            return inLog.owner == registry.nodeID && inLog.epoch == record.epoch && state.rival(of: name) == nil
+        }
+    }
+
+    /// - Returns: nil when the configuration has just gone; nil within for a fixed list of nodes.
+    func logFacts(_ state: ClusterState?) -> MachineLife.Log?? {
+        guard registry.needsQuorum else { return .some(nil) }
+        guard let state, let id = registry.nodeID else { return nil }
+        let inLog = state.machines[name].flatMap { $0.machine.definition.id == stored.machine.definition.id ? $0 : nil }
+        let peer = stored.incoming?.source ?? (stored.outgoing == nil ? nil : stored.destination)
+        return MachineLife.Log(
+            machine: inLog, node: id, peer: peer.flatMap { state.node(named: $0)?.id },
+            rivalry: state.rival(of: name).map { "\(CommandRejection.sharesRoom(name, with: $0))" })
+    }
+
+    private func recordFacts(_ record: OwnershipRecord?, _ state: ClusterState?) -> MachineLife.Record {
+        guard let record else { return .empty }
+        if record.owner == node { return .here(epoch: record.epoch) }
+        guard registry.needsQuorum else { return .elsewhere(epoch: record.epoch, isHarmless: false) }
+        // A node that was evicted.
+        guard let owner = state?.node(named: record.owner) else { return .unreadable }
+        return .elsewhere(epoch: record.epoch, isHarmless: owner.presence.isHarmless)
+    }
+
+    /// The first look in an epoch brings the machine and the configuration together.
+    ///
+    /// - Returns: Whether that is so. What is in dispute is told, and looked at again within a second.
+    private func settle(_ life: MachineLife) async -> Bool {
+        if let dispute = life.dispute {
+            if quorum.dispute == nil { tell(name, "The ownership information of \(name) is inconsistent. \(dispute)", problem: dispute) }
+            if rest.note != dispute {
+                logger.warning(
+                    "the configuration log and the ownership record disagree",
+                    metadata: ["vm": "\(name)", "step": "\(life.next)", "because": "\(dispute)"])
+            }
+            (quorum.dispute, quorum.settledIn, rest.note) = (dispute, nil, dispute)
+            await carryOut(life)
+            return false
+        }
+        if !isSettled {
+            let epoch = gate.openEpoch
+            if !isUnderWay, life.isOurs {
+                do {
+                    // Reading writes the record forward where that is behind.
+                    let machine = stored.machine
+                    guard let read = try await yielding({ () async throws in try await registry.read(machine) }) else { return false }
+                    record = read
+                } catch {
+                    rest.note = Self.ownerUnknown + "\(error)"
+                    return false
+                }
+            }
+            if let dispute = quorum.dispute, rest.note == dispute { rest.note = nil }
+            (quorum.dispute, quorum.settledIn) = (nil, epoch)
+        }
+        // No other node had it since, whatever its epoch is by now.
+        if local != nil, stored.incoming == nil, !life.isOutdated { ranOn(under: record) }
+        return true
+    }
+
+    // MARK: While it runs
+
+    private func care(for local: LocalMachine) async {
+        if let note = rest.note, note.hasPrefix(Self.ownerUnknown) || note == Self.withoutQuorum { rest.note = nil }
+        if await local.state != .running, await local.state != .ioError { await local.set(.running) }
+        await watchPostCopy(local)
+        await settleTPM(local)
+        await finishChange(local)
+        await filterSenders(of: local.machine)
+        await followNetworks(local)
+        if arrival == nil { await local.steerFrames(.byFlow) }
+        await applyScope(to: local)
+        _ = await giveRoom(local)
+        await bringOverOrigin(local)
+        await endRestoring()
+        saveAgain()
+        await closeOutgoing()
+    }
+
+    /// A machine that waits for memory from a source that does not come back cannot go on.
+    private func watchPostCopy(_ local: LocalMachine) async {
+        guard let waiting = try? await local.waitsForMemory() else { return }
+        guard waiting else {
+            since.waitsForMemory = nil
+            return
+        }
+        let began = since.waitsForMemory ?? .now
+        since.waitsForMemory = began
+        guard ContinuousClock.now - began > SourceMigration.Deadline.postCopyStalled * 2 else { return }
+        do { try await loseMemory(local, because: "The source node sent no data for two minutes.") } catch {
+            logger.error("failed to save the VM state", metadata: ["vm": "\(name)", "error": "\(error)"])
+        }
+    }
+
+    /// A guest that writes without end to its console must not fill the node's runtime folder.
+    private func shortenConsole(of local: LocalMachine) {
+        do { _ = try local.process.folder.shortenSerialLog(beyond: 4 << 20, keeping: 1 << 20) } catch {
+            logger.warning("failed to truncate the serial console log", metadata: ["vm": "\(name)", "error": "\(error)"])
+        }
+    }
+
+    func settleState(_ local: LocalMachine) async throws {
+        switch try await local.condition() {
+        case .running: await local.set(.running)
+        case .ioError:
+            // What QEMU said when it happened says more.
+            if await local.state != .ioError {
+                await local.set(.ioError, note: "A disk request failed. The guest is paused until the disk recovers.")
+            }
+        case .paused: await local.set(.paused)
+        case .shutdown: await local.set(.stopped, note: "The guest shut down.")
+        case .broken(let why): await local.set(.crashed, note: why.sentence(of: name))
+        default: break
+        }
+    }
+}

@@ -1,0 +1,148 @@
+import ClusterAPI
+import ClusterModel
+import Foundation
+import Logging
+import MachineRules
+import MigrationRules
+import NodeContext
+import QMP
+
+/// What migrations left behind whose service has died, or could not tell the other end.
+extension MachineKeeper {
+    /// The service died while QEMU sent memory: the guest goes on here, the copy is thrown away.
+    func cancelOrphan(_ local: LocalMachine) async throws {
+        let transfer = transfer(of: local)
+        try await transfer.cancel(isSwitchingOver: false)
+        try await transfer.settle()
+        if stored.shouldRun { try await local.run() }
+        await closeOutgoing()
+    }
+
+    private func transfer(of local: LocalMachine) -> QEMUTransfer {
+        QEMUTransfer(monitor: local.monitor, streams: streams(of: local), migration: stored.outgoing ?? UUID())
+    }
+
+    /// A migration left its machine here, and the service that led it died or could not tell the destination: what was received there is
+    /// thrown away, and the history says what became of it. Until the destination answers it is tried again at every look.
+    func closeOutgoing() async {
+        guard let migration = stored.outgoing else { return }
+        let runs = local != nil
+        remember(
+            .failed, owner: node, isRunning: runs,
+            "The node service on \(node) stopped during the migration. "
+                + "\(name) \(runs ? "runs on \(node) as before" : "remains assigned to \(node)").")
+        if let destination = stored.destination, let peer = peers.client(of: destination, waiting: .seconds(1)) {
+            do { try await peer.discardIncoming(migration, reason: "The VM remains on the source node.") } catch { return }
+        }
+        note {
+            $0.outgoing = nil
+            $0.destination = nil
+        }
+    }
+
+    /// Adds a migration to the history whose runner could not do so.
+    private func remember(_ outcome: MigrationOutcome, owner: NodeName, isRunning: Bool, _ message: String) {
+        guard let migration = stored.outgoing, let order = stored.order, tools.departures.history.record(migration) == nil else { return }
+        let began = stored.orderedAt ?? Date()
+        tools.departures.note(
+            MigrationRecord(
+                id: migration, order: order, source: node, outcome: outcome, owner: owner, isRunning: isRunning, startedAt: began,
+                totalMilliseconds: max(Date().timeIntervalSince(began), 0) * 1_000, message: message))
+    }
+
+    /// Everything was sent, nothing is written. If the destination still has it, go forward; else a barrier, then back.
+    func finishOrRevert(_ local: LocalMachine) async throws {
+        guard let record else { return }
+        var state: IncomingState?
+        if let migration = stored.outgoing, let destination = stored.destination, let peer = peers.client(of: destination) {
+            state = try? await peer.incomingState(migration)
+        }
+        if try await local.condition() == .postCopySource, state?.phase != .received {
+            // QEMU cannot go back from here (migration.json, postcopy-active): wait for the destination, or know that it has nothing.
+            guard let state, state.phase == .failed || state.phase == .unknown else { return try await recoverPostCopy(local) }
+            let reason =
+                "The node service on \(node) stopped during post-copy, and the VM failed on "
+                + "\(stored.destination.map { "\($0)" } ?? "the destination")."
+            remember(
+                .lost, owner: node, isRunning: false,
+                "The memory state of \(name) was lost: \(reason) Its disks are intact. Start it again with: apus vm start \(name)")
+            return try await loseMemory(local, because: reason)
+        }
+        // A migration that was told to have left the machine here is not finished after all: it only waited for quorum.
+        let staysHere = stored.outgoing.flatMap { tools.departures.history.record($0) }?.owner == node
+        if let destination = stored.destination, state?.phase == .received, !staysHere {
+            let successor = OwnershipRecord(vmID: record.vmID, owner: destination, epoch: record.epoch + 1)
+            if case .written = await registry.handOver(stored.machine, to: successor) {
+                // The next look finds a record that names the destination.
+                logger.notice("completing a migration that a node service restart interrupted", metadata: ["vm": "\(name)"])
+            }
+            return
+        }
+        // Writes of the service that died must not land after this one: the barrier ends them, and the epoch outranks them.
+        let now = try await registry.resolve(stored.machine)
+        guard now.owner == node else { return }
+        let ours = try await registry.outrank(
+            now, with: OwnershipRecord(vmID: record.vmID, owner: node, epoch: now.epoch + 2), of: stored.machine)
+        self.record = ours
+        ranOn(under: ours)
+        if stored.shouldRun { try await local.run() }
+        await closeOutgoing()
+    }
+
+    /// Connects post-copy again whose link broke after the service had ended that led it.
+    func recoverPostCopy(_ local: LocalMachine) async throws {
+        guard let migration = stored.outgoing, let destination = stored.destination,
+            let peer = peers.client(of: destination, waiting: .seconds(5)),
+            try await local.monitor.execute(.queryMigrate).status == .postcopyPaused
+        else { return }
+        let transfer = transfer(of: local)
+        do {
+            try await transfer.recover(to: peer.recoverIncoming(migration), at: destination, from: folder)
+            _ = try await transfer.hasRecovered(within: SourceRunner.recoveryPatience)
+        } catch { logger.info("post-copy has not recovered yet", metadata: ["vm": "\(name)", "reason": "\(error)"]) }
+    }
+
+    /// Another node owns it. What stands here is the only copy until that node says that it runs.
+    func askOwner(_ local: LocalMachine) async throws {
+        guard let record else { return }
+        if let migration = stored.outgoing, let peer = peers.client(of: record.owner) {
+            do {
+                let reply = try await peer.resumeIncoming(ResumeRequest(migration: migration, epoch: record.epoch, frames: []))
+                if let epoch = reply.returnedEpoch {
+                    ranOn(under: epoch)
+                    if stored.shouldRun { try await local.run() }
+                    return
+                }
+            } catch let error as APIError where error.code == .refused {
+                logger.info(
+                    "the owner no longer needs the local copy of the VM", metadata: ["vm": "\(name)", "reason": "\(error.message)"])
+            } catch {
+                rest.note =
+                    "\(record.owner) owns the VM and does not respond. This node keeps the migration state until the owner responds."
+                return
+            }
+            remember(
+                .completed, owner: record.owner, isRunning: true,
+                "The node service on \(node) stopped during the migration and completed it after restarting. "
+                    + "\(name) is running on \(record.owner)."
+            )
+        }
+        try await endQEMU()
+        try await forget()
+    }
+
+    func runReceived() async throws {
+        guard let expected = stored.incoming, let machine = arrival ?? adoptedArrival(expected.migration) else { return }
+        await settleTPM(machine.local)
+        _ = try await machine.run(frames: [])
+        becomeOwner()
+        logger.notice("resumed an incoming VM that this node owns", metadata: ["vm": "\(name)"])
+    }
+
+    /// Drops what was received when the source says so, or when its record has moved on.
+    func awaitSource() async throws {
+        guard let expected = stored.incoming, let record else { return }
+        let isAbandoned = arrival == nil && local == nil
+        if record.epoch > expected.epoch || isAbandoned { await dropArrival() }
+    }
+}

@@ -1,0 +1,194 @@
+import CloudInitSeed
+import ClusterAPI
+import ClusterModel
+import Foundation
+import Logging
+import NodeContext
+import NodeHost
+import NodeStorage
+import QEMU
+import QMP
+
+/// The machine's QEMU on this node: built, found again after a restart of the service, and ended.
+extension MachineKeeper {
+    /// Boots the machine, whose record names this node.
+    func launch(_ machine: VirtualMachine) async throws {
+        var machine = try await takingUpPlans(of: machine)
+        if machine.reverting != nil { machine = try await finishReverting() }
+        let started: LocalMachine
+        do {
+            let before = rest.state
+            rest.state = .starting
+            defer { rest.state = before }
+            if let obstacle = host.obstacle(toStarting: machine.definition, on: node) { throw error(.refused, obstacle) }
+            let layout = await HardwareLayout(atLevel: registry.state?.level)
+            started = try await build(machine, layout, acceleration: host.acceleration, incoming: false)
+            local = started
+        }
+        let epoch = record?.epoch
+        notes.stored.epoch = epoch
+        notes.isUnsaved = true
+        notes.ranHere = true
+        saveAgain()
+        do {
+            // Building it took a while.
+            try await requireQuorum(to: "start a VM")
+            try await started.resizeThinDisks()
+            guard await mayRun(since: epoch) else {
+                throw error(.refused, "\(name) was reassigned to another node while it was starting on \(node). See: apus vm show \(name)")
+            }
+            try await started.run()
+        } catch {
+            try await endQEMU()
+            throw error
+        }
+    }
+
+    /// Builds the machine: adapters, QEMU, monitor. It does not run yet.
+    func build(_ machine: VirtualMachine, _ layout: HardwareLayout, acceleration: Acceleration, incoming: Bool) async throws -> LocalMachine
+    {
+        let user = try await host.users.claim(folder, for: machine.definition.id)
+        let attachments = try await storage.attachments(of: machine, for: user, images: registry.state?.images ?? [:])
+        try await makeAdapters(of: machine, for: user, arePlugged: !incoming)
+        do {
+            var settings = MachineHostSettings(
+                acceleration: acceleration, folder: folder, attachments: attachments.disks,
+                firmwareVariables: attachments.firmwareVariables, taps: machine.definition.taps,
+                seed: CloudInitSeed(of: machine.definition)?.image, kernelNetworkFeatures: host.kernelNetworkFeatures, isIncoming: incoming)
+            settings.vhostNet = host.hypervisor.vhostNet
+            settings.origins = try await showOrigin(of: machine, to: user)
+            var commandLine = try QEMUCommandLine(machine.definition, layout: layout, on: settings)
+            try await commandLine.lendKernel(of: host.machineUser, to: user, in: folder)
+            let process = try await MachineProcess.start(commandLine, folder: folder, user: user)
+            do {
+                let state: VMRunState = incoming ? .incoming : .starting
+                let local = try await LocalMachine.attach(to: process, machine: machine, state: state, logger: logger)
+                local.noteFollowed(machine)
+                // Now, because memory stays charged to the cgroup in which it was first touched.
+                await applyScope(to: local)
+                return local
+            } catch {
+                try await process.kill(within: .seconds(5))
+                throw error
+            }
+        } catch {
+            await endShowing()
+            await removeAdapters(of: machine)
+            throw error
+        }
+    }
+
+    /// Puts the VM into its own cgroup, and follows a change of its priority.
+    func applyScope(to local: LocalMachine) async {
+        let priority = await registry.state?.machines[name]?.policy?.priority ?? .normal
+        await tools.scopes.apply(to: local.process, of: local.machine.definition, priority: priority, logger: logger)
+    }
+
+    /// Finds a QEMU that is here since before this service.
+    func adopt() async {
+        guard local == nil, let process = unreachableProcess else { return }
+        do {
+            let found = try await LocalMachine.attach(to: process, machine: stored.machine, state: .unknown, logger: logger)
+            // Somebody else was quicker.
+            guard local == nil else { return await found.detach() }
+            local = found
+            notes.ranHere = true
+            logger.info("adopted", metadata: ["vm": "\(name)", "pid": "\(process.processID)"])
+            // What the service before this one was copying. If that cannot be done now, whoever does something to the machine does it first.
+            do { try await found.thawAfterCopy() } catch { log("a guest may still be frozen", error, .error) }
+            do { try await found.clearAwayCopies() } catch { log("failed to clean up a disk copy", error) }
+        } catch { logger.warning("cannot connect to a QEMU process", metadata: ["vm": "\(name)", "error": "\(error)"]) }
+    }
+
+    /// A QEMU that is there although no monitor leads to it.
+    var unreachableProcess: MachineProcess? {
+        local == nil ? MachineProcess.adopt(folder: folder, machine: stored.machine.definition.id) : nil
+    }
+    var process: MachineProcess? { local?.process ?? unreachableProcess }
+
+    func silence(of process: MachineProcess) -> String {
+        "The QEMU process of \(name) (PID \(process.processID)) does not respond. Power it off with: " + "apus vm stop \(name) --force"
+    }
+
+    /// Ends what runs here of the machine, without asking the guest, and returns when its process is gone.
+    ///
+    /// - Throws: When it is still there, usually because it waits for a disk. It may write then, so nothing of the machine may be released or
+    ///   given away. The machine keeps it, and the next look sees when it is gone.
+    func endQEMU() async throws(MachineProcessError) {
+        if let local {
+            try await local.end()
+        } else if let process = unreachableProcess {
+            try await process.kill()
+        } else {
+            return
+        }
+        await clearAwayHost(of: stored.machine)
+        local = nil
+    }
+
+    /// Clears away what is left of a QEMU that has ended.
+    ///
+    /// - Returns: Why it did, for the note.
+    func clearAway(_ local: LocalMachine) async -> String? {
+        // What we ended needs no explanation.
+        let words = local.process.lastWords()
+        let note = await local.isEnding ? nil : words.isEmpty ? "QEMU was killed." : "QEMU exited: \(words)"
+        logger.warning("QEMU exited", metadata: ["vm": "\(name)", "words": "\(words)"])
+        await local.detach()
+        await clearAwayHost(of: local.machine)
+        return note
+    }
+
+    private func clearAwayHost(of machine: VirtualMachine) async {
+        await removeAdapters(of: machine)
+        await MachineProcess.endCompanions(in: folder)
+        tools.scopes.remove(machine.name)
+        await endShowing()
+        copies.restoring = Restoring()
+        storage.detached(machine.definition.id)
+        do { try folder.giveBack() } catch { log("failed to reset the owner of the runtime files of a VM", error) }
+    }
+
+    private func makeAdapters(of machine: VirtualMachine, for user: MachineUser, arePlugged: Bool) async throws {
+        for index in machine.definition.interfaces.indices {
+            try await tools.networks.makeTap(index, of: machine.definition, for: user, isPlugged: arePlugged)
+        }
+        await filterSenders(of: machine, isNew: true)
+    }
+
+    /// A network may get another VLAN, and the host another bridge for it, while the machine runs.
+    func followNetworks(_ local: LocalMachine) async {
+        let definition = local.machine.definition
+        do {
+            for (index, adapter) in definition.interfaces.enumerated() where adapter.network != nil {
+                try await tools.networks.plug(index, of: definition)
+            }
+            since.unplugged = nil
+        } catch {
+            if since.unplugged == nil {
+                tell(name, "\(name) may be disconnected from a network: \(error)", .warning)
+            }
+            since.unplugged = since.unplugged ?? .now
+        }
+    }
+
+    /// A machine runs also where its node cannot keep it from sending from other addresses than its own; the history says so.
+    func filterSenders(of machine: VirtualMachine, isNew: Bool = false) async {
+        do { try await tools.senderFilters.keep(machine.definition, isNew: isNew) } catch {
+            log("failed to apply the anti-spoofing filter of a VM", error)
+            guard await tools.senderFilters.isNews(error) else { return }
+            tell(
+                name, "Anti-spoofing filters are not active on \(node), so \(name) and other VMs there can send from any address: \(error)",
+                .warning)
+        }
+    }
+
+    private func removeAdapters(of machine: VirtualMachine) async {
+        do { try await tools.senderFilters.remove(machine.definition.id) } catch { log("failed to remove an anti-spoofing filter", error) }
+        for index in machine.definition.interfaces.indices {
+            do { try await machine.definition.tap(index).delete() } catch { log("failed to remove a network adapter", error) }
+        }
+    }
+
+    var folder: MachineFolder { MachineFolder(path: configuration.directories.runtime + "/machines/\(name)") }
+}

@@ -1,0 +1,281 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import Foundation
+import Logging
+import MachineRules
+import Membership
+import MigrationRules
+import NodeContext
+import NodeStorage
+import QEMU
+
+/// What the node's quorum means for the machine.
+struct QuorumNotes {
+    /// As it was told last.
+    var standing = NodeStanding.Phase.undecided(since: .zero)
+    /// It is being followed.
+    var isFollowed = false
+    /// The guest stands still for want of quorum.
+    var isHeld = false
+    /// The epoch in which log, disk and QEMU were brought together.
+    var settledIn: UInt64?
+    /// What of it contradicted each other last, as a sentence.
+    var dispute: String?
+    /// What kept the machine from being as it should be when that was asked last; told when it is so for a second time.
+    var suspicion: String?
+}
+
+extension MachineKeeper {
+    static let withoutQuorum = "Paused: this node has no quorum. See: apus cluster status"
+
+    /// Has the machine follow the node's quorum: held when that is lost, ended when it stays lost, going on when it returns.
+    ///
+    /// Nobody's turn is waited for: whoever does something to the machine may himself wait for quorum.
+    func follow(_ standing: NodeStanding.Phase) async {
+        quorum.standing = standing
+        guard !quorum.isFollowed else { return }
+        quorum.isFollowed = true
+        defer { quorum.isFollowed = false }
+        var last: NodeStanding.Phase?
+        while last != quorum.standing {
+            last = quorum.standing
+            await obey(quorum.standing)
+        }
+    }
+
+    private func obey(_ standing: NodeStanding.Phase) async {
+        if standing != .open { await adopt() }
+        // What was ended and is not gone yet cannot be ended better.
+        guard let local, !local.process.hasEnded, await !local.isEnding else {
+            quorum.isHeld = false
+            return
+        }
+        // A migration cannot complete without quorum.
+        if standing == .isolated { departure?.tell(.cancelAsked) }
+        if standing == .open || standing == .isolated, !quorum.isHeld { return }
+        let view = await registry.view
+        guard standing != .open || view?.standing.isCurrent == true else { return }
+        var life = MachineLife(
+            standing: standing, log: registry.nodeID.map { MachineLife.Log(machine: view?.state.machines[name], node: $0) },
+            record: .unreadable, qemu: await knownCondition(of: local), epoch: stored.epoch ?? record?.epoch)
+        life.isHeldForQuorum = quorum.isHeld
+        life.isLeaving = isMigrating || stored.outgoing != nil
+        life.isArriving = stored.incoming != nil
+        do { try await carryOut(life.next, local) } catch {
+            logger.error(
+                "failed to apply a quorum change to a VM", metadata: ["vm": "\(name)", "step": "\(life.next)", "reason": "\(error)"])
+        }
+    }
+
+    private func carryOut(_ step: MachineStep, _ local: LocalMachine) async throws {
+        switch step {
+        case .pause:
+            // A migration cannot end well without quorum; one that has gone too far to be cancelled waits for it.
+            departure?.tell(.cancelAsked)
+            quorum.isHeld = true
+            try await local.pause()
+            rest.note = Self.withoutQuorum
+            tell(name, "\(name) was paused on \(node) at \(Self.clock) because the node lost quorum.", .warning)
+            logger.warning("VM paused for want of quorum", metadata: ["vm": "\(name)"])
+        case .resume:
+            guard await mayKeepRunning(since: stored.epoch) else { return }
+            try await local.run()
+            quorum.isHeld = false
+            rest.note = nil
+            let isIsolated = quorum.standing == .isolated
+            tell(name, "\(name) resumed: \(node) \(isIsolated ? "can access its volumes" : "has quorum") again.", .information)
+            logger.notice(
+                "\(isIsolated ? "storage heartbeat" : "quorum") restored: the virtual machine runs on this node again",
+                metadata: ["vm": "\(name)"])
+        case .end(let reason):
+            try await withTurn(for: .endForQuorum, within: .seconds(2)) { () async throws(APIError) in
+                guard self.local != nil else { return }
+                logger.warning("virtual machine stopped", metadata: ["vm": "\(name)", "reason": "\(reason)"])
+                do { try await endQEMU() } catch { throw translate(error, while: "Stopping \(name)") }
+                rest.note = reason
+                tell(name, "\(name) was stopped on \(node) at \(Self.clock). \(reason)", .error)
+            }
+            quorum.isHeld = false
+        // It goes on already, or was never held here.
+        case .care: quorum.isHeld = false
+        default: return
+        }
+    }
+
+    /// What QEMU said last, without asking: it may be silent.
+    private func knownCondition(of local: LocalMachine) async -> QEMUCondition {
+        if stored.incoming != nil { return .receiving }
+        switch await local.state {
+        // A guest that crashed stands still, too, and must not be resumed.
+        case .paused, .crashed: return .paused
+        case .ioError: return .ioError
+        default: return await local.guest.isHalted ? .paused : .running
+        }
+    }
+
+    /// By this node's clock, for what the others learn later.
+    private static var clock: String { Date().formatted(.iso8601.time(includingFractionalSeconds: false)) + "Z" }
+
+    /// Whether the machine may run here whose memory is of `epoch`: no other node has owned it since. Always so with a fixed list of nodes, where
+    /// nothing fails over.
+    ///
+    /// The log is asked right before something can run: whatever was read earlier may be so no more, and a node that froze in between does not know that
+    /// it did.
+    /// - Parameter epoch: nil when it is not known.
+    func mayRun(since epoch: UInt64?) async -> Bool { await belongsHere(since: epoch, orByLease: false) }
+
+    /// Like ``mayRun(since:)``, for a guest that has run here and that this node has not handed over. Without quorum the last known
+    /// log is enough while the heartbeat lease is valid, because no other node takes a VM before the lease has expired.
+    func mayKeepRunning(since epoch: UInt64?) async -> Bool { await belongsHere(since: epoch, orByLease: true) }
+
+    private func belongsHere(since epoch: UInt64?, orByLease: Bool) async -> Bool {
+        guard registry.needsQuorum else { return true }
+        guard let id = registry.nodeID, let view = await registry.view,
+            view.standing.isCurrent || orByLease && tools.heartbeat.lease == .valid, let inLog = view.state.machines[name],
+            inLog.machine.definition.id == stored.machine.definition.id
+        else { return false }
+        return epoch.map { inLog.belongs(to: id, since: $0) } ?? (inLog.owner == id)
+    }
+
+    /// The definition of a guest that is running here, or will be again without quorum. A QEMU that does not answer counts as running.
+    var runningGuest: VMDefinition? {
+        get async {
+            guard let process, !process.hasEnded, stored.incoming == nil else { return nil }
+            guard let local else { return stored.machine.definition }
+            let isResumable = quorum.isHeld && !isMigrating && stored.outgoing == nil
+            return await knownCondition(of: local) == .running || isResumable ? stored.machine.definition : nil
+        }
+    }
+
+    /// Whether the guest's vCPUs may be running. They are known to be stopped only after QEMU has reported it.
+    var mayBeExecuting: Bool {
+        get async {
+            guard let process, !process.hasEnded, stored.incoming == nil else { return false }
+            guard let guest = await local?.guest else { return true }
+            return !guest.isHalted && guest.state != .paused && guest.state != .crashed
+        }
+    }
+
+    // MARK: What another node may have run since this one was away
+
+    /// Takes the disks from the machine if another node may run it by now, and ends its QEMU, whoever has his turn here.
+    ///
+    /// - Parameter known: What the configuration says of machines, by their identifiers.
+    /// - Returns: Its identifier when its disks may be open here.
+    /// - Throws: ``ForeignQEMU`` while its QEMU is still there. It may write by itself then.
+    func endIfForeign(_ known: [UUID: ClusterMachine], in state: ClusterState, on id: NodeID) async throws -> UUID? {
+        let machine = stored.machine.definition.id
+        let inLog = known[machine]
+        if held(in: state).isForeign(inLog, on: id) {
+            // From here on apus-diskd knows no disk of it any more.
+            storage.detached(machine)
+            if let process, !process.hasEnded {
+                // At once: a QEMU that may say good-bye writes first what it knows of a thin disk.
+                do { try await process.kill() } catch { throw ForeignQEMU(machine: name, reason: "\(error)") }
+                let reason =
+                    inLog.map { "The VM was reassigned to \(state.name(of: $0.owner)) while this node was out of the cluster." }
+                    ?? "The VM was deleted while this node was out of the cluster."
+                tell(name, "\(name) was powered off on \(node). \(reason)", .warning)
+                logger.warning(
+                    "the QEMU process of a VM that this node no longer owns was ended", metadata: ["vm": "\(name)", "reason": "\(reason)"])
+                // Whoever has his turn finds that it has ended; else the rest of it goes now.
+                await ifFree(for: .discard) {
+                    do { try await endQEMU() } catch { log("failed to clean up a VM, will retry later", error, .error) }
+                }
+            }
+        }
+        let mayBeOpen = local != nil || !queue.turns.isFree || stored.incoming != nil || unreachableProcess != nil
+        return mayBeOpen ? machine : nil
+    }
+
+    private func held(in state: ClusterState) -> HeldMachine {
+        HeldMachine(
+            epoch: stored.epoch, destination: stored.destination.flatMap { state.node(named: $0)?.id },
+            arriving: stored.incoming.map { .init(source: state.node(named: $0.source)?.id, epoch: $0.epoch) })
+    }
+
+    /// Disks to which its QEMU has a session of its own, from before there was a data path.
+    var ownSessions: [DiskID] {
+        // Found by its process where its monitor has not been reached: it writes all the same.
+        process?.opensTargetItself == true ? stored.machine.namedExtents.map(\.extent.disk) : []
+    }
+
+    /// Notes the epoch of a machine that stayed here while this node renewed its claim to it.
+    ///
+    /// - Parameter epoch: Of its memory, if that is known better than it is noted.
+    func follow(_ record: OwnershipRecord?, keptUnder epoch: UInt64?) async {
+        if let epoch { ranOn(under: epoch) }
+        guard let record, record.owner == node, await mayRun(since: stored.epoch) else { return }
+        ranOn(under: record.epoch)
+    }
+
+    // MARK: What the configuration says of it, and is told
+
+    /// Takes up changes that the configuration has and this node's notes do not: it was interrupted, or lost them.
+    func followLog() async {
+        // Asked for here: what somebody else has read may be older than what has been changed since.
+        guard let inLog = await registry.state?.machines[name], queue.turns.isFree, !isMigrating, stored.incoming == nil,
+            stored.outgoing == nil, stored.machine != inLog.machine, stored.machine.definition.id == inLog.machine.definition.id
+        else { return }
+        note { $0.machine = inLog.machine }
+    }
+
+    /// Whether it came to this node, or is this node's to start, and nothing is done about that yet.
+    func isDue(by inLog: ClusterMachine) -> Bool {
+        local == nil && queue.turns.isFree && stored.incoming == nil && stored.outgoing == nil && !isMigrating
+            && (record?.epoch ?? 0) < inLog.epoch
+    }
+
+    /// Whether log, disk and QEMU are still to be brought together.
+    ///
+    /// - Parameter isKnown: Whether the configuration has a machine of its name, or one is being made.
+    func mustSettle(isKnown: Bool) -> Bool {
+        // Deleted by somebody else, and there is nothing of it here.
+        let isLoose = !isKnown && local == nil && !stored.shouldRun && stored.incoming == nil && stored.outgoing == nil
+        if isLoose { quorum.settledIn = nil }
+        return !isSettled && queue.turns.isFree && !isMigrating && stored.machine.isIncomplete != true
+    }
+
+    /// What is to be told of a machine that this node owns: what it is by now, when the configuration says otherwise, and what keeps it from being as it
+    /// should be.
+    func report(_ inLog: ClusterMachine, overlap: String?) async -> (order: ClusterCommand?, finding: ReconciliationFinding?) {
+        guard isUndisturbed, stored.incoming == nil, !isMigrating else { return (nil, nil) }
+        var order: ClusterCommand?
+        if queue.turns.isFree, record?.owner == node, stored.shouldRun != (inLog.desired == .running) {
+            // Shut down by its guest, given up after too many crashes, or stopped by an operator while there was no quorum.
+            order = stored.shouldRun ? .startMachine(machine: name) : .stopMachine(machine: name)
+        }
+        let problem = if let overlap { overlap } else { await problem(inLog) }
+        // What lasts for a moment only, as between the end of a QEMU and its start again, is not worth a line.
+        let isLasting = problem == nil || problem == quorum.suspicion
+        quorum.suspicion = problem
+        guard isLasting, problem != inLog.problem else { return (order, nil) }
+        let finding = ReconciliationFinding(
+            machine: name, problem: problem,
+            sentence: problem == nil ? "\(name) is in its expected state again." : "\(name) is not in its expected state.",
+            severity: overlap == nil ? nil : .error)
+        return (order, finding)
+    }
+
+    /// What keeps it from being as the operator wants it.
+    private func problem(_ inLog: ClusterMachine) async -> String? {
+        if quorum.dispute != nil { return rest.note ?? inLog.problem }
+        if let local {
+            return await local.guest.problem
+        }
+        if stored.awaitsNode == true { return nil }
+        switch rest.state {
+        case .crashed, .lost: return rest.note ?? "The VM stopped unexpectedly on \(node)."
+        default: return inLog.desired == .running && stored.shouldRun ? "The VM is not running on \(node). \(rest.note ?? "")" : nil
+        }
+    }
+}
+
+struct ForeignQEMU: Error, CustomStringConvertible {
+    var machine: VMName
+    var reason: String
+    var description: String {
+        "\(machine) may already be running on another node, and its QEMU process on this node has not exited yet: \(reason)"
+    }
+}

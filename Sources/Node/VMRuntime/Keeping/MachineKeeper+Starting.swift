@@ -1,0 +1,229 @@
+import ClusterAPI
+import ClusterModel
+import Logging
+import MachineRules
+import MigrationRules
+import NodeContext
+import QEMU
+import QMP
+
+/// Starting and stopping, as operators order it.
+extension MachineKeeper {
+    /// - Returns: Whether it was started here, and not given to a node that may run it.
+    func start() async throws(APIError) -> Bool {
+        try await withTurn(for: .start) { () async throws(APIError) in
+            if let local {
+                try await goOn(local)
+            } else if let exclusion = await exclusion {
+                try await startElsewhere(because: exclusion)
+                return false
+            } else {
+                try await boot()
+            }
+            return true
+        }
+    }
+
+    /// Lets it run on when its QEMU is there.
+    private func goOn(_ local: LocalMachine) async throws(APIError) {
+        if await local.isEnding { throw error(.refused, "\(name) cannot be started yet. \(await local.note ?? "")") }
+        let condition: QEMUCondition
+        do { condition = try await local.condition() } catch { throw translate(error, while: "Querying the QEMU process of \(name)") }
+        switch condition {
+        case .running, .sending, .receiving, .received: throw error(.refused, "\(name) is already running.")
+        // What is being moved away is paused for another reason.
+        case _ where isMigrating, .switchingOver, .sent, .postCopySource: throw error(.refused, "\(name) is being migrated.")
+        case .paused, .ioError:
+            let record = try await ownedRecord()
+            let log = logFacts(await registry.state) ?? nil
+            let life = MachineLife(log: log, record: .here(epoch: record.epoch), qemu: condition, epoch: stored.epoch)
+            guard !life.isOutdated else { return try await startAnew() }
+            do {
+                if condition == .paused { return try await local.run() }
+                if try await local.retryDisk() { return }
+            } catch { throw translate(error, while: "Resuming \(name)") }
+            throw error(
+                .refused,
+                "A disk of \(name) still returns I/O errors, so the guest is paused. "
+                    + "The guest resumes automatically when the disk recovers."
+            )
+        case .shutdown, .broken: try await startAnew()
+        }
+    }
+
+    /// Boots it when its QEMU is there and of no more use.
+    private func startAnew() async throws(APIError) {
+        do { try await endQEMU() } catch { throw translate(error, while: "Starting \(name)") }
+        try await boot()
+    }
+
+    private func boot() async throws(APIError) {
+        _ = try await unlessEnded { () async throws(APIError) in try await ownedRecord() }
+        let memory = try await memory()
+        let needed = stored.machine.definition.memoryMiB
+        guard memory.available >= needed else {
+            throw error(
+                .refused,
+                "\(node) has \(memory.available) MiB of memory free, but \(name) needs \(needed) MiB. Committed memory: "
+                    + "\(memory.promised) of \(memory.total) MiB.")
+        }
+        let (name, requester, wasWanted) = (name, requester, stored.shouldRun)
+        try await unlessEnded { () async throws in try await registry.want(.running, of: name, requestedBy: requester) }
+        do {
+            try update { $0.shouldRun = true }
+            attempts = StartAttempts()
+            rest.note = nil
+            try await launch(stored.machine)
+            rest.state = .stopped
+        } catch {
+            // A start that fails changes nothing of what was wanted before. In a cluster the configuration follows this by itself.
+            note { $0.shouldRun = wasWanted }
+            throw translate(error, while: "Starting \(name)")
+        }
+    }
+
+    /// Waits for something while the machine is being started, which must not keep an operator from ending it.
+    private func unlessEnded<Result>(_ wait: nonisolated(nonsending) () async throws -> Result) async throws(APIError) -> Result {
+        do {
+            if let result = try await yielding(wait) { return result }
+        } catch { throw translate(error, while: "Starting \(name)") }
+        throw error(.refused, "The start of \(name) was canceled because the VM was powered off.")
+    }
+
+    func stop(force: Bool) async throws(APIError) {
+        let isBeingStarted = queue.turns.current?.purpose == .start
+        try await withTurn(for: force ? .end : .shutDown) { () async throws(APIError) in
+            guard process != nil || rest.state == .crashed || stored.shouldRun || isBeingStarted else {
+                throw error(.refused, "\(name) is already stopped.")
+            }
+            if isMigrating {
+                throw error(.refused, "\(name) is being migrated. Cancel the migration first with: apus vm migrate \(name) --cancel")
+            }
+            // What was sent elsewhere may be another node's by now.
+            if stored.outgoing != nil { _ = try await ownedRecord() }
+            if !force, let local, try await !shutDown(local) { return }
+            do {
+                try update { $0.shouldRun = false }
+                try await endQEMU()
+            } catch { throw translate(error, while: "Stopping \(name)") }
+            rest.state = .stopped
+            rest.note = nil
+            await tellDesired(.stopped)
+        }
+    }
+
+    /// Asks the guest and waits for it. Until it has shut down nothing else is wanted of the machine than before.
+    ///
+    /// - Returns: false when somebody ended it by force meanwhile, which is done then.
+    private func shutDown(_ local: LocalMachine) async throws(APIError) -> Bool {
+        do {
+            switch try await local.condition() {
+            case .shutdown, .broken: return true
+            case .paused, .ioError:
+                throw error(
+                    .refused,
+                    "The guest of \(name) is paused and cannot shut down. \(await local.note ?? "") Power it off with: "
+                        + "apus vm stop \(name) --force"
+                )
+            default: try await local.askToShutDown()
+            }
+        } catch { throw translate(error, while: "Stopping \(name)") }
+        switch await yielding({ await local.waitForShutdown(within: .seconds(60)) }) {
+        case true?: return true
+        case false?:
+            if Task.isCancelled { throw translate(CancellationError(), while: "Stopping \(name)") }
+            throw error(
+                .timeout,
+                "\(name) did not shut down within 60 s. The guest may be ignoring the ACPI power button. Power it off with: "
+                    + "apus vm stop \(name) --force")
+        // Until whoever ends it is done.
+        case nil: return try await withTurn(for: .look) { () async throws(APIError) in false }
+        }
+    }
+
+    /// A machine may be stopped also without quorum; the configuration then learns of it when there is one again.
+    private func tellDesired(_ desired: DesiredState) async {
+        guard gate.mayStart else { return }
+        do { try await registry.want(desired, of: name, requestedBy: requester) } catch {
+            logger.info(
+                "failed to record the desired VM state, will retry later",
+                metadata: ["vm": "\(name)", "desired": "\(desired)", "reason": "\(error)"])
+        }
+    }
+
+    /// Reads who may run it; refuses unless that is this node.
+    ///
+    /// - Parameter isStuck: It waits for its disk, and is to leave the node.
+    func ownedRecord(isStuck: Bool = false) async throws(APIError) -> OwnershipRecord {
+        let machine = stored.machine
+        let read: OwnershipRecord
+        do {
+            read = try await isStuck ? registry.readToLeave(machine) : registry.read(machine)
+        } catch let error as APIError {
+            throw error
+        } catch {
+            throw self.error(
+                .unreachable,
+                "\(node) cannot read the ownership record of \(name) on shared disk \(machine.ownershipSlot.disk): \(error)")
+        }
+        record = read
+        guard read.owner == node else { throw error(.refused, "\(node) cannot run \(name) because \(read.owner) owns it.") }
+        return read
+    }
+
+    // MARK: Off while the node is drained
+
+    /// Asks its guest to shut down, again when it has ignored that for a while.
+    func askToShutDown() async {
+        guard let local, isUndisturbed, !isMigrating, await local.state == .running,
+            since.askedToShutDown.map({ ContinuousClock.now - $0 > .seconds(30) }) ?? true
+        else { return }
+        since.askedToShutDown = .now
+        do { try await local.askToShutDown() } catch { log("failed to send a shutdown request to a guest", error) }
+    }
+
+    /// Its guest does not listen, and its host goes off in any case.
+    func endForShutdown() async {
+        await ifFree(for: .look) {
+            guard local != nil else { return }
+            do {
+                try await endQEMU()
+                tell(
+                    name, "\(name) was powered off on \(node) because the guest did not shut down in time for the cluster shutdown.",
+                    .warning)
+            } catch { logger.error("failed to power off a VM", metadata: ["vm": "\(name)", "reason": "\(error)"]) }
+        }
+    }
+
+    /// Notes that its guest has shut down because of the draining, and is to run again.
+    ///
+    /// - Returns: false when it was for another reason.
+    func beginRest() async throws -> Bool {
+        guard since.askedToShutDown != nil, await mustRest else { return false }
+        try update { $0.awaitsNode = true }
+        return true
+    }
+
+    func endRest() async {
+        if await mustRest {
+            rest.state = .stopped
+            rest.note = "The VM remains stopped until \(node) is resumed: apus node resume \(node)"
+            return
+        }
+        since.askedToShutDown = nil
+        do {
+            try update { $0.awaitsNode = nil }
+            if stored.shouldRun { try await restart() }
+        } catch {
+            rest.note = "\(error)"
+            logger.error("failed to start a VM after its node was resumed", metadata: ["vm": "\(name)", "error": "\(error)"])
+        }
+    }
+
+    private var mustRest: Bool {
+        get async {
+            guard let id = registry.nodeID, let state = await registry.state, let own = state.nodes[id] else { return false }
+            return own.service != .active && (own.isRestarting == true || state.machines[name]?.policy?.departure == .stop)
+        }
+    }
+}

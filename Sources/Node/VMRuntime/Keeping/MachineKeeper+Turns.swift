@@ -1,0 +1,203 @@
+import ClusterAPI
+import ClusterModel
+import Executors
+import Foundation
+import MachineRules
+import NodeContext
+import QEMU
+
+/// Those who wait for their turn, as ``Turns`` says whose it is.
+struct TurnQueue {
+    var turns = Turns()
+    /// Told true when their turn begins, and false when they have waited long enough.
+    var waiting: [Turns.Turn.ID: CheckedContinuation<Bool, Never>] = [:]
+    /// Whoever copies the machine, and has to wait until the node has looked after it.
+    var copier: CheckedContinuation<Void, Never>?
+    var began: [Turns.Turn.ID: ContinuousClock.Instant] = [:]
+}
+
+/// One thing at a time is done to a machine. A migration has its turn only until it is under way; see ``MachineKeeper/isMigrating``.
+extension MachineKeeper {
+    /// How long an order waits for the one before it. The node's own look at a machine takes milliseconds, a start seconds.
+    static let patience = Duration.seconds(15)
+
+    /// Waits for a turn, looks at the machine anew, and ends the turn when `body` is done.
+    ///
+    /// - Parameter patience: How long to wait for others.
+    /// - Throws: What `body` throws; or that the other is not done in time, or that nothing is left of the machine.
+    func withTurn<Result>(
+        for purpose: Turns.Purpose, within patience: Duration = MachineKeeper.patience,
+        _ body: nonisolated(nonsending) () async throws(APIError) -> Result
+    ) async throws(APIError) -> Result {
+        let turn = try await take(purpose, within: patience)
+        defer { end(turn) }
+        try await look(for: purpose)
+        return try await body()
+    }
+
+    /// Joins the roster, and has the first turn: nobody else does anything to the machine before `body` is done.
+    ///
+    /// - Throws: What `body` throws; or that there is a machine of its name already.
+    func enter<Result>(
+        for purpose: Turns.Purpose, _ body: nonisolated(nonsending) () async throws(APIError) -> Result
+    ) async throws(APIError) -> Result {
+        let (turn, _) = queue.turns.ask(for: purpose)
+        queue.began[turn.id] = .now
+        defer { end(turn) }
+        guard roster.add(self, as: name) else { throw error(.refused, "\(node) already has a VM named \(name).") }
+        return try await body()
+    }
+
+    /// The same as ``withTurn(for:within:_:)`` for what can as well be done later.
+    ///
+    /// - Returns: Whether it was done; not while it is somebody else's turn, except as of ``Turns/copy``.
+    @discardableResult
+    func ifFree(for purpose: Turns.Purpose, _ body: nonisolated(nonsending) () async -> Void) async -> Bool {
+        guard !isForgotten, let turn = queue.turns.takeIfFree(for: purpose) else { return false }
+        queue.began[turn.id] = .now
+        let before = local
+        await body()
+        // What is copied is one QEMU's.
+        if local !== before { queue.turns.endCopy() }
+        end(turn)
+        return true
+    }
+
+    /// Nobody does anything to it, except that the node looks after it: that takes seconds where its QEMU does not answer.
+    var isUndisturbed: Bool { queue.turns.isFree || queue.turns.current?.purpose == .look }
+
+    /// Waits for something outside. What ends the machine may have its turn meanwhile.
+    ///
+    /// - Returns: nil when that happened: then nothing more may be done to the machine.
+    func yielding<Result, Failure: Error>(
+        _ wait: nonisolated(nonsending) () async throws(Failure) -> Result
+    ) async throws(Failure) -> Result? {
+        guard let turn = queue.turns.current else { return nil }
+        queue.turns.setYielding(true, turn)
+        admit()
+        defer { queue.turns.setYielding(false, turn) }
+        do throws(Failure) {
+            let result = try await wait()
+            return await isStill(turn) ? result : nil
+        } catch {
+            if await !isStill(turn) { return nil }
+            throw error
+        }
+    }
+
+    /// Whether somebody was not overtaken. Who looks after the machine beside a copy is let come to an end first.
+    private func isStill(_ turn: Turns.Turn) async -> Bool {
+        while queue.turns.has(turn) == nil { await withCheckedContinuation { queue.copier = $0 } }
+        return queue.turns.has(turn) == true
+    }
+
+    private func take(_ purpose: Turns.Purpose, within patience: Duration) async throws(APIError) -> Turns.Turn {
+        let (turn, begins) = queue.turns.ask(for: purpose, isStuck: isStuck)
+        queue.began[turn.id] = .now
+        if !begins, await !waits(turn, within: patience) {
+            queue.began[turn.id] = nil
+            if Task.isCancelled { throw translate(CancellationError(), while: "Waiting for \(name)") }
+            throw error(.refused, refusal)
+        }
+        wakeCopier()
+        guard !isForgotten else {
+            end(turn)
+            throw error(.notFound, "VM \(name) is no longer on \(node).")
+        }
+        return turn
+    }
+
+    /// - Returns: Whether the turn has begun.
+    private func waits(_ turn: Turns.Turn, within patience: Duration) async -> Bool {
+        let timer = Task { if await pause(for: patience) { self.giveUp(turn) } }
+        defer { timer.cancel() }
+        return await withTaskCancellationHandler {
+            await withCheckedContinuation { queue.waiting[turn.id] = $0 }
+        } onCancel: {
+            Task { await self.giveUp(turn) }
+        }
+    }
+
+    private func giveUp(_ turn: Turns.Turn) {
+        guard let waiter = queue.waiting.removeValue(forKey: turn.id) else { return }
+        queue.turns.giveUp(turn)
+        waiter.resume(returning: false)
+    }
+
+    private func end(_ turn: Turns.Turn) {
+        queue.began[turn.id] = nil
+        queue.turns.end(turn)
+        if turn.purpose != .look { since.nextLook = .now }
+        admit()
+        wakeCopier()
+    }
+
+    private func admit() {
+        while let next = queue.turns.next(isStuck: isStuck) {
+            queue.began[next.id] = .now
+            queue.waiting.removeValue(forKey: next.id)?.resume(returning: true)
+        }
+    }
+
+    private func wakeCopier() {
+        queue.copier?.resume()
+        queue.copier = nil
+    }
+
+    /// A guest whose disk refuses what it writes stands still until it is elsewhere.
+    private var isStuck: Bool { since.refusedDisk != nil }
+
+    /// For whoever waited in vain.
+    private var refusal: String {
+        guard let other = queue.turns.copy ?? queue.turns.current else { return "\(name) is busy on \(node). Try again." }
+        let what =
+            switch other.purpose {
+            case .create: "is being created"
+            case .start: "is being started"
+            case .shutDown: "is being shut down"
+            case .end, .endForQuorum: "is being powered off"
+            case .move: "is being prepared for migration"
+            case .delete: "is being deleted"
+            case .change: "is being changed"
+            case .copy: "is being copied"
+            case .look: "is being reconciled"
+            case .receive: "is being received in a migration"
+            case .discard: "is being cleaned up"
+            }
+        let seconds = queue.began[other.id].map { (ContinuousClock.now - $0).components.seconds } ?? 0
+        let advice =
+            switch other.purpose {
+            case .shutDown: "Wait, or power it off with: apus vm stop \(name) --force"
+            case .copy:
+                "Try again when the operation has finished. If it is a backup, you can cancel the backup with: "
+                    + "apus vm backup \(name) --cancel"
+            default: "Try again when the operation has finished."
+            }
+        return "\(name) \(what) on \(node) (for \(seconds) s so far). \(advice)"
+    }
+
+    /// What is so now: a QEMU that has ended is gone, and one from before a restart of this service is found again.
+    private func look(for purpose: Turns.Purpose) async throws(APIError) {
+        if let ended = local, ended.process.hasEnded {
+            rest.note = await clearAway(ended)
+            local = nil
+        }
+        guard purpose.isOrder else { return }
+        // Whoever ends it needs no monitor, and must not wait for one that does not answer.
+        if !purpose.overtakes, local == nil {
+            await adopt()
+            if let local {
+                try? await settleState(local)
+            } else if let process = unreachableProcess {
+                throw error(.refused, silence(of: process))
+            }
+        }
+        guard stored.incoming == nil, isHere else {
+            throw error(.refused, "\(name) is being transferred to another node. Try again in a moment.")
+        }
+        if [.move, .change, .copy].contains(purpose), let restoringRefusal { throw error(.refused, restoringRefusal) }
+        if !purpose.overtakes, let local {
+            do { try await local.clearAwayCopies() } catch { throw translate(error, while: "Cleaning up a disk copy of \(name)") }
+        }
+    }
+}

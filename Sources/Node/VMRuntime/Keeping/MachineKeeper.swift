@@ -1,0 +1,217 @@
+import ClusterAPI
+import ClusterModel
+import Foundation
+import Logging
+import MachineRules
+import MigrationRules
+import NodeContext
+import QEMU
+
+/// Looks after one machine on this node, and does one thing after the other to it. It knows nothing of any other machine.
+///
+/// What is to be done ``MachineLife`` decides, and whose turn it is ``Turns``. This gathers the facts and carries out the steps.
+actor MachineKeeper: MachinePart {
+    nonisolated let tools: MachineTools
+    var notes: Notes
+    /// Who may run it, as read last; that is asked again before anything depends on it.
+    var record: OwnershipRecord?
+    /// The QEMU of it that is here.
+    var local: LocalMachine?
+    var rest = Rest()
+    var attempts = StartAttempts()
+    var queue = TurnQueue()
+    var quorum = QuorumNotes()
+    var since = Since()
+    /// The migration that takes it away, until its last frames were forwarded.
+    var departure: SourceRunner?
+    /// The migration that brings it here, or brought it a moment ago.
+    var arrival: IncomingMachine?
+    var copies = Copies()
+
+    /// What the node remembers of it, also over restarts of its service.
+    struct Notes {
+        var stored: StoredMachine
+        /// ``stored`` is newer than what is on the node's disk, because that could not be written.
+        var isUnsaved = false
+        /// Whether a QEMU of it was here since this service began.
+        var ranHere = false
+    }
+
+    /// What is to be said of it while there is no QEMU, or while that has nothing to say.
+    struct Rest {
+        var state = VMRunState.stopped
+        var note: String?
+        /// A QEMU that is there and whose monitor does not answer.
+        var silentProcess: Int32?
+    }
+
+    /// Since when something is not as it should be, and when it is looked at next.
+    struct Since {
+        var refusedDisk: ContinuousClock.Instant?
+        var diskRetry = DiskRetry()
+        /// A thin disk needs more room, and got none; it is tried again then.
+        var full: ContinuousClock.Instant?
+        var nextRoom = ContinuousClock.now
+        /// All of it is here, and it is not run yet.
+        var arrived: ContinuousClock.Instant?
+        /// Its guest was last asked to shut down because the node is drained.
+        var askedToShutDown: ContinuousClock.Instant?
+        /// An adapter of it cannot be put into its network.
+        var unplugged: ContinuousClock.Instant?
+        /// Its post-copy link is broken.
+        var waitsForMemory: ContinuousClock.Instant?
+        /// What rests is looked at seldom, because there may be thousands.
+        var nextLook = ContinuousClock.now
+    }
+
+    /// Copies of its disks that are made.
+    struct Copies {
+        var progress: DiskProgress?
+        /// The machine itself is still being made.
+        var making: DiskProgress?
+        /// Into files: those under way, and that ended a short while ago, the oldest first.
+        var backups: [Backup] = []
+        var restoring = Restoring()
+        /// Copies the detached disks of a running VM to another volume.
+        var detachedDisks: Task<Void, any Error>?
+    }
+
+    /// - Parameters:
+    ///   - record: If it was just read.
+    ///   - making: How far it is, if it is still being made.
+    init(_ stored: StoredMachine, record: OwnershipRecord? = nil, making: DiskProgress? = nil, tools: MachineTools) {
+        self.tools = tools
+        self.record = record
+        copies.making = making
+        notes = Notes(stored: stored)
+    }
+
+    var stored: StoredMachine { notes.stored }
+    var name: VMName { notes.stored.machine.name }
+    nonisolated static func now() -> Duration { ContinuousClock.now - start }
+    private static let start = ContinuousClock.now
+
+    /// Another one, or none, has its name now.
+    var isForgotten: Bool { roster[name] !== self }
+    var isMigrating: Bool { departure != nil }
+
+    // MARK: What others see
+
+    /// Whether this node answers for it: owns it, as far as was read last, or receives it.
+    var isHere: Bool { stored.incoming != nil || record.map { $0.owner == node } ?? true }
+    /// The same without what is on its way to this node.
+    var belongsHere: Bool { stored.incoming == nil && isHere }
+    /// Whether an order for it is certainly this node's to carry out, as far as was read.
+    var isOwned: Bool { stored.incoming == nil && record?.owner == node }
+
+    var status: VMStatus {
+        get async {
+            var (state, note) = (rest.state, rest.note)
+            if let local {
+                state = await local.state
+                // It may still write to its disks until its QEMU is gone.
+                if state == .stopped, !local.process.hasEnded { state = .paused }
+                note = await local.note ?? note
+            }
+            if note == nil || copies.restoring.problem != nil { note = restoringNote ?? note }
+            if let copying = copies.progress?.fraction { note = "Copying disks: \(Int(copying * 100))%." }
+            if let making = copies.making { note = making.note }
+            if stored.incoming != nil { state = .incoming }
+            if record == nil, stored.incoming == nil, local == nil { state = .unknown }
+            return VMStatus(
+                machine: stored.machine, state: state, owner: record?.owner, epoch: record?.epoch ?? 0,
+                processID: local?.process.processID ?? rest.silentProcess, note: note)
+        }
+    }
+
+    /// Its QEMU, if it runs here and belongs here. One that is on its way here is still told of by its source.
+    var measured: MeasuredMachine? {
+        guard let local, stored.incoming == nil, isHere else { return nil }
+        return MeasuredMachine(definition: stored.machine.definition, processID: local.process.processID)
+    }
+
+    // MARK: What the node keeps of it
+
+    func update(_ change: (inout StoredMachine) -> Void) throws {
+        var stored = stored
+        change(&stored)
+        try tools.store.save(stored)
+        notes.stored = stored
+    }
+
+    /// The same where a full disk must not keep the node from what has happened already.
+    func note(_ change: (inout StoredMachine) -> Void) {
+        do { try update(change) } catch { log("failed to save the VM state", error, .error) }
+    }
+
+    /// Says why something did not succeed that is tried again, or can be done without.
+    func log(_ what: Logger.Message, _ error: any Error, _ level: Logger.Level = .warning) {
+        logger.log(level: level, what, metadata: ["vm": "\(name)", "error": "\(error)"])
+    }
+
+    /// A machine that was received, or is run again, belongs here without reservation.
+    ///
+    /// It runs, whether or not this can be noted: a full disk must not make a switchover fail that has happened.
+    func becomeOwner() {
+        if let arrived = stored.incoming { notes.stored.arrived = arrived }
+        notes.stored.incoming = nil
+        notes.stored.shouldRun = true
+        notes.stored.awaitsNode = nil
+        notes.stored.epoch = record?.epoch
+        rest.note = nil
+        notes.isUnsaved = true
+        saveAgain()
+    }
+
+    /// Its QEMU here is still the machine, whatever its epoch is now. Where that cannot be read the last one that is known stays: without any, old
+    /// memory would pass for the newest.
+    func ranOn(under record: OwnershipRecord?) { if let record, record.owner == node { ranOn(under: record.epoch) } }
+    func ranOn(under epoch: UInt64) { if stored.epoch != epoch { note { $0.epoch = epoch } } }
+
+    /// Writes down what could not be written before.
+    func saveAgain() {
+        guard notes.isUnsaved else { return }
+        do {
+            try tools.store.save(stored)
+            notes.isUnsaved = false
+        } catch { rest.note = "Failed to record in \(configuration.directories.state) that \(node) owns the VM: \(error)" }
+    }
+
+    /// Nothing of it is here any more.
+    func forget() async throws {
+        try tools.store.remove(name)
+        roster.remove(self, named: name)
+        await arrival?.close()
+    }
+
+    /// The service ends; the machine runs on.
+    func close() async {
+        for backup in copies.backups { backup.task.cancel() }
+        for backup in copies.backups { _ = await backup.task.value }
+        await endShowing()
+        await local?.detach()
+    }
+
+    // MARK: What is due
+
+    enum Due { case running, atRest, unfinished }
+    /// Whether it is time to look at it, by whether there is a QEMU, and whether it is a whole machine.
+    var due: Due? {
+        if stored.machine.isIncomplete == true { return .unfinished }
+        guard since.nextLook <= .now, queue.turns.isFree || queue.turns.current?.purpose == .copy else { return nil }
+        return local == nil ? .atRest : .running
+    }
+
+    /// Whether it is off here, and is to run.
+    var isToStart: Bool { local == nil && stored.shouldRun }
+
+    /// Takes up what the configuration says, and clears away what broke off.
+    func tidy(_ inLog: ClusterMachine?) async {
+        await retireArrival()
+        await followLog()
+        if stored.machine.isIncomplete == true { return await finishIncomplete() }
+        guard let inLog, inLog.owner == registry.nodeID else { return }
+        await finishInterrupted()
+        await tidyRoom(inLog)
+    }
+}

@@ -1,0 +1,60 @@
+import ClusterAPI
+import ClusterModel
+import Foundation
+import NodeContext
+import NodeStorage
+
+/// The operations that other components of this node use. They are not part of the API.
+extension MachineService {
+    /// The warning about the console certificate that this node reports in its facts.
+    package var certificateWarning: CertificateWarning { tools.certificateWarning }
+    /// The migrations that this node has sent.
+    package var migrationHistory: MigrationHistory { tools.departures.history }
+    /// The QEMU processes whose load this node reports.
+    package var measuredMachines: [MeasuredMachine] { get async { await roster.askAll { await $0.measured }.values.compactMap(\.self) } }
+
+    /// Machines that move away from here, and those that are made or backed up here.
+    package func tasks(now: Date) async -> [ClusterTask] {
+        // Nothing here can fail.
+        let migrations = (try? await ownMigrations()) ?? []
+        let backups = await roster.askAll { await $0.copies.backups }.values.joined()
+        return await migrations.map { ClusterTask($0, now: now) } + maker.creations.map { ClusterTask($0.value, of: $0.key, on: node) }
+            + backups.map { ClusterTask($0, on: node) }
+    }
+
+    /// The memory that a new VM can have on this node.
+    package func availableMemoryMiB() async throws(APIError) -> Int { try await memory().available }
+
+    /// The facts of the nodes that accept VMs and respond.
+    package func placementFacts(in state: ClusterState) async throws(APIError) -> [NodeID: NodeFacts] { try await factsOfTakers(in: state) }
+
+    /// Creates a VM from a backup.
+    ///
+    /// - Parameter isLazy: Whether the VM can start before its disks are copied.
+    package func create(_ name: VMName, from backup: FoundBackup, volume: String?, isLazy: Bool) async throws(APIError) -> VMStatus {
+        try await maker.create(name, from: backup, volume: volume, isLazy: isLazy)
+    }
+
+    /// Moves the disks of a local VM off a volume.
+    package func evacuate(_ id: UUID, from disk: DiskID, to destination: String) async throws(APIError) {
+        try await keeper(of: id).evacuate(disk, to: destination)
+    }
+
+    /// Makes a local VM open its images again after they were moved to another volume.
+    package func reopenImages(of id: UUID) async throws(APIError) { try await keeper(of: id).reopenImages() }
+
+    private func keeper(of id: UUID) async throws(APIError) -> MachineKeeper {
+        guard let name = await registry.state?.machines.values.first(where: { $0.machine.definition.id == id })?.name,
+            let keeper = roster[name]
+        else {
+            throw error(.refused, "The VM is no longer on \(node). Try again.")
+        }
+        return keeper
+    }
+}
+
+/// A machine whose QEMU is to be measured.
+package struct MeasuredMachine: Sendable {
+    package var definition: VMDefinition
+    package var processID: Int32
+}

@@ -1,0 +1,369 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import Foundation
+import Logging
+import Membership
+import MigrationRules
+import NodeClient
+import NodeContext
+import NodeHost
+import NodeStorage
+import QEMU
+import VMDefinitions
+
+/// What a node answers about machines: it finds the keeper of the one that is asked for, here or on the node that owns it.
+package struct MachineService: MachinePart, NodeComponent {
+    let tools: MachineTools
+    package var environment: NodeEnvironment { tools.environment }
+    let maker: MachineMaker
+    let images: ImageLibrary
+    let follower: ClusterFollower
+    private let heartbeat: HeartbeatSupervisor?
+    let earlyDiscards = EarlyDiscards()
+
+    /// - Throws: When the state folder cannot be used.
+    package init(
+        environment: NodeEnvironment, context: ClusterContext?, storage: StorageAccess, volumes: VolumeAccess?, host: HostCapabilities,
+        networks: HostNetworks
+    ) throws {
+        let (configuration, logger) = (environment.configuration, environment.logger)
+        let tools = MachineTools(
+            environment: environment, storage: storage, host: host, store: try MachineStore(stateFolder: configuration.directories.state),
+            roster: MachineRoster(), departures: Departures(configuration: configuration, logger: logger), networks: networks,
+            heartbeat: HeartbeatProcess(
+                runtime: configuration.directories.runtime, usesKernelDisks: storage.usesKernelDisks, logger: logger))
+        self.tools = tools
+        maker = MachineMaker(tools: tools)
+        images = ImageLibrary(tools: tools)
+        follower = ClusterFollower(tools: tools, volumes: volumes, maker: maker, images: images)
+        heartbeat = if let context, let volumes { HeartbeatSupervisor(tools: tools, context: context, volumes: volumes) } else { nil }
+        // Before anybody can ask: a node that does not know yet what it received must not say that it knows nothing of it.
+        let (stored, unreadable) = try tools.store.load()
+        for file in unreadable {
+            logger.error(
+                "ignoring a VM whose state file cannot be read (its disks are unchanged)",
+                metadata: ["file": "\(file.file)", "reason": "\(file.reason)"])
+        }
+        for machine in stored {
+            let keeper = MachineKeeper(machine, tools: tools)
+            _ = tools.roster.add(keeper, as: machine.machine.name)
+            if let arrival = machine.incoming ?? machine.arrived { tools.roster.note(arrival.migration, brings: keeper) }
+        }
+    }
+
+    /// Finds the machines that ran before, and looks after them until cancelled.
+    package func run() async {
+        await withTaskGroup(of: Void.self) { group in
+            group.addTask { await follower.run() }
+            group.addTask { await heartbeat?.run() }
+            group.addTask { _ = await roster.askAll { await $0.endInterruptedBackup() } }
+            await group.waitForAll()
+        }
+    }
+
+    /// Lets go of the machines, which run on.
+    package func close() async {
+        tools.departures.close()
+        await maker.close()
+        _ = await roster.askAll { await $0.close() }
+    }
+
+    /// Those that have a QEMU here.
+    package var running: [VMName] { get async { await roster.askAll { await $0.local != nil }.filter(\.value).keys.sorted() } }
+
+    // MARK: Whose machine it is
+
+    /// The keeper of a machine that is this node's, as far as is known.
+    func keeper(of name: VMName) throws(APIError) -> MachineKeeper {
+        guard let keeper = roster[name] else { throw error(.notFound, "VM \(name) is no longer on \(node).") }
+        return keeper
+    }
+
+    /// The node an operation on a machine belongs to; nil when it is this one.
+    func remoteOwner(of name: VMName) async throws(APIError) -> (any OperatorOperations & PeerOperations)? {
+        let keeper = roster[name]
+        let isOurs = await keeper?.belongsHere == true
+        if isOurs, await keeper?.record != nil { return nil }
+        // What this node has not read lately another one may know.
+        let found = try await machine(name)
+        guard let owner = found.owner else {
+            if isOurs { return nil }
+            throw error(.unreachable, "Cannot determine the owner of \(name): \(found.note ?? "the shared disk cannot be read.")")
+        }
+        if owner == node { return nil }
+        guard let client = peers.client(of: owner) else {
+            throw error(.refused, "\(owner) owns \(name), but is not in the node list of this node.")
+        }
+        // A process is known only to an owner that answers.
+        guard found.state != .unknown || found.processID != nil else {
+            throw error(.unreachable, "\(owner) owns \(name) and does not respond. Check the node and the cluster network.")
+        }
+        return client
+    }
+}
+
+// MARK: What operators order
+
+extension MachineService: OperatorOperations {
+    public func nodes() async throws(APIError) -> [NodeStatus] { try await nodeStatuses() }
+    public func machines() async throws(APIError) -> [VMStatus] { await machineStatuses() }
+
+    public func machine(_ name: VMName) async throws(APIError) -> VMStatus {
+        if let keeper = roster[name], await keeper.isOwned { return await keeper.status.with(registry.state?.machines[name]) }
+        if let found = await machineStatuses().first(where: { $0.machine.name == name }) { return found }
+        throw error(.notFound, "There is no VM \(name). See: apus vm list")
+    }
+
+    public func createMachine(_ request: CreateMachineRequest) async throws(APIError) -> VMStatus {
+        try await requireQuorum(to: "create a VM")
+        // Only its owner can keep the other machine as it is meanwhile.
+        if let source = request.copyOf, let owner = try await remoteOwner(of: source) { return try await owner.createMachine(request) }
+        _ = try await maker.create(request)
+        return try await machine(request.definition.name)
+    }
+
+    public func deleteMachine(_ name: VMName) async throws(APIError) {
+        try await requireQuorum(to: "delete a VM")
+        // Nobody wants it any more.
+        if await maker.cancel(name), roster[name] == nil { return }
+        if let owner = try await remoteOwner(of: name) { return try await owner.deleteMachine(name) }
+        try await keeper(of: name).delete()
+    }
+
+    public func startMachine(_ name: VMName) async throws(APIError) -> VMStatus {
+        try await requireQuorum(to: "start a VM")
+        if let owner = try await remoteOwner(of: name) { return try await owner.startMachine(name) }
+        if try await keeper(of: name).start() { return try await machine(name) }
+        // Until it runs on the node that may run it, or for half a minute.
+        let end = ContinuousClock.now + .seconds(30)
+        while true {
+            let status = try await machine(name)
+            if status.processID != nil || ContinuousClock.now > end { return status }
+            do { try await Task.sleep(for: .milliseconds(100)) } catch { return status }
+        }
+    }
+
+    public func stopMachine(_ name: VMName, force: Bool) async throws(APIError) -> VMStatus {
+        if let owner = try await remoteOwner(of: name) { return try await owner.stopMachine(name, force: force) }
+        try await keeper(of: name).stop(force: force)
+        return try await machine(name)
+    }
+
+    public func changeMachine(_ name: VMName, _ request: ChangeMachineRequest) async throws(APIError) -> VMStatus {
+        try await requireQuorum(to: "change a VM")
+        if let owner = try await remoteOwner(of: name) { return try await owner.changeMachine(name, request) }
+        try await keeper(of: name).change(request)
+        return try await machine(request.definition.name)
+    }
+
+    public func moveDisks(of name: VMName, _ request: MoveDisksRequest) async throws(APIError) -> VMStatus {
+        try await requireQuorum(to: "move disks")
+        if let owner = try await remoteOwner(of: name) { return try await owner.moveDisks(of: name, request) }
+        try await keeper(of: name).moveDisks(request)
+        return try await machine(name)
+    }
+
+    public func backUpMachine(_ name: VMName, _ request: BackupRequest) async throws(APIError) -> MachineBackup {
+        guard request.folder.hasPrefix("/") else { throw error(.invalid, "Specify the directory as an absolute path.") }
+        if let owner = try await remoteOwner(of: name) { return try await owner.backUpMachine(name, request) }
+        return try await keeper(of: name).backUp(request)
+    }
+
+    public func cancelBackup(of name: VMName) async throws(APIError) {
+        if let owner = try await remoteOwner(of: name) { return try await owner.cancelBackup(of: name) }
+        try await keeper(of: name).cancelBackup()
+    }
+
+    public func snapshots(of name: VMName) async throws(APIError) -> [MachineSnapshot] {
+        if let owner = try await remoteOwner(of: name) { return try await owner.snapshots(of: name) }
+        return try await keeper(of: name).snapshots()
+    }
+
+    public func takeSnapshot(of name: VMName, _ request: SnapshotRequest) async throws(APIError) -> MachineSnapshot {
+        try await requireQuorum(to: "take a snapshot")
+        if let owner = try await remoteOwner(of: name) { return try await owner.takeSnapshot(of: name, request) }
+        return try await keeper(of: name).takeSnapshot(request)
+    }
+
+    public func deleteSnapshot(_ snapshot: SnapshotName, of name: VMName) async throws(APIError) {
+        try await requireQuorum(to: "delete a snapshot")
+        if let owner = try await remoteOwner(of: name) { return try await owner.deleteSnapshot(snapshot, of: name) }
+        try await keeper(of: name).deleteSnapshot(snapshot)
+    }
+
+    public func revertMachine(_ name: VMName, to snapshot: SnapshotName) async throws(APIError) -> VMStatus {
+        try await requireQuorum(to: "revert a VM")
+        if let owner = try await remoteOwner(of: name) { return try await owner.revertMachine(name, to: snapshot) }
+        try await keeper(of: name).revert(to: snapshot)
+        return try await machine(name)
+    }
+
+    // MARK: Moving
+
+    public func planMigration(_ order: MigrationOrder) async throws(APIError) -> MigrationPlan {
+        try await requireQuorum(to: "migrate a VM")
+        if let owner = try await remoteOwner(of: order.vm) { return try await owner.planMigration(order) }
+        return try await keeper(of: order.vm).planMigration(order)
+    }
+
+    public func planMigrations(of name: VMName, _ request: PlanMigrationsRequest) async throws(APIError) -> [DestinationPlan] {
+        try await requireQuorum(to: "migrate a VM")
+        if let owner = try await remoteOwner(of: name) { return try await owner.planMigrations(of: name, request) }
+        return try await keeper(of: name).planMigrations(request.kind)
+    }
+
+    public func startMigration(_ order: MigrationOrder) async throws(APIError) -> MigrationStatus {
+        try await requireQuorum(to: "migrate a VM")
+        if let owner = try await remoteOwner(of: order.vm) { return try await owner.startMigration(order) }
+        return try await keeper(of: order.vm).migrate(order)
+    }
+
+    public func cancelMigration(of vm: VMName) async throws(APIError) -> MigrationStatus {
+        if let owner = try await remoteOwner(of: vm) { return try await owner.cancelMigration(of: vm) }
+        return try await keeper(of: vm).cancelMigration()
+    }
+
+    public func followMigration(_ id: UUID) async throws(APIError) -> AsyncThrowingStream<MigrationStatus, any Error> {
+        if let runner = tools.departures[id] { return await runner.follow() }
+        if let record = tools.departures.history.record(id) {
+            return AsyncThrowingStream { continuation in
+                continuation.yield(record.asStatus)
+                continuation.finish()
+            }
+        }
+        let theirs = await peers.answers { (peer) async throws(APIError) in try await peer.ownMigrations() }
+        if let peer = theirs.first(where: { $0.value.contains { $0.id == id } })?.key, let client = peers.client(of: peer) {
+            return try await client.followMigration(id)
+        }
+        throw error(.notFound, "No node has a record of migration \(id). See: apus migration list")
+    }
+
+    public func migrations() async throws(APIError) -> [MigrationStatus] {
+        let theirs = await peers.answers { (peer) async throws(APIError) in try await peer.ownMigrations() }
+        let all = try await ownMigrations() + theirs.values.joined()
+        return all.sorted { ($0.record?.startedAt ?? .distantFuture) > ($1.record?.startedAt ?? .distantFuture) }
+    }
+
+    // MARK: Deleted machines
+
+    public func deletedMachines() async throws(APIError) -> [DeletedMachineStatus] {
+        try registry.requireCluster()
+        return (await registry.state?.deletedMachines ?? []).reversed().filter { $0.isDiscarded != true }.map { deleted in
+            DeletedMachineStatus(
+                definition: deleted.machine.definition, deletedAt: deleted.deletedAt.date, deletedBy: deleted.deletedBy,
+                byteCount: deleted.machine.namedExtents.reduce(0) { $0 + $1.extent.byteCount })
+        }
+    }
+
+    public func restoreMachine(_ id: UUID, _ request: RestoreMachineRequest) async throws(APIError) -> VMStatus {
+        try await requireQuorum(to: "restore a VM")
+        guard let state = await registry.state, let own = registry.nodeID,
+            let deleted = state.deletedMachines?.first(where: { $0.machine.definition.id == id })
+        else { throw error(.notFound, "This VM cannot be undeleted. See: apus vm list --deleted") }
+        let name = request.name ?? deleted.machine.name
+        let definition = deleted.machine.definition
+        let others = state.machines.values.map(\.machine)
+        // The UUID is unambiguous when several deleted VMs had the same name.
+        let advice = "apus vm restore \(id.uuidString.lowercased()) --as NEW-NAME"
+        guard state.machines[name] == nil else {
+            throw error(.refused, "A VM named \(name) already exists. Restore the deleted VM under another name: \(advice)")
+        }
+        if name == definition.name, let conflict = macConflict(of: definition, among: others) {
+            throw error(
+                .refused,
+                "VM \(conflict.other) uses the MAC address \(conflict.address) of the deleted VM \(name). "
+                    + "Restore \(name) under another name, which gives it a new MAC address: \(advice)")
+        }
+        if name != definition.name {
+            // The name is part of each extent's name, whose length is limited.
+            var renamed = definition
+            renamed.name = name
+            do throws(DefinitionErrors) { try DefinitionRules.check(renamed) } catch let problems {
+                throw self.error(.invalid, "The deleted VM cannot be restored as \(name): \(problems)")
+            }
+        }
+        let command = ClusterCommand.restoreMachine(
+            id: id, name: name, owner: own, macAddresses: replacementMACAddresses(for: definition, among: others))
+        do {
+            try await registry.settle(command, requestedBy: requester) {
+                $0.machines[name]?.machine.definition.id == id
+            }
+        } catch { throw translate(error, while: "Restoring \(name)") }
+        if name != definition.name {
+            do { _ = try await sharedRoom.change(.tidy(machine: name)) } catch {
+                // The extents are renamed when the volume's table is next written.
+                logger.info("failed to rename the extents, will retry later", metadata: ["vm": "\(name)", "reason": "\(error)"])
+            }
+        }
+        await follower.takeUp(name)
+        return try await machine(name)
+    }
+
+    public func discardMachine(_ id: UUID) async throws(APIError) { try await sharedRoom.change(.discard(machine: id)) }
+
+    // MARK: Where machines run
+
+    public func setPolicy(of name: VMName, _ policy: MachinePolicy) async throws(APIError) -> VMStatus {
+        try await requireQuorum(to: "change a VM")
+        if let mistake = policy.mistake { throw error(.invalid, mistake) }
+        guard let state = await registry.state else {
+            throw error(
+                .refused, "High availability policies are not available with a fixed list of nodes, because VMs do not start automatically."
+            )
+        }
+        guard let inLog = state.machines[name] else { throw error(.notFound, "There is no VM \(name). See: apus vm list") }
+        // Nodes that were evicted since an older version wrote it; nobody has asked for them now.
+        let former = Set((inLog.policy?.possibleOwners ?? []) + (inLog.policy?.preferredOwners ?? []))
+        var policy = policy
+        policy.forget { former.contains($0) && state.node(named: $0) == nil }
+        if let stranger = (policy.possibleOwners + policy.preferredOwners).first(where: { state.node(named: $0) == nil }) {
+            throw error(.invalid, "There is no node \(stranger) in the cluster. See: apus node list")
+        }
+        let command = ClusterCommand.setPolicy(machine: name, policy: policy)
+        if let obstacle = state.obstacle(to: command) { throw error(.refused, obstacle) }
+        switch await registry.order(command) {
+        case .applied: return try await machine(name)
+        case .rejected(let reason), .notTaken(let reason): throw error(.refused, reason)
+        case .unknown(let reason): throw error(.timeout, reason)
+        }
+    }
+
+    public func balance() async throws(APIError) -> [BalanceMove] {
+        guard let state = await registry.state else {
+            throw error(.refused, "Cannot balance VMs: the cluster configuration is not available on \(node).")
+        }
+        return ClusterRules.balance(state.machines.values, on: try await factsOfTakers(in: state))
+    }
+
+    public func openChannel(
+        _ kind: MachineChannelKind, of name: VMName, isPassedOn: Bool
+    ) async throws(APIError) -> any MachineChannel {
+        if let owner = try await remoteOwner(of: name) {
+            guard !isPassedOn else { throw error(.refused, "\(name) is being transferred to another node. Try again in a moment.") }
+            return try await owner.openChannel(kind, of: name, isPassedOn: true)
+        }
+        return try await keeper(of: name).openChannel(kind)
+    }
+
+    // MARK: Disks and images
+
+    public func images() async throws(APIError) -> [ImageStatus] { try await images.images() }
+    public func addImage(_ request: AddImageRequest) async throws(APIError) -> ImageStatus {
+        try await requireQuorum(to: "add an image")
+        return try await images.add(request)
+    }
+    public func beginUpload(_ request: UploadRequest) async throws(APIError) -> FileUpload { try await images.uploads.begin(request) }
+    public func addToUpload(_ id: UUID, from offset: UInt64, _ piece: BinaryContent) async throws(APIError) -> FileUpload {
+        try await images.uploads.add(id, from: offset, piece.data)
+    }
+    public func endUpload(_ id: UUID) async throws(APIError) { try await images.uploads.end(id) }
+    public func removeImage(_ name: ImageName) async throws(APIError) {
+        try await requireQuorum(to: "remove an image")
+        try await images.remove(name)
+    }
+    public func disks() async throws(APIError) -> [SharedDiskStatus] { try await sharedRoom.disks() }
+    public func initializeDisk(_ request: InitializeDiskRequest) async throws(APIError) -> SharedDiskStatus {
+        try await sharedRoom.initializeDisk(request)
+    }
+}

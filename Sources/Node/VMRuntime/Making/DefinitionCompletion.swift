@@ -1,0 +1,101 @@
+import ClusterAPI
+import ClusterModel
+import DiskImages
+import Foundation
+import NodeContext
+import NodeStorage
+import QEMU
+import VMDefinitions
+
+/// What a definition leaves to the cluster.
+extension MachinePart {
+    /// A definition with a processor that there is: the best of all nodes where it asks for that, else its own as QEMU spells it.
+    ///
+    /// - Parameter current: The VM's definition before a change; nil for a new VM.
+    nonisolated func choosingProcessor(_ definition: VMDefinition, current: VMDefinition? = nil) async throws(APIError) -> VMDefinition {
+        guard definition.cpuModel != current?.cpuModel else { return definition }
+        var definition = definition
+        let facts = try await nodeStatuses().map(\.facts)
+        if definition.cpuModel != ProcessorLevel.bestModel {
+            definition.cpuModel = try knownProcessor(definition.cpuModel, facts.compactMap { $0 })
+        }
+        // Nodes of older versions accept fewer features in a definition, or none.
+        let state = await registry.state
+        let limit = state?.hasLevel(9) ?? true ? DefinitionRules.maximumFeatures : state?.hasLevel(4) == true ? 64 : 0
+        return definition.resolvingCPU(on: facts, inherited: current?.cpuFeatures ?? [], limit: limit)
+    }
+
+    private nonisolated func knownProcessor(_ model: String, _ nodes: [NodeFacts]) throws(APIError) -> String {
+        let known = Set(nodes.flatMap(\.cpuModels))
+        if known.isEmpty || known.contains(model) { return model }
+        if let same = known.first(where: { $0.lowercased() == model.lowercased() }) { return same }
+        let common = nodes.reduce(known) { $0.intersection($1.cpuModels) }.sorted()
+        throw error(
+            .invalid,
+            "No node supports the CPU model \(model). All nodes support: \(common.joined(separator: ", ")). "
+                + "Use best to select a model automatically."
+        )
+    }
+
+    /// A MAC filter is what new adapters have without anybody asking for it, so it is no reason to refuse them while a node does not know it.
+    nonisolated func withKnownFilters(_ definition: VMDefinition) async -> VMDefinition {
+        let isKnown = await registry.state?.hasLevel(7) ?? true
+        var definition = definition
+        for index in definition.interfaces.indices where !isKnown || definition.interfaces[index].hasMACFilter == false {
+            definition.interfaces[index].hasMACFilter = nil
+        }
+        return definition
+    }
+
+    /// Windows finds no disk of a machine before it has drivers for it. Where it is to be installed, they lie in a drive of their own.
+    nonisolated func addingDrivers(to definition: VMDefinition, hasSystem: Bool) async throws(APIError) -> VMDefinition {
+        let drives = definition.cdroms ?? []
+        guard definition.guest == .windows, !hasSystem, drives.contains(where: { $0.image != nil }),
+            !drives.contains(where: { $0.image?.isDriverImage == true })
+        else { return definition }
+        let images = await registry.state?.images ?? [:]
+        guard let drivers = images.filter({ $0.key.isDriverImage && $0.value.digest != nil }).keys.max() else {
+            throw error(
+                .refused,
+                "Windows needs VirtIO drivers to detect the disks of \(definition.name), but the image library has no image "
+                    + "virtio-win. Download virtio-win.iso from fedorapeople.org/groups/virt/virtio-win, then run: "
+                    + "apus image add virtio-win.iso")
+        }
+        var definition = definition
+        definition.cdroms = drives + [CDROMDrive(image: drivers)]
+        return definition
+    }
+
+    /// What a new machine's UEFI finds.
+    nonisolated func writeFirmwareVariables(to extent: Extent, of definition: VMDefinition) async throws {
+        let template = try await DiskImage.open(
+            UEFIFirmware(for: definition).variablesTemplatePath, unpackingIn: configuration.directories.state)
+        try await template.write(to: storage.bytes(of: [extent]))
+        if definition.isTrusted { try await trustNewKeys(in: extent) }
+    }
+
+    /// What the firmware of a new machine trusts beside Microsoft's first keys; nil while a node does not know of such.
+    nonisolated var newestKeys: SecureBootKeys? {
+        get async { await registry.state?.hasLevel(7) ?? true ? .of2023 : nil }
+    }
+
+    /// Lets a machine's firmware start what Microsoft signs today. Its QEMU is not there. Safe to repeat, also when it broke off.
+    nonisolated func trustNewKeys(in extent: Extent) async throws {
+        let stored = try await storage.bytes(of: [extent])
+        var bytes = try await stored.read(at: 0, count: Int(UEFIFirmware().variablesByteCount))
+        var variables = try FirmwareVariables(bytes)
+        let block = stored.blockByteCount
+        for change in try variables.trustKeysOf2023() {
+            let end = change.offset + change.bytes.count
+            bytes.replaceSubrange(change.offset..<end, with: change.bytes)
+            let blocks = change.offset / block * block..<(end + block - 1) / block * block
+            try await stored.write(Array(bytes[blocks]), at: UInt64(blocks.lowerBound))
+            try await stored.synchronize()
+        }
+    }
+}
+
+extension ImageName {
+    /// Whether it holds the drivers that Windows needs: `virtio-win`, also with a version behind it.
+    fileprivate var isDriverImage: Bool { rawValue.hasPrefix("virtio-win") }
+}

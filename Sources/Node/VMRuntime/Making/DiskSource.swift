@@ -1,0 +1,73 @@
+import ClusterModel
+import DiskImages
+import NodeStorage
+import Restic
+
+/// What a new disk begins with.
+enum DiskSource: Sendable {
+    /// An image on this node.
+    case file(DiskImage)
+    /// What lies on a volume already: an image of the cluster's, or another machine's disk.
+    case stored(StoredBytes)
+    /// Another machine's thin disk.
+    ///
+    /// - Parameter byteCount: As its guest sees it.
+    case thin(ThinImage, byteCount: UInt64)
+    /// In a backup that is open as long as the machine is made.
+    case backup(PiecedDisk)
+
+    var byteCount: UInt64 {
+        switch self {
+        case .file(let image): image.byteCount
+        case .stored(let bytes): bytes.byteCount
+        case .thin(_, let byteCount): byteCount
+        case .backup(let disk): disk.byteCount
+        }
+    }
+
+    /// How much room a thin disk needs that begins with it.
+    func thinRoom(for disk: VMDisk) async throws -> UInt64 {
+        switch self {
+        case .file(let image): ThinRoom.first(for: disk.byteCount, used: try await image.thinByteCount())
+        case .stored(let bytes): ThinRoom.first(for: disk.byteCount, used: bytes.byteCount)
+        case .backup(let disk): ThinRoom.first(for: disk.byteCount, used: disk.thinByteCount)
+        // With its snapshots.
+        case .thin(let image, _): max(image.room.byteCount, ThinRoom.first(for: disk.byteCount))
+        }
+    }
+
+    /// Whether writing it to a thick disk replaces every byte, so that the disk does not have to be zeroed first.
+    var overwritesDisk: Bool { if case .backup = self { true } else { false } }
+
+    /// Writes it to the beginning of a disk, durably. The disk must contain only zeros, unless ``overwritesDisk`` is true.
+    ///
+    /// - Parameter progress: From 0 to 1.
+    func write(to disk: any ImageBytes, progress: @escaping @Sendable (Double) -> Void) async throws {
+        switch self {
+        case .file(let image): try await image.write(to: disk, progress: progress)
+        case .stored(let bytes):
+            let total = Double(bytes.byteCount)
+            try await disk.copy(bytes, isBlank: true) { progress(Double($0) / total) }
+        case .thin(let image, _): try await image.write(to: disk, progress: progress)
+        case .backup(let source):
+            let total = Double(source.byteCount)
+            let end = source.byteCount / UInt64(disk.blockByteCount) * UInt64(disk.blockByteCount)
+            if end < disk.byteCount { try await disk.zero(at: end, count: disk.byteCount - end) }
+            try await disk.copy(source, isBlank: false) { progress(Double($0) / total) }
+        }
+    }
+
+    /// The same for a thin disk that is empty.
+    func write(to disk: ThinImage, progress: @escaping @Sendable (Double) -> Void) async throws {
+        switch self {
+        case .file(let image): try await image.write(to: disk, progress: progress)
+        case .stored(let bytes):
+            let total = Double(bytes.byteCount)
+            try await disk.fill(from: bytes) { progress(Double($0) / total) }
+        case .thin(let image, _): try await image.copy(to: disk, progress: progress)
+        case .backup(let source):
+            let total = Double(source.byteCount)
+            try await disk.fill(from: source) { progress(Double($0) / total) }
+        }
+    }
+}

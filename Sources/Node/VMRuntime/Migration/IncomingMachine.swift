@@ -1,0 +1,323 @@
+import ClusterAPI
+import ClusterModel
+import Executors
+import Foundation
+import Logging
+import MigrationRules
+import NodeHost
+import QEMU
+import QMP
+import SwitchoverFrames
+
+/// A machine on its way to this node: built, waiting for memory, and not running.
+package actor IncomingMachine {
+    nonisolated let offer: IncomingOffer
+    package nonisolated let local: LocalMachine
+    /// nil for a guest without adapters.
+    private let networks: HostNetworks?
+    private let logger: Logger
+    private var ready: IncomingReady?
+    private var injectors: [String: FrameInjector] = [:]
+    private var resumedAt: Int64?
+    private var resumption: Task<Int64, any Error>?
+    private var announcement: Task<Void, Never>?
+    /// Frames that wait their turn, because a guest takes only so many at once.
+    private var backlog: ArraySlice<CapturedFrame> = []
+    private var drain: Task<Void, Never>?
+    private var deduplicator = FrameDeduplicator()
+    private var deliveredFrames = 0
+    private var isClosed = false
+    /// The time after which the source is not expected to send more frames.
+    private var framesExpectedUntil = ContinuousClock.now + IncomingMachine.sourceTimeout
+    private(set) var failure: String?
+
+    /// Longer than the source repeats a request.
+    private static let sourceTimeout = Duration.seconds(90)
+    /// An older source forwards frames for 300 ms and does not mark its last request.
+    private static let olderSourceTimeout = Duration.seconds(3)
+
+    /// - Parameter runsSince: When it was found running, if it was.
+    package init(offer: IncomingOffer, local: LocalMachine, networks: HostNetworks? = nil, runsSince: Date? = nil, logger: Logger) {
+        self.networks = networks
+        resumedAt = runsSince.map { Int64($0.timeIntervalSince1970 * 1e6) }
+        self.offer = offer
+        self.local = local
+        self.logger = logger
+    }
+
+    /// Opens the port that the source sends to.
+    package func listen(on address: String, with streams: MemoryStreams) async throws -> IncomingReady {
+        if let ready { return ready }
+        let monitor = local.monitor
+        let isRelayed = offer.hasRelay == true
+        if !isRelayed { try await MigrationSetup.addCredentials(endpoint: .server, of: streams, to: local) }
+        try await monitor.execute(.migrateSetCapabilities(MigrationSetup.capabilities(postCopy: offer.postCopy)))
+        // No announcement before the machine runs: it would draw frames here that QEMU drops.
+        try await monitor.execute(
+            .migrateSetParameters(
+                QMPMigrationParameters(tlsCredentials: isRelayed ? "" : MigrationSetup.credentials, announceRounds: 0)))
+        try openAdapters()
+        let ready: IncomingReady
+        if isRelayed {
+            try await monitor.execute(.migrateIncoming(at: "unix:" + folder.arrivingSocket(for: .memory)))
+            ready = try await relay(.memory, on: address, with: streams)
+        } else {
+            try MemoryStreams.forget(in: folder)
+            try await monitor.execute(.migrateIncoming(at: "tcp:\(IncomingReady(address: address, port: 0).hostAndPort)"))
+            ready = IncomingReady(address: address, port: try await port())
+        }
+        self.ready = ready
+        return ready
+    }
+
+    private var folder: MachineFolder { local.process.folder }
+
+    private func relay(_ cargo: RelayCargo, on address: String, with streams: MemoryStreams) async throws -> IncomingReady {
+        let port = try await streams.receive(cargo, of: offer.migration, into: folder, from: offer.source.rawValue, on: address)
+        return IncomingReady(address: address, port: port, isRelay: true)
+    }
+
+    /// Port 0 lets the kernel choose; QEMU tells which (migration.json, `socket-address`).
+    private func port() async throws -> Int {
+        let end = ContinuousClock.now + .seconds(30)
+        while ContinuousClock.now < end {
+            if let port = try await local.monitor.execute(.queryMigrate).socketAddresses?.last?.port.flatMap({ Int($0) }) { return port }
+            try await Task.sleep(for: .milliseconds(2))
+        }
+        throw APIError(.failed, "QEMU did not report its listening port.")
+    }
+
+    /// Shows the source's QEMU what thin disks lie in, until ``endLoan()``. They go the way that the memory goes. Safe to repeat.
+    func lend(on address: String, with streams: MemoryStreams) async throws -> IncomingReady {
+        try await endLoan()
+        let way: IncomingReady
+        if MemoryStreams.isRelayed(in: folder) {
+            try await local.monitor.execute(.nbdServerStart(path: folder.arrivingSocket(for: .disks)))
+            way = try await relay(.disks, on: address, with: streams)
+        } else {
+            way = IncomingReady(address: address, port: try await LinkTest.freePort(on: address))
+            try await local.monitor.execute(.nbdServerStart(address: address, port: way.port, tlsCredentials: MigrationSetup.credentials))
+        }
+        for thin in await local.thinDisks {
+            try await local.monitor.execute(
+                .blockExportAdd(id: thin.file + "-lent", nodeName: thin.file, name: Self.exportName(of: thin, in: offer.migration)))
+        }
+        return way
+    }
+
+    static func exportName(of thin: LocalMachine.ThinDisk, in migration: UUID) -> String { "\(migration)-\(thin.node)" }
+
+    /// Returns when nothing that the source wrote is under way any more.
+    func endLoan() async throws {
+        await MemoryStreams.end(.disks, in: folder)
+        if local.process.hasEnded { return }
+        do throws(QMPError) { try await local.monitor.execute(.nbdServerStop, within: .seconds(15)) } catch {
+            // There is none.
+            guard error.isRefusal else { throw error }
+        }
+    }
+
+    /// Post-copy: the link broke; QEMU waits for a new one.
+    ///
+    /// Nothing may be asked in band here: the main loop of a QEMU that lacks memory may itself wait for a page. It accepts and shakes hands in
+    /// the thread of its monitor, but it would never tell which port it was given; so the port is chosen here.
+    func listenAgain(on address: String, with streams: MemoryStreams) async throws -> IncomingReady {
+        if MemoryStreams.isRelayed(in: folder) {
+            await MemoryStreams.end(in: folder)
+            try await local.monitor.execute(.migrateRecover(at: "unix:" + folder.arrivingSocket(for: .memory)), within: .seconds(2))
+            return try await relay(.memory, on: address, with: streams)
+        }
+        let ready = IncomingReady(address: address, port: try await LinkTest.freePort(on: address))
+        try await local.monitor.execute(.migrateRecover(at: "tcp:\(ready.hostAndPort)"), within: .seconds(2))
+        return ready
+    }
+
+    /// - Throws: When QEMU does not answer. That says nothing of the machine: it may wait for memory that its source still has.
+    package var state: IncomingState {
+        get async throws {
+            if local.process.hasEnded {
+                return IncomingState(phase: .failed, note: "QEMU exited: \(local.process.lastWords())")
+            }
+            switch try await local.arrival() {
+            case .none: return IncomingState(phase: .failed)
+            case .receiving: return IncomingState(phase: .receiving)
+            case .received: return IncomingState(phase: .received)
+            case .running: return IncomingState(phase: .running)
+            }
+        }
+    }
+
+    /// Watches the guest's adapters; also those of a machine that was found after a restart of this service.
+    private func openAdapters() throws {
+        guard injectors.isEmpty else { return }
+        let made = try offer.machine.definition.onEveryAdapter(
+            { try FrameInjector(interface: $0, mac: $1) }, undo: { $0.stop() })
+        for (interface, injector) in made { injectors[interface] = injector }
+    }
+
+    /// Resumes the guest and delivers the frames that it missed. Safe to repeat.
+    ///
+    /// The adapters are plugged in only now, so the first frames precede those from the network. After a long pause there are more frames
+    /// than a guest takes at once, and the rest follows in bursts.
+    /// - Returns: The time from the request to QEMU's RESUME.
+    package func run(frames: [CapturedFrame]) async throws -> Duration {
+        let began = ContinuousClock.now
+        accept(frames, at: 0)
+        // The source's order and the record on the disk may say so at the same time: it is run once.
+        let task = resumption ?? Task { try await self.resume() }
+        resumption = task
+        do { didResume(at: try await task.value) } catch {
+            if resumption == task { resumption = nil }
+            throw error
+        }
+        return ContinuousClock.now - began
+    }
+
+    /// Completes the switchover of a guest that is already running: announces it if necessary, and delivers the frames.
+    ///
+    /// This node may have resumed the guest before the source's request arrived, or QEMU may have answered an earlier request too late.
+    func noteRunning(frames: [CapturedFrame] = []) async {
+        if !frames.isEmpty { accept(frames, at: 0) }
+        didResume(at: (try? await resumption?.value) ?? Int64(Date().timeIntervalSince1970 * 1e6))
+    }
+
+    private func didResume(at microseconds: Int64) {
+        if resumedAt == nil {
+            resumedAt = microseconds
+            framesExpectedUntil = .now + Self.sourceTimeout
+        }
+        if announcement == nil { announce() }
+        startDraining()
+    }
+
+    /// Delivers frames that reached the source later, after those that are still queued.
+    func deliver(_ delivery: FrameDelivery) -> FrameReply {
+        let wasIdle = backlog.isEmpty && resumedAt != nil
+        accept(delivery.frames, at: delivery.offset)
+        if delivery.offset == nil { framesExpectedUntil = .now + Self.olderSourceTimeout }
+        if delivery.isLast == true { framesExpectedUntil = .now }
+        if wasIdle { inject(next: Self.atOnce) }
+        startDraining()
+        return frameReply
+    }
+
+    var frameReply: FrameReply {
+        FrameReply(firstFrameMilliseconds: firstFrameMilliseconds, deliveredFrames: deliveredFrames, queuedFrames: backlog.count)
+    }
+
+    private func accept(_ frames: [CapturedFrame], at offset: Int?) {
+        backlog += deduplicator.accept(frames, at: offset)
+        framesExpectedUntil = .now + Self.sourceTimeout
+    }
+
+    private func startDraining() {
+        guard !backlog.isEmpty, resumedAt != nil, drain == nil, !isClosed else { return }
+        drain = Task { [weak self] in
+            while await pause(for: .milliseconds(4)), await self?.injectBurst() == true {}
+        }
+    }
+
+    /// - Returns: Whether more frames wait.
+    private func injectBurst() -> Bool {
+        // A long queue comes from a fast sender, whose guest takes larger bursts.
+        inject(next: max(Self.burst, min(backlog.count / 128, 1_024)))
+        if backlog.isEmpty { drain = nil }
+        return !backlog.isEmpty
+    }
+
+    /// Tells the network where the guest is now. Not waited for: a QEMU that has just resumed its guest takes 7 to 33 ms for it (measured), and
+    /// the source takes the guest for stopped, and keeps late frames, until it has its answer. The guest's own frames tell the same.
+    private func announce() {
+        announcement = Task { [local, logger] in
+            do { try await local.monitor.execute(.announceSelf()) } catch {
+                if Task.isCancelled { return }
+                logger.warning("QEMU did not announce the guest", metadata: ["vm": "\(local.machine.name)", "error": "\(error)"])
+            }
+        }
+    }
+
+    private func resume() async throws -> Int64 {
+        try openAdapters()
+        // Not earlier: QEMU 10 resets the steering when it loads the device state.
+        await local.steerFrames(.firstQueue)
+        let definition = offer.machine.definition
+        for (index, interface) in definition.interfaces.enumerated() {
+            try injectors[interface.name]?.arm()
+            try await networks?.plug(index, of: definition, isUrgent: true)
+        }
+        let events = await local.monitor.events()
+        inject(next: Self.atOnce)
+        try await local.run()
+        return try await resumeTime(in: events)
+    }
+
+    /// A guest's socket holds about a hundred small datagrams, and a live migration brings fewer.
+    private static let atOnce = 64
+    private static let burst = 16
+
+    private func resumeTime(in events: AsyncStream<QMPEvent>) async throws -> Int64 {
+        try await withThrowingTaskGroup(of: Int64?.self) { group in
+            group.addTask {
+                for await event in events where event.kind == .resume { return event.microsecondsSince1970 }
+                return nil
+            }
+            group.addTask {
+                try await Task.sleep(for: .seconds(5))
+                return nil
+            }
+            defer { group.cancelAll() }
+            guard let first = try await group.next(), let time = first else {
+                throw APIError(.timeout, "QEMU did not resume the VM within 5 s.")
+            }
+            return time
+        }
+    }
+
+    /// Writes the oldest queued frames to the taps, unless the guest has yet to read earlier ones.
+    private func inject(next count: Int) {
+        guard !backlog.isEmpty, !isClosed else { return }
+        // The first frames cannot congest a tap, and the check would prolong the blackout.
+        if deliveredFrames > Self.atOnce, injectors.values.contains(where: \.isCongested) { return }
+        let frames = backlog.prefix(count)
+        backlog = backlog.count > count ? backlog.dropFirst(count) : []
+        for (interface, group) in Dictionary(grouping: frames, by: \.interface) {
+            do {
+                // After a restart of the service, the guest runs and the taps are not open yet.
+                try openAdapters()
+                guard let done = try injectors[interface]?.inject(group.map { [UInt8]($0.bytes) }) else { continue }
+                deliveredFrames += done.written
+                if done.refused > 0 {
+                    logger.warning(
+                        "rejected frames that are not addressed to the guest",
+                        metadata: ["vm": "\(local.machine.name)", "frames": "\(done.refused)"])
+                }
+            } catch {
+                if case FrameError.cannotWrite(_, let written, _) = error { deliveredFrames += written }
+                logger.warning("failed to deliver frames to the guest", metadata: ["vm": "\(local.machine.name)", "error": "\(error)"])
+            }
+        }
+    }
+
+    /// From resumption to the guest's first own frame.
+    var firstFrameMilliseconds: Double? {
+        guard let resumedAt else { return nil }
+        return injectors.values.compactMap { $0.firstFrameFromGuest(after: resumedAt) }.min().map { Double($0 - resumedAt) / 1_000 }
+    }
+
+    /// Whether the source has sent its last frame and the guest has received it, or has stopped reading its adapters.
+    var isQuiet: Bool {
+        resumedAt != nil && ContinuousClock.now >= framesExpectedUntil + (backlog.isEmpty ? .zero : Self.sourceTimeout)
+    }
+
+    package func close() {
+        if resumedAt != nil, !backlog.isEmpty {
+            logger.warning("frames were lost at a switchover", metadata: ["vm": "\(local.machine.name)", "frames": "\(backlog.count)"])
+        }
+        isClosed = true
+        backlog = []
+        announcement?.cancel()
+        drain?.cancel()
+        for injector in injectors.values { injector.stop() }
+        injectors = [:]
+    }
+}

@@ -1,0 +1,85 @@
+import ClusterAPI
+import ClusterModel
+import Foundation
+import Logging
+import MachineRules
+import MigrationRules
+import NodeContext
+import NodeHost
+import NodeStorage
+import QEMU
+import QMP
+
+/// Grows thin disks before a migration. They cannot grow during it, because the destination opens them with the extents of the offer.
+extension MachineKeeper {
+    private static let sampleInterval = Duration.milliseconds(400)
+    /// A slow link, used only to decide whether the real one is worth measuring: 1 Gbit/s.
+    private static let assumedBitsPerSecond: UInt64 = 1_000_000_000
+
+    /// Grows disks as usual while a migration waits in the queue, which can take an hour.
+    func growDisksWhileQueued() async {
+        guard let departure, departure.local.machine.definition.hasThinDisks else { return }
+        await ifFree(for: .look) {
+            guard await departure.status.progress.phase == .queued, let local, await local.state == .running else { return }
+            _ = await giveRoom(local)
+        }
+    }
+
+    /// Gives each thin disk the space that the guest is predicted to fill during the migration.
+    ///
+    /// If the volume has too little space, the migration continues with a warning.
+    /// - Throws: If QEMU may have other extents than the offer would name.
+    func growDisks(for order: MigrationOrder, to peer: any PeerOperations) async throws(APIError) {
+        guard stored.machine.definition.hasThinDisks, registry.needsQuorum else { return }
+        // The lock also waits for `growDisksWhileQueued()`.
+        try await withTurn(for: .move) { () async throws(APIError) in
+            guard let local, await local.state == .running else { return }
+            do {
+                let needed = try await predictedGrowth(of: local, for: order, to: peer)
+                if !needed.isEmpty, let machine = try await sharedRoom.change(.extend(machine: name, disks: needed)).machine {
+                    try update { $0.machine = machine }
+                    logger.info("thin disks grown for a migration", metadata: ["vm": "\(name)", "bytes": "\(needed)"])
+                }
+            } catch  where !Task.isCancelled {
+                tell(
+                    name,
+                    "The thin disks of \(name) could not be grown before its migration: \(error) If one fills up, \(name) pauses until "
+                        + "the migration ends.", .warning)
+            } catch { throw translate(error, while: "Growing the thin disks of \(name)") }
+            let disks = stored.machine.definition.disks.map(\.name)
+            guard disks.map(local.machine.room(of:)) != disks.map(stored.machine.room(of:)) else { return }
+            do { try await followDefinition() } catch { throw translate(error, while: "Growing the thin disks of \(name)") }
+        }
+    }
+
+    /// Returns the bytes to add, by disk name.
+    private func predictedGrowth(
+        of local: LocalMachine, for order: MigrationOrder, to peer: any PeerOperations
+    ) async throws -> [String: UInt64] {
+        let memoryBytes = local.touchedBytes
+        func firstPass(at bitsPerSecond: UInt64) -> Duration {
+            .seconds(Double(memoryBytes) * 8 / Double(max(min(bitsPerSecond, order.bandwidthBitsPerSecond ?? .max), 1)))
+        }
+        guard order.kind == .live, stored.machine.moves == nil, firstPass(at: Self.assumedBitsPerSecond) > ThinDiskGrowth.shortMigration
+        else { return [:] }
+        var samples = [try await local.monitor.execute(.queryBlockStatistics)]
+        for _ in 0..<3 {
+            try await Task.sleep(for: Self.sampleInterval)
+            samples.append(try await local.monitor.execute(.queryBlockStatistics))
+        }
+        let linkBytesPerSecond = try await LinkTest.send(to: peer.openLinkTest())
+        // Concurrent migrations share the link.
+        let duration = firstPass(at: linkBytesPerSecond * 8) * max(tools.departures.sharers, 1)
+        let nodes = try await local.monitor.execute(.queryNamedBlockNodes)
+        var needed: [String: UInt64] = [:]
+        for thin in await local.thinDisks {
+            let growth = ThinDiskGrowth(
+                allocatedBytes: stored.machine.room(of: thin.disk.name), diskBytes: thin.disk.byteCount,
+                hasSnapshots: nodes.first { $0.nodeName == thin.node }?.image.snapshots?.isEmpty == false)
+            let ends = samples.compactMap { sample in sample.first { $0.nodeName == thin.file }?.writtenEnd }
+            let bytes = growth.bytesToAdd(writtenEnds: ends, every: Self.sampleInterval, firstPass: duration)
+            if bytes > 0 { needed[thin.disk.name] = bytes }
+        }
+        return needed
+    }
+}

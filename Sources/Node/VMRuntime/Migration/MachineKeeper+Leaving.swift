@@ -1,0 +1,152 @@
+import ClusterAPI
+import ClusterModel
+import Executors
+import Foundation
+import Logging
+import MachineRules
+import MigrationRules
+import NodeClient
+import NodeContext
+import NodeHost
+import QEMU
+
+/// Moving the machine to another node.
+extension MachineKeeper {
+    func migrate(_ order: MigrationOrder) async throws(APIError) -> MigrationStatus {
+        try checkNumbers(of: order)
+        // Who was told that a migration is over may order the next one at once, while this node still tidies up after it.
+        let end = ContinuousClock.now + Self.patience
+        while let last = departure, await last.record != nil, ContinuousClock.now < end {
+            do { try await Task.sleep(for: .milliseconds(5)) } catch { throw translate(error, while: "Migrating \(name)") }
+        }
+        // A second order at the same moment waits until this one is a migration under way, and is refused for that.
+        return try await withTurn(for: .move) { () async throws(APIError) in try await begin(order) }
+    }
+
+    private func begin(_ order: MigrationOrder) async throws(APIError) -> MigrationStatus {
+        // It may have moved since whoever ordered this looked.
+        if let source = order.source, source != node { throw error(.refused, "\(name) has already migrated from \(source) to \(node).") }
+        let reasons = try await refusals(of: order)
+        guard reasons.isEmpty else { throw error(.refused, reasons.joined(separator: "\n")) }
+        guard let local, let record, let peer = peers.client(of: order.destination) else {
+            throw error(.refused, "\(name) is no longer running on \(node).")
+        }
+        let id = UUID()
+        do {
+            try update {
+                $0.outgoing = id
+                $0.destination = order.destination
+                $0.order = order
+                $0.orderedAt = Date()
+            }
+        } catch { throw translate(error, while: "Migrating \(name)") }
+        var sourceTools = SourceTools(
+            node: node, peer: peer, peerWithShortTimeout: peers.client(of: order.destination, waiting: .seconds(2)) ?? peer,
+            ownership: registry, mayRun: { [weak self] in await self?.mayGoOn ?? false },
+            noteSent: { [departures = tools.departures] in departures.noteSent(id) },
+            sharers: { [departures = tools.departures] in departures.sharers }, pausePoint: tools.departures.pausePoint,
+            streams: streams(of: local), acceleration: local.process.acceleration, qemuVersion: host.qemuVersion, logger: logger)
+        let preparing = MigrationTimeouts(memoryBytes: UInt64(local.machine.definition.memoryMiB) << 20).preparing
+        sourceTools.peerWithLongTimeout = peers.client(of: order.destination, waiting: MigrationTimeouts.limit(for: preparing)) ?? peer
+        sourceTools.growDisks = { [weak self] in try await self?.growDisks(for: order, to: peer) }
+        let runner = SourceRunner(id: id, order: order, epoch: record.epoch, local: local, tools: sourceTools)
+        departure = runner
+        tools.departures.begin(runner) { await self.attend(runner) }
+        return await runner.status
+    }
+
+    /// Whether it may run on here when a migration has left it here. While that was under way this node may have been fenced.
+    private var mayGoOn: Bool {
+        get async {
+            guard let departure else { return false }
+            return await mayKeepRunning(since: departure.keptUnder)
+        }
+    }
+
+    /// From the order to the last forwarded frame.
+    private func attend(_ runner: SourceRunner) async {
+        // The service stops, and the next one sees to the rest.
+        guard let ending = await runner.run() else { return }
+        if let record = await runner.record { tools.departures.note(record) }
+        tools.departures.noteSent(runner.id)
+        switch ending {
+        case .moved:
+            record?.owner = runner.order.destination
+            record?.epoch += 1
+            await runner.local.channels.end(.moved)
+            await forwardLateFrames(of: runner)
+            // What cannot be ended or removed now the next look finds: a machine whose record names another node.
+            do {
+                try await endQEMU()
+                try await forget()
+            } catch { logger.error("failed to remove the local state of a migrated VM", metadata: ["vm": "\(name)", "error": "\(error)"]) }
+        case .failedOver:
+            await runner.forwardLateFrames()
+            // What is here is older than the disk may be by now, and must not be taken for the machine.
+            do { try await endQEMU() } catch {
+                logger.error("failed to stop the source QEMU process of a migrated VM", metadata: ["vm": "\(name)", "error": "\(error)"])
+            }
+            record = nil
+        case .destinationRestarts, .lost:
+            await runner.forwardLateFrames()
+            // The record on the disk says whether anything is left for us to do with it.
+            record = nil
+            if case .lost = ending { await settleLost() }
+        case .kept, .sourceDied:
+            // The claim may have been renewed under a higher epoch.
+            let kept = await runner.keptUnder
+            let read = await registry.read(runner.local.machine, keptUnder: kept)
+            record = read
+            await follow(read, keptUnder: kept)
+            await runner.forwardLateFrames()
+        // It stays noted as outgoing until the destination has certainly thrown away what it received; the next looks see to that.
+        }
+        departure = nil
+        tools.departures.end(runner)
+        // It may have been given back meanwhile, because its new node was lost.
+        gate.ownerChanges.put(())
+    }
+
+    /// Stops early if the destination is lost: the VM may fail over to this node, and must not wait for frames that nobody receives.
+    private func forwardLateFrames(of runner: SourceRunner) async {
+        await withTaskGroup(of: Void.self) { [registry] group in
+            group.addTask { await runner.forwardLateFrames() }
+            group.addTask {
+                while await registry.state?.node(named: runner.order.destination)?.presence ?? .up == .up,
+                    await pause(for: .milliseconds(100))
+                {}
+            }
+            await group.next()
+            group.cancelAll()
+        }
+    }
+
+    /// The memory is gone. What remains of QEMU here never runs again; the owner may start the machine from its disk.
+    private func settleLost() async {
+        rest.state = .lost
+        note { $0.shouldRun = false }
+        do { try await endQEMU() } catch {
+            logger.error(
+                "failed to stop the QEMU process of a VM that lost its memory state", metadata: ["vm": "\(name)", "error": "\(error)"])
+        }
+    }
+
+    func cancelMigration() async throws(APIError) -> MigrationStatus {
+        // The order that is to be cancelled may be on its way to becoming a migration.
+        let end = ContinuousClock.now + Self.patience
+        while queue.turns.current?.purpose == .move, ContinuousClock.now < end {
+            do { try await Task.sleep(for: .milliseconds(5)) } catch {
+                throw translate(error, while: "Canceling the migration of \(name)")
+            }
+        }
+        // One that has its record has ended, and only waits for late frames.
+        guard let departure, await departure.record == nil else { throw error(.refused, "\(name) is not being migrated.") }
+        if await departure.isCancelled { return await departure.status }
+        guard await departure.canBeCancelled else {
+            throw error(
+                .refused, "It is too late to cancel: the migration of \(name) is switching over or finishing, and ends within seconds.")
+        }
+        departure.tell(.cancelAsked)
+        return await departure.status
+    }
+}

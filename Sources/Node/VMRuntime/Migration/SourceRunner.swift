@@ -1,0 +1,557 @@
+import ClusterAPI
+import ClusterModel
+import Executors
+import Foundation
+import Logging
+import MachineRules
+import MigrationRules
+import NodeContext
+import NodeHost
+import QEMU
+import QMP
+
+/// Carries out one migration on its source: facts go into ``SourceMigration``, its effects become calls.
+package actor SourceRunner {
+    nonisolated let id: UUID
+    nonisolated let order: MigrationOrder
+    nonisolated let local: LocalMachine
+    let tools: SourceTools
+    private var rules: SourceMigration
+    private nonisolated let facts = Inbox<SourceFact>()
+    private(set) var transfer: QEMUTransfer
+    private var switchover: Switchover
+    private var machine = StayingMachine()
+    private var account = MigrationAccount()
+    private var lastStatistics = ContinuousClock.now
+
+    package init(id: UUID, order: MigrationOrder, epoch: UInt64, local: LocalMachine, tools: SourceTools) {
+        self.id = id
+        self.order = order
+        self.local = local
+        self.tools = tools
+        let definition = local.machine.definition
+        let rules = SourceMigration(
+            order: order, source: tools.node, epoch: epoch, hasThinDisks: definition.hasThinDisks,
+            memoryBytes: UInt64(definition.memoryMiB) << 20)
+        self.rules = rules
+        transfer = QEMUTransfer(monitor: local.monitor, streams: tools.streams, migration: id, timeouts: rules.timeouts)
+        switchover = Switchover(frames: FrameForwarder(local: local, migration: id, peer: tools.peer, logger: tools.logger))
+    }
+
+    package nonisolated func tell(_ fact: SourceFact) { facts.put(fact) }
+
+    var canBeCancelled: Bool { rules.canBeCancelled }
+    var isCancelled: Bool { rules.isCancelled }
+    var timeouts: MigrationTimeouts { rules.timeouts }
+    var keptUnder: UInt64? { machine.keptUnder }
+    package var record: MigrationRecord? { account.record }
+
+    // MARK: What others see
+
+    var status: MigrationStatus { account.status(id, rules) }
+    func follow() -> AsyncThrowingStream<MigrationStatus, any Error> { account.follow(from: status) }
+    private func publish(_ note: String? = nil) {
+        if let note { account.note = note }
+        account.tell(status)
+    }
+
+    // MARK: The loop
+
+    /// Returns when the migration has ended and its record is made.
+    ///
+    /// - Returns: nil when the service stops first. Nothing is claimed then: QEMU and the destination may finish it, and the next service finds
+    ///   out and tells.
+    package func run() async -> SourceEnding? {
+        (machine.before, machine.note) = await (local.state, local.note)
+        let events = await local.monitor.events()
+        let ending = await withTaskGroup(of: SourceEnding?.self, returning: SourceEnding?.self) { group in
+            group.addTask {
+                await self.pump(events)
+                return nil
+            }
+            group.addTask {
+                await self.watchProcess()
+                return nil
+            }
+            group.addTask {
+                await self.look()
+                return nil
+            }
+            group.addTask {
+                await self.watchProgress()
+                return nil
+            }
+            for await fact in facts {
+                let effects = rules.handle(fact, at: account.elapsed)
+                transfer.timeouts = rules.timeouts
+                // Before the effects, which may stop the guest.
+                await updateRecording()
+                publish()
+                if rules.phase == .preSwitchover { tools.noteSent() }
+                if effects.isEmpty { continue }
+                tools.logger.debug("migration", metadata: ["id": "\(id)", "fact": "\(fact)", "effects": "\(effects)"])
+                if case .finish(let ending)? = effects.last {
+                    await perform(effects.dropLast(), after: &group)
+                    group.cancelAll()
+                    return Task.isCancelled && !ending.isKnownAnyway ? nil : ending
+                }
+                group.addTask {
+                    await self.perform(effects)
+                    return nil
+                }
+            }
+            return nil
+        }
+        guard let ending else {
+            await switchover.frames.close(hasMoved: false)
+            account.end()
+            return nil
+        }
+        await conclude(ending)
+        return ending
+    }
+
+    /// The last effects are carried out before the group is left, so that they are not cancelled half-way.
+    private func perform(_ effects: ArraySlice<SourceEffect>, after group: inout TaskGroup<SourceEnding?>) async {
+        await perform(Array(effects))
+    }
+
+    /// Records frames only while the switchover is near, and from the guest's stop on.
+    private func updateRecording() async {
+        guard ![.completed, .failed, .cancelled].contains(rules.phase) else { return }
+        let isWanted = rules.isSwitchoverNear || switchover.cut != nil
+        guard isWanted != switchover.isRecording else { return }
+        switchover.isRecording = isWanted
+        if isWanted { await switchover.frames.startRecording() } else { await switchover.frames.stopRecording() }
+    }
+
+    /// Reports once a second whether a step that moves no memory is still being worked on.
+    private func watchProgress() async {
+        var activity = ProcessActivity(of: local.process.processID)
+        while await pause(for: .seconds(1)) {
+            let isBusy = activity.hasWorked()
+            switch rules.phase {
+            case .preparing:
+                let machines = try? await tools.peer.ownMachines()
+                if machines?.contains(where: { $0.machine.name == order.vm && $0.state == .incoming }) == true { tell(.working) }
+            case .transferring:
+                // A running guest always uses CPU time. QEMU is working on the dirty log only if that also blocks its monitor.
+                if isBusy, ContinuousClock.now - lastStatistics > .seconds(1) { tell(.working) }
+            case .preSwitchover, .deviceState: if isBusy { tell(.working) }
+            default: break
+            }
+        }
+    }
+
+    private func pump(_ events: AsyncStream<QMPEvent>) async {
+        for await event in events {
+            switch event.kind {
+            case .stop: switchover.cut = event.microsecondsSince1970
+            case .migration(let status):
+                switch status {
+                case .preSwitchover: tell(.reachedPreSwitchover)
+                case .device: tell(.deviceStateBegun)
+                case .postcopyActive:
+                    // With post-copy `device` is skipped: the state of the devices has been sent when this comes.
+                    tell(.deviceStateBegun)
+                    tell(.postCopyActive)
+                case .postcopyPaused: tell(.postCopyPaused)
+                case .completed: tell(.transferCompleted)
+                case .cancelled: tell(.transferCancelled)
+                case .failed: tell(.transferFailed(await transfer.failureReason(in: local.process.folder)))
+                default: break
+                }
+            case .shutdown(_, byGuest: true): tell(.guestShutDown)
+            case .guestPanicked(action: "pause"): tell(.guestCrashed(.guestPanicked))
+            case .watchdog(action: "pause"): tell(.guestCrashed(.watchdog))
+            default: break
+            }
+        }
+    }
+
+    private func watchProcess() async {
+        while !Task.isCancelled {
+            if await local.process.hasEnded(within: .seconds(1)) {
+                tell(.sourceDied("The QEMU process of \(order.vm) on \(tools.node) exited: \(local.process.lastWords())"))
+                return
+            }
+        }
+    }
+
+    /// Looks at the transfer every 50 ms while something moves, and lets time pass for the rules.
+    private func look() async {
+        while !Task.isCancelled {
+            if rules.phase == .transferring || rules.phase == .postCopy, let statistics = await transfer.statistics() {
+                lastStatistics = .now
+                tell(.statistics(statistics))
+                await shareBandwidth()
+            }
+            tell(.tick)
+            await pause(for: .milliseconds(50))
+        }
+    }
+
+    private func shareBandwidth() async {
+        let count = tools.sharers()
+        guard let cap = order.bandwidthBitsPerSecond, count > 0, count != transfer.sharers else { return }
+        do {
+            try await transfer.keep(to: cap, among: count)
+            transfer.sharers = count
+        } catch {
+            tools.logger.info("failed to apply the shared bandwidth limit", metadata: ["id": "\(id)", "reason": "\(error)"])
+        }
+    }
+
+    // MARK: Effects
+
+    private func perform(_ effects: [SourceEffect]) async {
+        for effect in effects { await perform(effect) }
+    }
+
+    private func perform(_ effect: SourceEffect) async {
+        switch effect {
+        case .prepareBothEnds(let blackout): await prepareBothEnds(allowedBlackout: blackout)
+        case .waitForDestination:
+            publish("Waiting: \(order.destination) has reached its limit of concurrent incoming migrations.")
+            await pause(for: .milliseconds(100))
+            tell(.admitted)
+        case .stopGuest:
+            await local.set(.migrating)
+            await attempt {
+                try await self.leaveLastTransfer()
+                try await self.local.monitor.execute(.stop, within: self.timeouts.stalled)
+            }
+        case .writeMaps: await writeMaps()
+        case .borrowDisks(let epoch): await untilSucceeded(after: epoch) { await self.borrowDisks(epoch) }
+        case .startTransfer: await startTransfer()
+        case .allowBlackout(let blackout):
+            account.note =
+                "Copying the memory that changed during the last pass. The downtime limit is now \(Int(blackout.milliseconds)) ms."
+            await attempt { try await self.transfer.allow(blackout: blackout) }
+        case .throttleEarlier:
+            account.note = "The guest changes memory faster than the link can transfer it. Throttling its vCPUs."
+            await attempt { try await self.transfer.throttleEarlier() }
+        case .startPostCopy:
+            account.note = "Throttling was not enough. The VM switches over now and fetches its remaining memory afterward (post-copy)."
+            await attempt { try await self.transfer.startPostCopy() }
+        case .continueSwitchover:
+            await tools.pausePoint.wait(at: "pre-switchover")
+            guard rules.maySwitchOver else { return }
+            transfer.isToldToSwitchOver = true
+            await attempt { try await self.transfer.continueSwitchover() }
+        case .confirmReceived: await confirmReceived()
+        case .commitOwnership(let epoch): await commitOwnership(epoch)
+        case .resumeDestination(let epoch): await resumeDestination(epoch)
+        case .recoverPostCopy: await recoverPostCopy()
+        case .cancelTransfer:
+            do {
+                // A cancellation that overtakes the order to send would be without effect.
+                while transfer.isStarting { try await Task.sleep(for: .milliseconds(5)) }
+                if rules.phase == .preSwitchover, transfer.isToldToSwitchOver {
+                    try await transfer.breakOffSwitchover()
+                } else {
+                    try await transfer.cancel(isSwitchingOver: rules.phase == .deviceState)
+                }
+                // QEMU tells the end once, and events can be lost.
+                switch try await transfer.settle() {
+                case .completed: tell(.transferCompleted)
+                default: tell(.transferCancelled)
+                }
+            } catch {
+                tell(.transferFailed("Failed to cancel the transfer: \(error)"))
+            }
+        case .discardDestination: await discardDestination()
+        case .keepMachine(let epoch):
+            machine.keptUnder = epoch
+            await keepMachine()
+        case .endSource: break  // The owner of this runner ends QEMU when the last frames were forwarded.
+        case .finish: break
+        }
+    }
+
+    /// A command QEMU refuses ends the transfer as a failure of it.
+    private func attempt(_ command: () async throws -> Void) async {
+        do { try await command() } catch is CancellationError {
+        } catch { tell(.transferFailed("\(error)")) }
+    }
+
+    private func prepareBothEnds(allowedBlackout: Duration) async {
+        await tools.pausePoint.wait(at: "preparing")
+        // It may have ended meanwhile; the destination has been told so.
+        guard rules.phase == .preparing else { return }
+        do {
+            try await tools.growDisks()
+            // These take no time, because the destination builds the machine meanwhile.
+            async let isReached: Void = reachDestination()
+            async let setup = setUpTransfer(allowedBlackout: allowedBlackout)
+            let ready = try await tools.peerWithLongTimeout.prepareIncoming(
+                IncomingOffer(
+                    migration: id, machine: local.machine, source: tools.node, epoch: rules.epoch, acceleration: tools.acceleration,
+                    qemuVersion: tools.qemuVersion, postCopy: order.postCopy, layout: local.process.layout.rawValue, hasRelay: true))
+            try await isReached
+            let way = try await transfer.open(ready, at: order.destination, for: local)
+            transfer.way = await setup.map { way }
+            tell(.destinationReady)
+        } catch is CancellationError {
+        } catch let error as APIError {
+            tell(error.code == .busy ? .destinationBusy : .destinationFailed(error.message))
+        } catch {
+            tell(.destinationFailed("\(error)"))
+        }
+    }
+
+    /// QEMU can neither be told how long to try to connect, nor cancelled while it does: that the migration network joins the nodes must be
+    /// certain before.
+    private func reachDestination() async throws { try await LinkTest.reach(tools.peer) }
+
+    /// What QEMU here refuses is told when the transfer is to begin: until then it is no transfer that could fail.
+    private func setUpTransfer(allowedBlackout: Duration) async -> Result<Void, any Error> {
+        do {
+            let compression = PageCompression(of: order, memoryBytes: local.touchedBytes)
+            // Somebody who asks for a plan may just be measuring; then it is moved as most are.
+            let dirty = compression.needsDirtyRate ? try? await local.dirtyBytesPerSecond() : nil
+            let cacheBytes = compression.cacheBytes(dirtyBytesPerSecond: dirty)
+            if let dirty, cacheBytes != nil {
+                publish("The guest changes \(dirty >> 20) MiB/s, which is high for this link. Sending only the changed parts of each page.")
+            }
+            return .success(try await transfer.prepare(order: order, allowedBlackout: allowedBlackout, cacheBytes: cacheBytes))
+        } catch { return .failure(error) }
+    }
+
+    private func startTransfer() async {
+        // It may have been cancelled before this came to its turn.
+        guard rules.maySend else { return }
+        transfer.isStarting = true
+        defer { transfer.isStarting = false }
+        guard let way = transfer.way else { return tell(.transferFailed("The destination did not provide an address.")) }
+        await local.set(.migrating)
+        await attempt {
+            let way = try way.get()
+            try await self.leaveLastTransfer()
+            try await self.transfer.start(by: way)
+        }
+    }
+
+    /// QEMU before 8.1 keeps a guest that stood still in the state in which a migration failed, and sends nothing from there ("paused due to previous
+    /// migration"). Only a guest that goes on leaves it: for an instant, in which a disk that refused refuses again.
+    private func leaveLastTransfer() async throws {
+        guard try await local.monitor.execute(.queryStatus).status == .postMigrate else { return }
+        guard await tools.mayRun() else { throw APIError(.refused, "\(order.vm) is not allowed to resume on \(tools.node) now.") }
+        try await local.monitor.execute(.cont)
+        try await local.monitor.execute(.stop)
+    }
+
+    private func confirmReceived() async {
+        let end = ContinuousClock.now + timeouts.stalled
+        while ContinuousClock.now < end, !Task.isCancelled {
+            if let state = try? await tools.peer.incomingState(id), state.phase == .received { return }
+            await pause(for: .milliseconds(5))
+        }
+    }
+
+    private func commitOwnership(_ epoch: UInt64) async {
+        await tools.pausePoint.wait(at: "committing")
+        let successor = OwnershipRecord(vmID: local.machine.definition.id, owner: order.destination, epoch: epoch)
+        switch await tools.ownership.handOver(local.machine, to: successor) {
+        case .written: tell(.ownershipWritten)
+        case .notWritten(let reason): tell(.ownershipNotWritten(reason))
+        case .unknown(let reason):
+            account.note =
+                "The result of the ownership change is unknown (\(reason)). Requesting that \(order.destination) take over the VM."
+            tell(.ownershipUnknown)
+        }
+    }
+
+    /// Returns when the destination has answered, or is known to have been lost.
+    private func resumeDestination(_ epoch: UInt64) async { await untilSucceeded(after: epoch) { await self.orderToRun(epoch) } }
+
+    private func untilSucceeded(after epoch: UInt64, _ order: @escaping @Sendable () async -> Void) async {
+        await withTaskGroup(of: Void.self) { group in
+            group.addTask(operation: order)
+            group.addTask { await self.awaitSuccessor(after: epoch) }
+            await group.next()
+            group.cancelAll()
+        }
+    }
+
+    /// Returns when the destination was fenced and its machine given to another node. Its guest may have run before, so what is here is older than
+    /// the disk: the new owner boots it.
+    private func awaitSuccessor(after epoch: UInt64) async {
+        while await pause(for: .milliseconds(500)) {
+            guard let record = try? await tools.ownership.readToLeave(local.machine), record.epoch > epoch else { continue }
+            return tell(.failedOver(to: record.owner))
+        }
+    }
+
+    /// Repeats the order until the destination answers: it owns the machine, and what to do with ours is its to say.
+    private func orderToRun(_ epoch: UInt64) async {
+        await tools.pausePoint.wait(at: "resuming")
+        let end = ContinuousClock.now + timeouts.resuming
+        while !Task.isCancelled {
+            let first = await switchover.frames.firstBatch(cut: switchover.cut)
+            do {
+                let reply = try await tools.peer.resumeIncoming(ResumeRequest(migration: id, epoch: epoch, frames: first))
+                if let returned = reply.returnedEpoch {
+                    return tell(.destinationGone(returnedEpoch: returned, "QEMU exited on the destination before the VM resumed there."))
+                }
+                switchover.noteResumed()
+                await switchover.frames.begin(cut: switchover.cut, sent: first.count, reply: reply)
+                return tell(.destinationRuns)
+            } catch  where error.code == .refused {
+                // It may have read the log, or the record, and gone on by itself.
+                if await destinationRuns(epoch) {
+                    await switchover.frames.begin(cut: switchover.cut, sent: first.count, reply: nil)
+                    return tell(.destinationRuns)
+                }
+                return tell(.destinationGone(returnedEpoch: nil, error.message))
+            } catch {
+                publish("\(order.destination) owns \(order.vm) and does not respond. Retrying. (\(error.message))")
+            }
+            if ContinuousClock.now > end {
+                return tell(.destinationGone(returnedEpoch: nil, "\(order.destination) owns the VM and does not respond."))
+            }
+            await pause(for: .milliseconds(200))
+        }
+    }
+
+    private func destinationRuns(_ epoch: UInt64) async -> Bool {
+        guard let theirs = try? await tools.peer.ownMachines() else { return false }
+        return theirs.contains { $0.machine.name == order.vm && $0.owner == order.destination && $0.epoch >= epoch && $0.state == .running }
+    }
+
+    private func recoverPostCopy() async {
+        // A link that breaks again while it is taken up again is seen by the loop that is at it.
+        guard !transfer.isRecovering else { return }
+        transfer.isRecovering = true
+        defer { transfer.isRecovering = false }
+        publish("The migration link failed during post-copy. Trying to recover.")
+        while !Task.isCancelled, rules.phase == .postCopy {
+            do {
+                let ready = try await tools.peer.recoverIncoming(id)
+                try await transfer.recover(to: ready, at: order.destination, from: local.process.folder)
+                if try await transfer.hasRecovered(within: Self.recoveryPatience) { return }
+                tools.logger.info(
+                    "post-copy has not recovered yet: the destination did not accept the connection", metadata: ["id": "\(id)"])
+            } catch {
+                if let state = try? await tools.peerWithShortTimeout.incomingState(id), state.phase == .failed || state.phase == .unknown {
+                    return tell(.destinationLost("QEMU on \(order.destination) exited before it received all memory."))
+                }
+                tools.logger.info("post-copy has not recovered yet", metadata: ["id": "\(id)", "error": "\(error)"])
+            }
+            await pause(for: .milliseconds(500))
+        }
+    }
+
+    /// How long a new connection may take until memory flows again; then another one is made.
+    static let recoveryPatience = Duration.seconds(8)
+
+    private func discardDestination() async {
+        do {
+            try await tools.peerWithShortTimeout.discardIncoming(id, reason: "The VM remains on the source node.")
+        } catch {
+            // The supervisor tells it again until it has heard.
+            tools.logger.warning("failed to request that the destination discard its copy", metadata: ["id": "\(id)", "error": "\(error)"])
+        }
+    }
+
+    private func keepMachine() async {
+        do {
+            try await transfer.settle()
+            // What is left of it the node's supervisor ends.
+            if await local.hasShutDown { return await local.set(.stopped) }
+            if let why = await local.breakdown { return await local.set(.crashed, note: why.sentence(of: order.vm)) }
+            // Without quorum it stays paused, and goes on with the others of this node.
+            if machine.before != .running {
+                // One that waits for its disk the node's supervisor lets try again.
+                await local.set(machine.before == .ioError ? .ioError : .paused, note: machine.note)
+            } else if await tools.mayRun() {
+                try await local.run()
+            } else {
+                machine.standstill = "\(tools.node) has no quorum."
+                try await local.pause()
+            }
+        } catch {
+            machine.standstill = "\(error)"
+            if let silence = error as? QMPError, silence.isSilence {
+                await local.noteSilenceAfterTransfer(silence)
+            } else {
+                await local.set(.paused, note: "The VM could not be resumed after a failed migration: \(error)")
+            }
+            tools.logger.error("failed to resume the VM", metadata: ["vm": "\(order.vm)", "error": "\(error)"])
+        }
+    }
+
+    /// After a machine has moved, frames keep arriving at its old port until the switches have learned the new one.
+    package func forwardLateFrames() async {
+        await switchover.frames.close(hasMoved: record?.outcome == .completed)
+    }
+
+    // MARK: The record
+
+    private func conclude(_ ending: SourceEnding) async {
+        var visibleGap: Duration?
+        if case .moved = ending {
+            await switchover.frames.awaitDelivery(cut: switchover.cut)
+            visibleGap = await switchover.visibleGap
+        }
+        if transfer.isRelayed {
+            let words = MemoryStreams.words(in: local.process.folder) ?? "nothing yet"
+            tools.logger.info("memory stream", metadata: ["id": "\(id)", "relay": "\(words)"])
+            // It may wait for a QEMU that never came to send.
+            if case .kept = ending { await MemoryStreams.end(in: local.process.folder) }
+        }
+        let last = await transfer.statistics() ?? rules.statistics
+        let made = EndingReport(
+            ending: ending, order: order, source: tools.node, before: machine.before, standstill: machine.standstill,
+            hasShutDown: await local.hasShutDown, hasCrashed: await local.breakdown != nil)
+        account.close(
+            id, rules, made, last: last, blackout: switchover.blackout, visibleGap: visibleGap,
+            forwardedFrames: await switchover.frames.delivered)
+        publish()
+        account.end()
+    }
+}
+
+/// What a source needs of its node.
+package struct SourceTools: Sendable {
+    var node: NodeName
+    var peer: any PeerOperations
+    /// The same, for what need not be waited for long.
+    var peerWithShortTimeout: any PeerOperations
+    /// The same, for the preparation, whose timeout depends on its progress.
+    var peerWithLongTimeout: any PeerOperations
+    /// Grows the thin disks before the destination opens them.
+    var growDisks: @Sendable () async throws -> Void = {}
+    var ownership: any OwnershipLog
+    /// Whether machines may run on this node at all now.
+    var mayRun: @Sendable () async -> Bool
+    /// Told when little is left to send, perhaps several times.
+    var noteSent: @Sendable () -> Void
+    /// How many machines leave the node now: they keep to a bandwidth together.
+    var sharers: @Sendable () -> Int
+    var pausePoint: MigrationPausePoint
+    var streams: MemoryStreams
+    var acceleration: Acceleration
+    var qemuVersion: String
+    var logger: Logger
+
+    package init(
+        node: NodeName, peer: any PeerOperations, peerWithShortTimeout: any PeerOperations, ownership: any OwnershipLog,
+        mayRun: @escaping @Sendable () async -> Bool, noteSent: @escaping @Sendable () -> Void, sharers: @escaping @Sendable () -> Int,
+        pausePoint: MigrationPausePoint, streams: MemoryStreams, acceleration: Acceleration, qemuVersion: String, logger: Logger
+    ) {
+        self.node = node
+        self.peer = peer
+        self.peerWithShortTimeout = peerWithShortTimeout
+        peerWithLongTimeout = peer
+        self.ownership = ownership
+        self.mayRun = mayRun
+        self.noteSent = noteSent
+        self.sharers = sharers
+        self.pausePoint = pausePoint
+        self.streams = streams
+        self.acceleration = acceleration
+        self.qemuVersion = qemuVersion
+        self.logger = logger
+    }
+}

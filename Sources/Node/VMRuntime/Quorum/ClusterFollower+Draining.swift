@@ -1,0 +1,48 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import Logging
+import NodeClient
+import NodeContext
+
+/// Machines that are off while their node is drained: they stay this node's, and are started when it takes machines again. Their policy says
+/// so, or the host goes off and they cannot leave it.
+extension ClusterFollower {
+    /// How long machines may try to leave a host that goes off.
+    private static let departureTime = Duration.seconds(120)
+
+    /// Asks the guests of those that still run, and again those that ignored it.
+    func shutDownForDraining() async {
+        guard let id = registry.nodeID, let state = await registry.state, let own = state.nodes[id], own.service == .draining else {
+            drainedSince = nil
+            return
+        }
+        let goesOff = own.isRestarting == true
+        _ = await roster.askAll { await $0.endBackups(ofPlansAlone: !goesOff) }
+        let since = drainedSince ?? .now
+        drainedSince = since
+        let canLeave = state.nodes.values.contains { $0.id != id && $0.takesMachines }
+        let elapsed = ContinuousClock.now - since
+        let isLate = own.isRestarting == true && (!canLeave || elapsed > Self.departureTime)
+        // The whole cluster goes off.
+        let isSiteOff = state.nodes.values.allSatisfy { $0.presence != .up || $0.isRestarting == true }
+        let rank = isSiteOff ? ShutdownOrder.rank(of: await runningRanks(state), after: elapsed) : 0
+        for machine in state.machines(ownedBy: id)
+        where machine.desired == .running && machine.rank >= rank && (isLate || machine.policy?.departure == .stop) {
+            guard let keeper = roster[machine.name] else { continue }
+            if isSiteOff, elapsed > ShutdownOrder.limit, await keeper.since.askedToShutDown != nil {
+                await keeper.endForShutdown()
+            } else {
+                await keeper.askToShutDown()
+            }
+        }
+    }
+
+    /// Of all machines that run, on nodes that answer.
+    private func runningRanks(_ state: ClusterState) async -> [Int] {
+        var running = Array(await roster.askAll { await $0.local != nil }.filter(\.value).keys)
+        let theirs = await peers.answers { (peer) async throws(APIError) in try await peer.ownMachines() }
+        running += theirs.values.joined().filter { $0.processID != nil }.map(\.machine.name)
+        return running.compactMap { state.machines[$0]?.rank }
+    }
+}

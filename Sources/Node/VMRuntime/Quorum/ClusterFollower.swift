@@ -1,0 +1,321 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import DataPath
+import Executors
+import Foundation
+import Logging
+import MachineRules
+import Membership
+import NodeContext
+import NodeStorage
+
+/// Has the machines of this node follow its quorum and the configuration of its cluster. It tells their keepers what has changed; what that means for a
+/// machine is the keeper's to know.
+///
+/// When an epoch opens: end what may run elsewhere by now, register at the volumes, bring every machine here and the configuration together, serve the
+/// disks, start what is to run. Until then this node starts nothing.
+actor ClusterFollower: MachinePart {
+    nonisolated let tools: MachineTools
+    /// nil with a fixed list of nodes.
+    nonisolated let volumes: VolumeAccess?
+    nonisolated let maker: MachineMaker
+    private nonisolated let images: ImageLibrary
+    private var standing = NodeStanding(now: .zero)
+    /// Told when it is time to compare.
+    private let comparisons = Inbox<Void>(keepsLast: true)
+    /// An epoch has opened since machines were started last: all are due that are to run here.
+    private var startsAll = false
+    /// Machines without a QEMU are being looked at, and started where they are to run.
+    private var isLookingAtRest = false
+    /// What this node cannot do with the volumes, and why, as was logged last.
+    private var volumeProblems: [String: String] = [:]
+    private var silentVolumes = SilentVolumes()
+    /// Since when this node is drained.
+    var drainedSince: ContinuousClock.Instant?
+
+    init(tools: MachineTools, volumes: VolumeAccess?, maker: MachineMaker, images: ImageLibrary) {
+        self.tools = tools
+        self.volumes = volumes
+        self.maker = maker
+        self.images = images
+    }
+
+    /// Until cancelled.
+    func run() async {
+        await withTaskGroup(of: Void.self) { group in
+            group.addTask { await self.careForever() }
+            if registry.needsQuorum {
+                // What the engine does not tell is seen once a second.
+                group.addTask { repeat { self.gate.changes.put(()) } while await pause(about: .seconds(1)) }
+                group.addTask { await self.followQuorum() }
+                group.addTask { await self.followEpochs() }
+                group.addTask { await self.followOwners() }
+            }
+            await group.waitForAll()
+        }
+    }
+
+    // MARK: Quorum
+
+    private func followQuorum() async {
+        let start = ContinuousClock.now
+        var nextComparison = start
+        // Until the configuration is known, no VM is stopped.
+        var secondsUntilStop: Int?
+        // One that does not answer, or waits, must not hold up that the others stop.
+        await withDiscardingTaskGroup { steps in
+            for await _ in gate.changes {
+                guard registry.nodeID != nil else {
+                    _ = gate.open(nil, isAlone: true)
+                    continue
+                }
+                let view = await registry.view
+                // Without an engine nothing is known of quorum, which is not for long the same as having it.
+                var facts = PartitionFacts(view?.standing ?? MembershipStanding())
+                facts.isFenced = storage.dataPath?.isNodeFenced ?? false
+                if !facts.isOpen { facts.lease = tools.heartbeat.lease }
+                if let view, view.state.identity != nil { secondsUntilStop = view.state.pauseLimitSeconds }
+                let before = standing.phase
+                standing.step(facts, now: ContinuousClock.now - start, secondsUntilStop: secondsUntilStop)
+                let phase = standing.phase
+                gate.note(standing)
+                let hasChanged = gate.open(phase == .open ? view?.standing.currentEpoch : nil)
+                if hasChanged || ContinuousClock.now >= nextComparison {
+                    nextComparison = .now + .seconds(1)
+                    comparisons.put(())
+                }
+                if phase != before { logger.notice("the quorum state for local VMs changed", metadata: ["standing": "\(phase)"]) }
+                if phase == .open, before == .open, await !areHeld { continue }
+                for keeper in roster.all.values { steps.addTask { await keeper.follow(phase) } }
+                // Until all is well, time alone changes what is to be done.
+                if await pause(for: .milliseconds(phase == .isolated ? 50 : 20)) { gate.changes.put(()) }
+            }
+        }
+    }
+
+    private var areHeld: Bool { get async { await roster.askAll { await $0.quorum.isHeld }.values.contains(true) } }
+
+    // MARK: Epochs
+
+    /// Whenever an epoch opens or ends, and every second.
+    private func followEpochs() async {
+        await withDiscardingTaskGroup { looks in
+            for await _ in comparisons {
+                guard let id = registry.nodeID else { continue }
+                guard let epoch = gate.openEpoch, await registry.state != nil else {
+                    // What runs here has to be known also without quorum: a service that was started again finds guests that are to be paused.
+                    for keeper in roster.all.values { looks.addTask { await keeper.look() } }
+                    continue
+                }
+                let isNewEpoch = epoch != gate.comparedEpoch
+                await registerAtVolumes(id, isNewEpoch: isNewEpoch)
+                // Only now: other nodes changed owners while this one registered.
+                guard let state = await registry.state else { continue }
+                for inLog in state.machines(ownedBy: id) { await takeUp(inLog) }
+                await settle(&looks, in: state)
+                // When quorum was lost meanwhile all of it is compared anew, also when the same epoch goes on after a silence.
+                guard gate.openEpoch == epoch else { continue }
+                if isNewEpoch {
+                    gate.noteCompared(in: epoch)
+                    startsAll = true
+                }
+                // Not before: what had to be ended here may still want to write. Not later: a QEMU reads from its disks before it is ready.
+                await noting("serve VM disks") { try await volumes?.serve { try await self.endForeign() } }
+                await noting("resume suspended VMs") { try await tools.heartbeat.resumeGuests { _ = try await self.endForeign() } }
+                // Starts are not waited for here: they wait for what this loop decides.
+                gate.ownerChanges.put(())
+                await report(id)
+            }
+        }
+    }
+
+    /// Brings machines and configuration together where that is due. One that waits for its disk does not hold up the others for long.
+    private func settle(_ looks: inout DiscardingTaskGroup, in state: ClusterState) async {
+        let making = await maker.creations
+        let due = await roster.askAll { keeper in
+            let name = await keeper.name
+            return await keeper.mustSettle(isKnown: state.machines[name] != nil || making[name] != nil)
+        }
+        let names = due.filter(\.value).keys
+        guard !names.isEmpty else { return }
+        let done = Inbox<Bool>()
+        for keeper in names.compactMap({ roster[$0] }) {
+            looks.addTask {
+                await keeper.look()
+                done.put(true)
+            }
+        }
+        looks.addTask {
+            await pause(for: .seconds(2))
+            done.put(false)
+        }
+        var left = names.count
+        for await isLook in done {
+            left -= 1
+            if !isLook || left == 0 { return }
+        }
+    }
+
+    /// Looks after a machine that the log gives to this node and of which the node knows nothing: its store was lost, or another node had it.
+    private func takeUp(_ inLog: ClusterMachine) async {
+        guard roster[inLog.name] == nil, await maker.creations[inLog.name] == nil else { return }
+        let stored = StoredMachine(machine: inLog.machine, shouldRun: inLog.desired == .running)
+        do {
+            try tools.store.save(stored)
+            if roster.add(MachineKeeper(stored, tools: tools), as: inLog.name) {
+                logger.notice("adopted a VM from the cluster configuration", metadata: ["vm": "\(inLog.name)"])
+            }
+        } catch { logger.error("failed to save the VM state", metadata: ["vm": "\(inLog.name)", "error": "\(error)"]) }
+    }
+
+    /// The same for one that an operator has just given to this node.
+    func takeUp(_ name: VMName) async {
+        guard let inLog = await registry.state?.machines[name] else { return }
+        await takeUp(inLog)
+        await roster[name]?.look()
+    }
+
+    // MARK: Owners
+
+    /// Machines that were given to this node are started here, without waiting for the next look at all of them; so are all that are to run when an
+    /// epoch has opened.
+    private func followOwners() async {
+        for await _ in gate.ownerChanges {
+            guard gate.mayStart, let id = registry.nodeID, let state = await registry.state else { continue }
+            var due: [VMName] = []
+            for inLog in state.machines(ownedBy: id) {
+                if inLog.desired == .running { await takeUp(inLog) }
+                guard let keeper = roster[inLog.name] else { continue }
+                if inLog.desired == .running, await keeper.isDue(by: inLog) { due.append(inLog.name) }
+            }
+            let areAllDue = startsAll
+            startsAll = false
+            if areAllDue { due = await roster.askAll { await $0.isToStart }.filter(\.value).map(\.key) }
+            await start(due)
+        }
+    }
+
+    /// As far as each is to run here. Those of the highest priority first, each rank side by side.
+    private func start(_ names: [VMName]) async {
+        let inLog = await registry.state?.machines ?? [:]
+        for (_, alike) in Dictionary(grouping: names, by: { inLog[$0]?.rank ?? 0 }).sorted(by: { $0.key < $1.key }) {
+            await withTaskGroup(of: Void.self) { group in
+                for keeper in alike.compactMap({ roster[$0] }) { group.addTask { await keeper.look() } }
+            }
+        }
+    }
+
+    // MARK: All the time
+
+    /// Each machine is looked at by itself: one whose QEMU does not answer holds up no other.
+    private func careForever() async {
+        await withDiscardingTaskGroup { looks in
+            repeat {
+                // Without quorum nothing is decided about machines; they are kept as they are, or paused.
+                guard gate.mayStart else { continue }
+                await shutDownForDraining()
+                await images.tidy()
+                let inLog = await registry.state?.machines ?? [:]
+                let making = await maker.creations
+                let due = await roster.askAll { await $0.due }.compactMapValues(\.self)
+                // What could not be tidied the last time may be possible now, also without news.
+                for (name, keeper) in roster.all {
+                    let (isBeingMade, isDue) = (making[name] != nil, due[name] == .running)
+                    looks.addTask {
+                        // First: nothing is tidied in the middle of a look.
+                        if !isBeingMade { await keeper.tidy(inLog[name]) }
+                        if isDue { await keeper.look() }
+                    }
+                }
+                let atRest = due.filter { $0.value == .atRest }.map(\.key)
+                if !atRest.isEmpty, !isLookingAtRest {
+                    isLookingAtRest = true
+                    looks.addTask { await self.lookAtRest(atRest) }
+                }
+            } while await pause(about: .milliseconds(500))
+        }
+    }
+
+    private func lookAtRest(_ names: [VMName]) async {
+        await start(names)
+        isLookingAtRest = false
+    }
+
+    // MARK: The way to the disks
+
+    private func registerAtVolumes(_ id: NodeID, isNewEpoch: Bool) async {
+        guard let volumes else { return }
+        // A node that comes back says so itself, a moment after the epoch opened. Until then it must not write.
+        let end = ContinuousClock.now + .seconds(2)
+        while isNewEpoch, ContinuousClock.now < end, await registry.state?.nodes[id]?.presence != .up {
+            guard await pause(for: .milliseconds(10)) else { return }
+        }
+        await noting("register with the volumes") {
+            try await volumes.register(
+                exceptFor: { Set(await self.roster.askAll { await $0.ownSessions }.values.joined()) },
+                after: { try await self.endForeign() })
+        }
+    }
+
+    /// It is tried again every second, and logged once.
+    private func noting(_ doing: String, _ body: () async throws -> Void) async {
+        do {
+            try await body()
+            volumeProblems[doing] = nil
+        } catch {
+            let problem = "\(error)"
+            if volumeProblems[doing] != problem { logger.warning("this node cannot \(doing) yet", metadata: ["reason": "\(problem)"]) }
+            volumeProblems[doing] = problem
+        }
+    }
+
+    /// Takes the disks from machines that other nodes may run by now, and ends their QEMUs, whoever does something to them here.
+    ///
+    /// For ``VolumeAccess``, before this node can write again: under a new registration also old writes would land.
+    ///
+    /// - Returns: The machines whose disks may be open here, by their identifiers.
+    /// - Throws: ``ForeignQEMU`` while one is still there. It may write by itself then.
+    private func endForeign() async throws -> Set<UUID> {
+        guard let id = registry.nodeID, let state = await registry.state else { return [] }
+        let known = Dictionary(state.machines.values.map { ($0.machine.definition.id, $0) }) { _, last in last }
+        let making = await maker.creations
+        for (name, creation) in making where roster[name] != nil && known[creation.id]?.owner != id { creation.task.cancel() }
+        return try await withThrowingTaskGroup(of: UUID?.self) { group in
+            for keeper in roster.all.values { group.addTask { try await keeper.endIfForeign(known, in: state, on: id) } }
+            var open = Set(making.values.map(\.id))
+            for try await machine in group { if let machine { open.insert(machine) } }
+            return open
+        }
+    }
+
+    // MARK: What the cluster is told
+
+    /// Every second: what became of the machines that this node owns, where the configuration says otherwise, and what happened meanwhile.
+    private func report(_ id: NodeID) async {
+        guard let state = await registry.state else { return }
+        await reportSilentVolumes(id, state)
+        var findings = environment.pendingEvents.all
+        let told = findings.count
+        let overlaps = state.overlapProblems
+        for inLog in state.machines(ownedBy: id) {
+            guard let (order, finding) = await roster[inLog.name]?.report(inLog, overlap: overlaps[inLog.name]) else { continue }
+            // What does not become an entry now is tried again.
+            if let order { _ = await registry.order(order) }
+            if let finding, !findings.contains(where: { $0.machine == inLog.name }) { findings.append(finding) }
+        }
+        guard !findings.isEmpty else { return }
+        if case .applied = await registry.order(.recordReconciliation(node: id, findings: findings)) {
+            environment.pendingEvents.removeFirst(told)
+        }
+    }
+
+    private func reportSilentVolumes(_ id: NodeID, _ state: ClusterState) async {
+        guard let status = storage.dataPath?.status else { return }
+        for disk in status.disks {
+            var volumes = silentVolumes
+            guard let note = volumes.news(disk, problem: status.problem, of: id, in: state, at: .now) else { continue }
+            if case .applied = await registry.order(.noteEvent(note: note)) { silentVolumes = volumes }
+        }
+    }
+}
