@@ -101,8 +101,7 @@ extension ChangeTests {
             let journal = try await copy.journal()
             #expect(journal.good && journal.last >= between && between > before, "\(journal)")
             _ = try await client.startMachine(copy.name)
-            let goesOn = try await copy.journalAdvances(beyond: journal.last, within: 90)
-            #expect(goesOn)
+            try await copy.awaitJournal(beyond: journal.last)
             try await copy.delete()
 
             try await thin.delete()

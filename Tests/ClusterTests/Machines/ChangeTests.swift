@@ -64,8 +64,7 @@ struct ChangeTests {
         let words = try #require(FileManager.default.contents(atPath: "/proc/\(process)/cmdline"))
         #expect(String(decoding: words, as: UTF8.self).contains("size=\((320 << 10) - 64)K"))
         let before = try await machine.journal().last
-        let writes = try await machine.journalAdvances(beyond: before, within: 120)
-        #expect(writes)
+        try await machine.awaitJournal(beyond: before)
         let journal = try await machine.journal()
         #expect(journal.good, "\(journal)")
     }
@@ -113,8 +112,7 @@ struct ChangeTests {
         let report = try await machine.journal()
         #expect(report.good && report.records > 0, "\(report)")
         _ = try await client.startMachine(machine.name)
-        let goesOn = try await machine.journalAdvances(beyond: report.last, within: 60)
-        #expect(goesOn)
+        try await machine.awaitJournal(beyond: report.last)
         _ = try await client.stopMachine(machine.name, force: true)
         let last = try await machine.journal().last
 
@@ -124,8 +122,7 @@ struct ChangeTests {
         #expect(restored.owner == n2 && restored.state == .stopped)
         #expect(try await machine.journal().last == last)
         _ = try await client.startMachine(machine.name)
-        let isBack = try await machine.journalAdvances(beyond: last, within: 60)
-        #expect(isBack)
+        try await machine.awaitJournal(beyond: last)
         for name in [machine.name, new] {
             _ = try? await client.stopMachine(name, force: true)
             try await client.deleteMachine(name)
@@ -165,8 +162,7 @@ struct ChangeTests {
         let restored = try await copy.journal()
         #expect(restored.good && restored.last >= copied.last, "\(restored)")
         _ = try await client.startMachine(copy.name)
-        let goesOn = try await copy.journalAdvances(beyond: restored.last, within: 60)
-        #expect(goesOn)
+        try await copy.awaitJournal(beyond: restored.last)
         try await copy.delete()
         let journal = try await machine.journal()
         #expect(journal.good, "\(journal)")

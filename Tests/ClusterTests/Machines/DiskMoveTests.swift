@@ -37,8 +37,7 @@ struct DiskMoveTests {
             let status = try await client.moveDisks(of: machine.name, MoveDisksRequest(volume: label))
             #expect(status.state == .running)
             #expect(try await place(of: machine) == disk)
-            let writes = try await machine.journalAdvances(beyond: before.last + 50, within: 30)
-            #expect(writes, "Its guest writes no more.")
+            try await machine.awaitJournal(beyond: before.last + 50)
             let after = try await machine.journal()
             #expect(after.good && after.boots == before.boots, "\(after)")
         }
@@ -53,8 +52,7 @@ struct DiskMoveTests {
         #expect(try await place(of: machine) == new)
         #expect(try await machine.journal().last == last)
         _ = try await client.startMachine(machine.name)
-        let writes = try await machine.journalAdvances(beyond: last, within: 120)
-        #expect(writes)
+        try await machine.awaitJournal(beyond: last)
         _ = try await client.moveDisks(of: machine.name, MoveDisksRequest(volume: "csv1"))
         #expect(try await place(of: machine) == old)
     }
@@ -75,8 +73,7 @@ struct DiskMoveTests {
         _ = await order.result
         try await machine.stage.settle()
         let disk = try await place(of: machine)
-        let writes = try await machine.journalAdvances(beyond: before.last + 50, within: 60)
-        if !writes { throw Unexpected("Its guest writes no more. \(await machine.story())") }
+        try await machine.awaitJournal(beyond: before.last + 50)
         let after = try await machine.journal()
         #expect(after.good && after.boots == before.boots, "\(after)")
         if disk != old { _ = try await client.moveDisks(of: machine.name, MoveDisksRequest(volume: "csv1")) }

@@ -73,8 +73,7 @@ struct FailoverTests {
         for _ in 0..<3 {
             #expect(try machine.stage.node(place).signal(SIGKILL, processesNamed: "apus-diskd") == 1)
             let before = try await machine.journal().last
-            let writes = try await machine.journalAdvances(beyond: before, within: Self.untilStarted)
-            if !writes { throw Unexpected("Its guest does not go on. \(await machine.story())") }
+            try await machine.awaitJournal(beyond: before)
         }
         #expect(try machine.processes(on: place) == process)
         #expect(await machine.seen(from: place)?.state == .running)
@@ -144,8 +143,7 @@ struct FailoverTests {
         }
         if !hasMoved { throw Unexpected(await machine.story()) }
         let before = try await machine.journal().last
-        let writes = try await machine.journalAdvances(beyond: before, within: 60)
-        #expect(writes)
+        try await machine.awaitJournal(beyond: before)
         let bootsThere = try machine.bootCount(on: holder)
         #expect(bootsThere == 0, "its guest was booted anew")
         try await node.restore(.storage)

@@ -197,11 +197,12 @@ struct GuestMachine: Sendable {
         if !writes { throw Unexpected("Its guest does not write. \(await story())") }
     }
 
-    /// Waits until the journal on the SAN has a record after `record`, and returns whether it has.
+    /// Waits until the journal on the SAN has a record after `record`. The guest may have to boot first.
     ///
     /// Each read stops the guest and verifies the whole journal, so frequent polling would delay the boot that the caller waits for.
-    func journalAdvances(beyond record: UInt64, within seconds: Double, for caller: String = #function) async throws -> Bool {
-        try await eventually(within: seconds, every: 500, for: caller) { try await journal().last > record }
+    func awaitJournal(beyond record: UInt64, for caller: String = #function) async throws {
+        let writes = try await eventually(within: 120, every: 500, for: caller) { try await journal().last > record }
+        if !writes { throw await silence(since: record) }
     }
 
     /// How often the guest said that it had booted, to the QEMU on this node.
@@ -223,13 +224,17 @@ struct GuestMachine: Sendable {
 
     func awaitRecords(beyond last: UInt64) async throws {
         let writes = try await eventually(within: 120, every: 500) { lastRecord() > last }
-        guard !writes else { return }
+        if !writes { throw await silence(since: last) }
+    }
+
+    /// The failure of a guest that does not write, with the ends of its console and of the data path's log.
+    private func silence(since last: UInt64) async -> Unexpected {
         let said = ClusterStage.nodes.map { node in
             let text = (try? String(contentsOfFile: folder(on: node) + "/serial.log", encoding: .utf8)) ?? "nothing"
             let log = (try? String(contentsOfFile: folder(on: node) + "/../../diskd/apus-diskd.log", encoding: .utf8)) ?? "nothing"
             return "Its guest on \(node) said last: \(text.suffix(300))\nIts data path: \(log.suffix(2_000))"
         }
-        throw Unexpected("\(name)'s guest has not written since record \(last). \(await story()) \(said.joined(separator: "\n"))")
+        return Unexpected("\(name)'s guest has not written since record \(last). \(await story()) \(said.joined(separator: "\n"))")
     }
 
     /// Ends the machine, and looks whether the image of its thin disk is whole, and the journal in it.
