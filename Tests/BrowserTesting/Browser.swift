@@ -44,7 +44,11 @@ public struct Browser: Sendable {
         try await use(.field, name) { try await driver.order("/element/\($0.id)/value", ["text": .text(path)]) }
     }
 
+    /// Selects an option of a list. Waits for the option, because many lists fill as the cluster's state arrives.
     public func choose(_ option: String, from name: String) async throws {
+        let offers = "[...find('list', arguments[0])?.options ?? []].some(option => squeezed(option.textContent).startsWith(arguments[1]))"
+        // If the wait expires, the code below reports whether the list or the option is missing.
+        _ = try await eventually { try await value(offers, [.text(name), .text(option)]) }
         try await use(.list, name) { list in
             let found: ElementReference? = try await value(
                 "[...arguments[0].options].find(option => squeezed(option.textContent).startsWith(arguments[1])) ?? null",
