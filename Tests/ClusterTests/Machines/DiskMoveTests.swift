@@ -37,7 +37,7 @@ struct DiskMoveTests {
             let status = try await client.moveDisks(of: machine.name, MoveDisksRequest(volume: label))
             #expect(status.state == .running)
             #expect(try await place(of: machine) == disk)
-            try await machine.awaitJournal(beyond: before.last + 50)
+            try await machine.awaitJournal(beyond: before.last + 50, within: 30)
             let after = try await machine.journal()
             #expect(after.good && after.boots == before.boots, "\(after)")
         }
@@ -73,7 +73,7 @@ struct DiskMoveTests {
         _ = await order.result
         try await machine.stage.settle()
         let disk = try await place(of: machine)
-        try await machine.awaitJournal(beyond: before.last + 50)
+        try await machine.awaitJournal(beyond: before.last + 50, within: 60)
         let after = try await machine.journal()
         #expect(after.good && after.boots == before.boots, "\(after)")
         if disk != old { _ = try await client.moveDisks(of: machine.name, MoveDisksRequest(volume: "csv1")) }

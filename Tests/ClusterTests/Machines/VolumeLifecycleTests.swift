@@ -63,7 +63,7 @@ struct VolumeLifecycleTests {
         let unmapped = try await stage.lab.san.exec(
             "tgtadm --lld iscsi --mode logicalunit --op delete --tid 1 --lun 2".components(separatedBy: " "))
         try #require(unmapped.isSuccess)
-        try await machine.awaitJournal(beyond: machine.journal().last + 50)
+        try await machine.awaitJournal(beyond: machine.journal().last + 50, within: 60)
         let after = try await machine.journal()
         #expect(after.good && after.boots == before.boots, "\(after)")
         try await run("apus vm create old.yaml; apus validate --tests cluster/volumes")

@@ -197,11 +197,11 @@ struct GuestMachine: Sendable {
         if !writes { throw Unexpected("Its guest does not write. \(await story())") }
     }
 
-    /// Waits until the journal on the SAN has a record after `record`. The guest may have to boot first.
+    /// Waits until the journal on the SAN has a record after `record`. The default limit allows for a boot.
     ///
     /// Each read stops the guest and verifies the whole journal, so frequent polling would delay the boot that the caller waits for.
-    func awaitJournal(beyond record: UInt64, for caller: String = #function) async throws {
-        let writes = try await eventually(within: 120, every: 500, for: caller) { try await journal().last > record }
+    func awaitJournal(beyond record: UInt64, within seconds: Double = 120, for caller: String = #function) async throws {
+        let writes = try await eventually(within: seconds, every: 500, for: caller) { try await journal().last > record }
         if !writes { throw await silence(since: record) }
     }
 
