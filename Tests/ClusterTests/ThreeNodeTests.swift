@@ -51,38 +51,6 @@ struct ThreeNodeTests {
         }
     }
 
-    @Test("what goes past Corosync is filtered, at one node or at all: changes are made on every node all the same", arguments: [1, 3])
-    func directWayFiltered(count: Int) async throws {
-        try await story { stage in
-            let filtered = Array(stage.nodes.prefix(count))
-            func each(_ script: String) async throws {
-                for node in filtered {
-                    let result = try await stage.node(node).exec(["sh", "-ec", script], seconds: 20)
-                    try #require(result.isSuccess, "\(node): \(result.errors)")
-                }
-            }
-            try await each(
-                """
-                nft add table inet direct
-                nft add chain inet direct inbound '{ type filter hook input priority 0 ; policy accept ; }'
-                nft add rule inet direct inbound udp dport 5407 counter drop
-                """)
-            do {
-                for node in stage.nodes {
-                    for second in 60..<70 {
-                        _ = try await stage.client(of: node).setQuorum(SetQuorumRequest(secondsUntilStop: second))
-                    }
-                }
-                // Or this story would be about nothing.
-                try await each("nft list table inet direct | grep -q 'counter packets [1-9]'")
-            } catch {
-                try await each("nft delete table inet direct")
-                throw error
-            }
-            try await each("nft delete table inet direct")
-        }
-    }
-
     @Test("a hung service does not hold up the others, also when they meet anew")
     func hungService() async throws {
         try await story { stage in

@@ -41,7 +41,7 @@ extension ValidationLab {
                     """
                     nft add table inet guard
                     nft add chain inet guard inbound '{ type filter hook input priority 0 ; policy accept ; }'
-                    nft add rule inet guard inbound ip saddr 10.71.0.1 udp dport '{ 5405, 5407 }' drop
+                    nft add rule inet guard inbound ip saddr 10.71.0.1 udp dport 5405 drop
                     """)
             } mending: {
                 _ = try await node.exec(["nft", "delete", "table", "inet", "guard"])
@@ -51,7 +51,7 @@ extension ValidationLab {
                 #expect(udp.map(\.subject.node) == [Self.n1] && udp.map(\.subject.peer) == [Self.n2])
                 #expect(udp.first?.reason.contains("cannot reach UDP port 5405 on n2") == true)
                 let firewall = try #require(try run.findings("network/firewall", .failure).first)
-                #expect(firewall.reason.contains("n1 cannot reach UDP ports 5405 and 5407 on n2"))
+                #expect(firewall.reason.contains("n1 cannot reach UDP port 5405 on n2"))
                 #expect(firewall.reason.contains("chain inbound of table inet guard has 1 drop rule"))
                 let cure = try #require(firewall.cure?.firstMatch(of: /On n2, run `(nft insert rule [^;`]*)[;`]/))
                 try await node.script(String(cure.1).replacing("{", with: "'{").replacing("}", with: "}'"))

@@ -127,8 +127,6 @@ extension ClusterMember {
     }
 
     private func left() {
-        closeDirectPath()
-        directProblem = nil
         standing.members = []
         corosyncVersions.forget(exceptFor: [])
         feed(.membership([]))

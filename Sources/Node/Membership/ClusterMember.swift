@@ -71,10 +71,6 @@ public actor ClusterMember {
     private var hasNews = false
     private var beats = 0
 
-    /// While this node is in the group and knows where it is.
-    var direct: DirectPath?
-    /// Why there is none: said once.
-    var directProblem: (reason: String, retryAt: ContinuousClock.Instant)?
 
     let map = ConfigurationMap()
     let control = CorosyncControl()
@@ -237,7 +233,7 @@ public actor ClusterMember {
         do throws(ClusterCodingError) {
             payload = try ClusterCoding.bytes(of: CommandProposal(time: WallTime(Date()), requestedBy: requestedBy, command: command))
         } catch { throw .coding(error) }
-        let (votes, goesRound) = (command.votes, command.handsOver)
+        let votes = command.votes
         let result: Result<Void, MembershipError> = await withCheckedContinuation { continuation in
             executor.run {
                 self.assumeIsolated { member in
@@ -253,7 +249,7 @@ public actor ClusterMember {
                     let request = RequestID(
                         node: member.settings.node, incarnation: member.log.settings.incarnation, number: member.lastNumber)
                     member.waiting[request] = Waiting(continuation: continuation, deadline: .now + limit, limit: limit)
-                    member.feed(event(Proposal(request: request, payload: payload, votes: votes, goesRound: goesRound)))
+                    member.feed(event(Proposal(request: request, payload: payload, votes: votes)))
                 }
             }
         }
@@ -323,8 +319,6 @@ public actor ClusterMember {
     private func perform(_ effect: ReplicationOutput) {
         switch effect {
         case .send(let message): send(.log(message))
-        case .sendDirect(let message): sendDirect(message, to: standing.members.filter { $0 != settings.node })
-        case .sendDirectTo(let node, let message): sendDirect(message, to: [node])
         case .persist(let changes, let token): persist(changes, token)
         case .readWitness(let token): witnessWork.put(.read(token: token))
         case .writeWitness(let image, let token): witnessWork.put(.write(image, token: token))

@@ -12,9 +12,6 @@ public struct MemberSettings: Hashable, Sendable {
     public var bootMark: String?
     /// Where Corosync's configuration lies.
     public var corosyncFolder: String
-    /// UDP port by which members tell each other what they hold, past Corosync. Within the range that Corosync's links use (5405 to 5412,
-    /// corosync.conf(5)) and packet filters let through for it; Apus gives it two.
-    public static let directPort: UInt16 = 5407
     public init(
         cluster: UUID, node: NodeID, name: NodeName, storeFolder: String, bootMark: String? = nil, corosyncFolder: String = "/etc/corosync"
     ) {

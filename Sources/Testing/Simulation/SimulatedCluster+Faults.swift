@@ -17,8 +17,6 @@ public struct FaultPlan: Sendable {
     public var oneWayCuts = 0
     /// A message that is delivered twice.
     public var duplicates = 0
-    /// Of a thousand messages past the ring so many are lost.
-    public var lostDatagrams = 50
     /// Every node loses power at once.
     public var blackouts = 0
     /// A node stands still, and its clock goes on.
@@ -62,7 +60,6 @@ public struct FaultPlan: Sendable {
         slowWitness = [0, 0, 700, 950][random.below(4)]
         oneWayCuts = weights[random.below(4)]
         duplicates = weights[random.below(3)]
-        lostDatagrams = [0, 50, 500, 1000][random.below(4)]
         blackouts = random.chance(300) ? 5 : 0
         clockJumps = weights[random.below(3)]
         sanCuts = weights[random.below(4)]

@@ -22,8 +22,6 @@ public struct SimulatedCluster<State: ReplicatedState>: Sendable {
     var nextProcess: UInt32 = 1
     var nextWitnessID: UInt64 = 77
     var retiredWitness: SimulatedWitness?
-    /// What was told past the rings, and has neither arrived nor been lost yet.
-    var air: [(to: Int, from: GroupMember, message: DirectMessage)] = []
     /// What does not get through: messages of the first to the second. The other way may be open.
     var deafness: Set<Deafness> = []
 
@@ -64,7 +62,7 @@ public struct SimulatedCluster<State: ReplicatedState>: Sendable {
     /// Lets one thing happen.
     public mutating func step(faults: Bool = true) {
         now += .milliseconds(random.below(plan.longestStep))
-        switch random.below(17) {
+        switch random.below(16) {
         case 0, 1: if let place = some(where: { $0.isUp && !$0.outbox.isEmpty }) { sendNext(from: place) }
         case 2, 3, 4:
             let rings = rings
@@ -75,7 +73,6 @@ public struct SimulatedCluster<State: ReplicatedState>: Sendable {
         case 11: finishWitness()
         case 12: if let place = some(where: { $0.isRunning && !$0.isHung }) { feed(.tick, to: place) }
         case 13, 14: if random.chance(plan.proposals) { proposeSomething(on: random.below(nodes.count)) }
-        case 15: arrive()
         default: if faults, random.below(plan.calm) == 0 { fault(on: random.below(nodes.count)) }
         }
         if let violation = witness?.violation { fail(violation) }
@@ -143,25 +140,6 @@ public struct SimulatedCluster<State: ReplicatedState>: Sendable {
             feed(event, to: place)
         }
     }
-    /// A datagram to each other node, or to one.
-    private mutating func sendDirect(_ message: DirectMessage, from member: GroupMember, to node: NodeID? = nil) {
-        for place in nodes.indices where nodes[place].id != member.node && (node == nil || nodes[place].id == node) {
-            let isCut =
-                deafness.contains(Deafness(to: member.node, at: nodes[place].id)) || ringOf[place] != ringOf[self.place(of: member.node)]
-            // A new ring takes longer than a cable; so what does not get through now and then does.
-            if random.chance(isCut ? 900 : plan.lostDatagrams) { continue }
-            air.append((place, member, message))
-        }
-    }
-    /// One of them comes, in no order: early, long after it has any meaning, or twice.
-    private mutating func arrive() {
-        guard !air.isEmpty else { return }
-        let which = random.below(air.count)
-        let (place, from, message) = air[which]
-        if !random.chance(100) { air.remove(at: which) }
-        if air.count > 200 { air.removeFirst(100) }
-        if isWorking(place) { feed(.receivedDirect(from: from, message), to: place) }
-    }
     private mutating func finishDisk(of place: Int) {
         guard let pending = nodes[place].disk.pending else { return }
         nodes[place].disk.pending = nil
@@ -221,8 +199,6 @@ public struct SimulatedCluster<State: ReplicatedState>: Sendable {
         if isTraced { note("    \(nodes[place].id) > \(Self.brief(effect))") }
         switch effect {
         case .send(let message): nodes[place].outbox.add(message)
-        case .sendDirect(let message): if let member = nodes[place].member { sendDirect(message, from: member) }
-        case .sendDirectTo(let node, let message): if let member = nodes[place].member { sendDirect(message, from: member, to: node) }
         case .persist(let changes, let token):
             if nodes[place].disk.pending != nil { fail("node \(nodes[place].id) asks for two steps of its disk at once") }
             nodes[place].disk.pending = (changes, token)

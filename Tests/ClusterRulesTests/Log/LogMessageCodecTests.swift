@@ -29,7 +29,7 @@ struct LogMessageCodecTests {
         .propose(proposal),
         .append(Append(epoch: 10, firstIndex: 8, previousChain: 6, items: [.proposal(proposal), .delivered(request)])),
         .acknowledged(epoch: 10, index: 8, witness: false), .refused(request, .tooLarge), .turnedAway(n2, tableVersion: 3),
-        .force(proposal), .pulse, .ask(proposal, after: 7), .committed(epoch: 10, index: 8),
+        .force(proposal), .pulse,
     ]
 
     static func bytes(_ body: LogMessage.Body) -> [UInt8] {

@@ -156,7 +156,6 @@ extension NodePair.Way {
         }
         switch role.role {
         case "cluster":
-            if let direct = directPort, let result = try await probe(udpPort: direct) { ports.append(result) }
             let sending = try await connect(to: 7_060)
             ports.append(.init(.tcp, 7_060, Self.fate(sending, received: 0), problem: sending.problem))
         case "migration":

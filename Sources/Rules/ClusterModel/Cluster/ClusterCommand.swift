@@ -164,11 +164,6 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
         }
     }
 
-    /// Whether a machine gets another owner by it: one that must be there to take it.
-    public var handsOver: Bool {
-        if case .changeOwner = self { true } else { false }
-    }
-
     /// The vote table from this entry on, for ``LogEntry/votes``; nil for commands that leave votes alone.
     public var votes: VoteTable? {
         switch self {

@@ -23,7 +23,6 @@ extension ConfigurationLog {
         guard let session, session.isPromised, !isLeader else { return }
         transferNumber += 1
         fetching = IncomingCopy(transfer: transferNumber, since: now)
-        gap = nil
         send(
             .fetch(
                 Fetch(
@@ -128,18 +127,5 @@ extension ConfigurationLog {
         let held = heldBack.sorted { $0.entries[0].index < $1.entries[0].index }
         (heldBack, heldBackBytes) = ([], 0)
         for (chain, entries) in held { add(entries, after: chain) }
-    }
-
-    /// Fetches what does not come by itself: a datagram was lost.
-    mutating func closeGap() {
-        guard hasAdopted, !isLeader, let session, session.isPromised, !heldBack.isEmpty || session.leaderReached > log.lastIndex else {
-            gap = nil
-            return
-        }
-        if let gap, gap.after == log.lastIndex {
-            if now - gap.since >= settings.directPatience { loseTrack() }
-        } else {
-            gap = (now, log.lastIndex)
-        }
     }
 }

@@ -158,7 +158,6 @@ extension ConfigurationLog {
             self.session?.isOpen = true
             self.session?.openedAt = now
             let base = baseIndex(begin)
-            self.session?.cameRound = base
             self.session?.commitMarks = (older: base, newer: base, at: now)
             resendWaiting()
         }
@@ -166,7 +165,6 @@ extension ConfigurationLog {
         commit(through: min(baseIndex(begin), log.lastIndex))
         settleForce()
         guard committed >= baseIndex(begin), let session = self.session else { return }
-        if !isLeader { commit(through: min(session.leaderCommitted, log.lastIndex)) }
         while true {
             let votes = log.votes.standing(committed: committed)
             var reached = min(session.reached(votes.inForce) ?? 0, log.lastIndex)
@@ -175,12 +173,10 @@ extension ConfigurationLog {
                 let other = session.reached(next.table) ?? 0
                 reached = other >= next.index ? min(reached, other) : next.index - 1
             }
-            if isLeader { reached = min(reached, session.seenByOthers(than: me)) }
             guard reached > committed else { break }
             commit(through: reached)
         }
         orderNext()
-        tellCommitted()
     }
 
     mutating func force(_ proposal: Proposal) {

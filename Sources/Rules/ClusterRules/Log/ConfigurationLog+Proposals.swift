@@ -48,34 +48,9 @@ extension ConfigurationLog {
         if isLeader {
             // The leader's own need not go round before they are ordered.
             order(proposal)
-        } else if !askStraight(proposal) {
-            askRound(through: proposal.request.number)
+        } else {
+            send(.propose(proposal))
         }
-    }
-
-    /// In order: the log takes none that a later one has passed over.
-    private mutating func askRound(through number: UInt64) {
-        for proposal in waiting where proposal.request.number > askedRound && proposal.request.number <= number {
-            if proposal.request != pendingForce?.request { send(.propose(proposal)) }
-        }
-        askedRound = max(askedRound, number)
-    }
-
-    /// - Returns: False when the group has to be asked. So it has while an earlier request is on its way round: this one would overtake it.
-    private mutating func askStraight(_ proposal: Proposal) -> Bool {
-        guard let session, let leader = session.begin?.leader, isTellingEnough(in: session),
-            proposal.payload.count <= LogLimits.toldBytes, waiting.first.map({ $0.request.number > askedRound }) ?? true
-        else { return false }
-        let before = waiting.last { $0.request.number < proposal.request.number }?.request.number ?? 0
-        sendDirect(.ask(proposal, after: before), to: leader, in: session)
-        return true
-    }
-
-    /// What has waited for a whole tick may have been lost.
-    mutating func askAgain() {
-        guard let session, session.isOpen, !isLeader else { return }
-        if waitedAtTick > askedRound { askRound(through: waitedAtTick) }
-        waitedAtTick = highestNumber
     }
 
     /// What was not answered before the epoch opened goes out again, in order, before anything new. The log takes each request once.
@@ -94,23 +69,16 @@ extension ConfigurationLog {
             && session?.hellos[node]?.incarnation == proposal.request.incarnation
     }
 
-    /// Straight, so what it was sent after may not have come yet, or never.
-    mutating func asked(_ proposal: Proposal, after number: UInt64, by node: NodeID) {
-        let before = RequestID(node: node, incarnation: proposal.request.incarnation, number: number)
-        guard isLeader, isOwn(proposal, of: node), number == 0 || !orderedRequests.isNew(before) else { return }
-        order(proposal)
-    }
-
     mutating func proposed(_ proposal: Proposal, by node: NodeID) {
         guard isOwn(proposal, of: node) else { return }
-        // Its entry may have come before it, past the group.
+        // A proposal that is sent again may be in the log already.
         if log.requests.isNew(proposal.request) { session?.proposals[proposal.request] = proposal }
         if isLeader { order(proposal) }
     }
 
     private mutating func order(_ proposal: Proposal) {
         guard orderedRequests.isNew(proposal.request) else { return }
-        // Also one that is refused: it may come a second time, round the group, when there is no reason any more.
+        // A rejected request is recorded too, so that a duplicate cannot be accepted later.
         orderedRequests.record(proposal.request)
         guard log.votes.newest.nodes[proposal.request.node] != nil else {
             send(.refused(proposal.request, .notAMember))
@@ -151,24 +119,18 @@ extension ConfigurationLog {
             let begin = session.begin, committed >= baseIndex(begin),
             committed == log.lastIndex || toOrder.count >= LogLimits.proposalsHeldBack
         else { return }
-        let isStraight = isTellingEnough(in: session)
-        let limit = isStraight ? LogLimits.toldBytes : LogLimits.appendBytes
         var next: [Proposal] = []
         var bytes = 0
         for proposal in toOrder {
             bytes += proposal.payload.count + 64
-            if !next.isEmpty, bytes > limit { break }
+            if !next.isEmpty, bytes > LogLimits.appendBytes { break }
             next.append(proposal)
         }
         toOrder.removeFirst(next.count)
         orderedVotesVersion = next.last { $0.votes != nil }?.votes?.version
-        if isStraight, bytes <= limit, !next.contains(where: { $0.goesRound || $0.votes != nil }) {
-            tellEntries(next, in: session, begin)
-        } else {
-            appendInFlight = log.lastIndex + 1
-            let items = next.map { session.proposals[$0.request] == nil ? Append.Item.proposal($0) : .delivered($0.request) }
-            send(.append(Append(epoch: begin.epoch, firstIndex: log.lastIndex + 1, previousChain: log.lastChain, items: items)))
-        }
+        appendInFlight = log.lastIndex + 1
+        let items = next.map { session.proposals[$0.request] == nil ? Append.Item.proposal($0) : .delivered($0.request) }
+        send(.append(Append(epoch: begin.epoch, firstIndex: log.lastIndex + 1, previousChain: log.lastChain, items: items)))
     }
 
     /// Entries came round the group.
@@ -180,18 +142,16 @@ extension ConfigurationLog {
             return
         }
         add(entries, after: append.previousChain)
-        guard node == me, let last = entries.last else { return }
-        session?.came(round: last.index)
-        advance()
+        if node == me { orderNext() }
     }
 
-    func isOfEpoch(_ append: Append, from node: NodeID) -> Bool {
+    private func isOfEpoch(_ append: Append, from node: NodeID) -> Bool {
         guard let session, let begin = session.begin else { return false }
         return session.isPromised && node == begin.leader && append.epoch == begin.epoch
     }
 
     /// - Returns: Nil when it names a proposal that did not reach this node.
-    func entries(of append: Append) -> [LogEntry]? {
+    private func entries(of append: Append) -> [LogEntry]? {
         var entries: [LogEntry] = []
         entries.reserveCapacity(append.items.count)
         var (index, chain) = (append.firstIndex, append.previousChain)
@@ -206,13 +166,11 @@ extension ConfigurationLog {
         return entries
     }
 
-    /// Adds what is new of some entries. They may come twice, or before those that they follow.
+    /// Appends the entries that the log does not have yet. A gap or a different chain makes this node fetch the log again.
     mutating func add(_ entries: [LogEntry], after chain: UInt64) {
         guard let first = entries.first, let last = entries.last, last.index > log.lastIndex else { return }
-        guard hasAdopted, first.index <= log.lastIndex + 1 else {
-            holdBack(entries, after: chain)
-            return
-        }
+        guard hasAdopted else { return holdBack(entries, after: chain) }
+        guard first.index <= log.lastIndex + 1 else { return loseTrack() }
         let known = Int(log.lastIndex + 1 - first.index)
         guard log.lastChain == (known == 0 ? chain : entries[known - 1].chain) else {
             loseTrack()

@@ -27,14 +27,11 @@ extension ConfigurationLog {
         outgoing = [:]
         heldBack = []
         heldBackBytes = 0
-        gap = nil
         toOrder = []
-        (askedRound, waitedAtTick) = (0, 0)
         appendInFlight = nil
         didBegin = false
         hasAdopted = false
         turnedAway = nil
-        owedAcknowledgement = nil
         disk.acknowledgement = nil
         witness?.endSession()
     }

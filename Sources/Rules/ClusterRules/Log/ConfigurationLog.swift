@@ -30,10 +30,6 @@ public struct ConfigurationLog: Sendable {
         public var witnessInterval = Duration.seconds(1)
         /// The wait before a database or a witness that failed is tried again.
         public var retryWait = Duration.seconds(5)
-        /// A member from which something came straight counts as reachable that way for so long.
-        public var directTrust = Duration.seconds(2)
-        /// What was told and is not committed after so long goes to the group as well; who lacks an entry for so long fetches the log.
-        public var directPatience = Duration.milliseconds(50)
         /// A replica keeps its vote while it is not further behind than this, or twice that at most.
         public var lagLimit = Duration.seconds(5)
         /// A copy of the log that does not get on is asked for again.
@@ -72,26 +68,18 @@ public struct ConfigurationLog: Sendable {
     var hasAdopted = false
     var mustFetch = false
     var turnedAway: UInt64?
-    /// Told past the group, and not said to the group yet. With time it is said in any case, and when a whole tick brought no newer one.
-    var owedAcknowledgement: (body: LogMessage.Body, isFromTickBefore: Bool)?
-    var acknowledgedRoundAt = Duration.zero
     var epochsExhausted = false
 
     var fetching: IncomingCopy?
     var transferNumber: UInt64 = 0
     var outgoing: [NodeID: OutgoingCopy] = [:]
-    /// Entries that came before those that they follow.
+    /// Entries that arrived while the log was being fetched.
     var heldBack: [(after: UInt64, entries: [LogEntry])] = []
     var heldBackBytes = 0
-    /// Since when entries are missing, and after which one.
-    var gap: (since: Duration, after: UInt64)?
 
     var waiting: [Proposal] = []
     var waitingBytes = 0
     var highestNumber: UInt64 = 0
-    /// Own requests that went round in this session, and those that waited at the last tick: up to these numbers.
-    var askedRound: UInt64 = 0
-    var waitedAtTick: UInt64 = 0
     var toOrder: [Proposal] = []
     var orderedVotesVersion: UInt64?
     var orderedRequests = RequestLedger()
@@ -144,7 +132,6 @@ public struct ConfigurationLog: Sendable {
         switch event {
         case .membership(let list): membershipChanged(list.sorted())
         case .delivered(let from, let message): delivered(message, from: from)
-        case .receivedDirect(let from, let message): receivedDirect(message, from: from)
         case .persisted(let token): persisted(token)
         case .persistFailed(let token, let reason): persistFailed(token, reason)
         case .witnessHeld(let id): witnessHeld(id)
@@ -187,7 +174,7 @@ public struct ConfigurationLog: Sendable {
         if from.node == leader { leaderHeardAt = now }
         guard !session.leftOut.contains(me) else { return }
         switch message.body {
-        case .hello, .pulse, .ask, .committed: break
+        case .hello, .pulse: break
         case .begin(let begin): begun(begin, by: from.node)
         case .promised(let epoch, let witness): promised(epoch, by: from.node, witness: witness)
         case .witness(let report): witnessReported(report, by: from.node)
@@ -196,9 +183,7 @@ public struct ConfigurationLog: Sendable {
         case .chunkReceived(let transfer, let sequence): chunkReceived(transfer, sequence, by: from.node)
         case .propose(let proposal): proposed(proposal, by: from.node)
         case .append(let append): appended(append, by: from.node)
-        case .acknowledged(let epoch, let index, let witness):
-            if from.node == session.begin?.leader, !witness { self.session?.leaderReached = max(session.leaderReached, index) }
-            acknowledged(epoch, index, by: from.node, witness: witness)
+        case .acknowledged(let epoch, let index, let witness): acknowledged(epoch, index, by: from.node, witness: witness)
         case .refused(let request, let reason): refused(request, reason)
         case .turnedAway(let node, let version): if node == me { turnedAway = version }
         case .force(let proposal): forced(proposal)
@@ -225,11 +210,6 @@ public struct ConfigurationLog: Sendable {
     }
 
     private mutating func tick() {
-        sendToldEntries()
-        askAgain()
-        sendOwedAcknowledgement()
-        sayStraight()
-        closeGap()
         markCommitted()
         askToBeLetIn()
         joinForeignSession()

@@ -18,17 +18,6 @@ public struct SessionTag: Hashable, Sendable {
     public var membership: UInt64
 }
 
-/// What goes to other members past the group.
-public struct DirectMessage: Hashable, Sendable {
-    public var message: LogMessage
-    /// Whom its sender heard straight of late. Whoever is not among them knows that what it sends that way does not arrive.
-    public var heard: Set<NodeID>
-    public init(_ message: LogMessage, heard: Set<NodeID>) {
-        self.message = message
-        self.heard = heard
-    }
-}
-
 /// What members of the group say to each other: ordered alike for all by Corosync.
 public struct LogMessage: Hashable, Sendable {
     /// The session it belongs to. A ``Body/hello(_:)`` makes one and has its own round.
@@ -48,14 +37,10 @@ public struct LogMessage: Hashable, Sendable {
         case chunk(Chunk)
         case chunkReceived(transfer: UInt64, sequence: UInt32)
         case propose(Proposal)
-        /// Told to the leader only: a proposal, and the number of the one before it for which the sender still waits; 0 for none.
-        case ask(Proposal, after: UInt64)
         /// By the leader: the next entries, in this order.
         case append(Append)
         /// The sender's replica, or the witness, has everything up to this entry in the log of the epoch; durable.
         case acknowledged(epoch: UInt64, index: UInt64, witness: Bool)
-        /// Told by the leader: a majority has everything up to this entry in the log of the epoch.
-        case committed(epoch: UInt64, index: UInt64)
         /// By the leader: this proposal is not accepted.
         case refused(RequestID, Refusal)
         /// By the leader: that node is no member of the cluster.
@@ -134,14 +119,10 @@ public struct Proposal: Hashable, Sendable {
     public var request: RequestID
     public var payload: [UInt8]
     public var votes: VoteTable?
-    /// Its entry has to come round the group, although there is a quicker way. That proves that a moment before every member was there:
-    /// for what hands something over to one of them.
-    public var goesRound: Bool
-    public init(request: RequestID, payload: [UInt8], votes: VoteTable? = nil, goesRound: Bool = false) {
+    public init(request: RequestID, payload: [UInt8], votes: VoteTable? = nil) {
         self.request = request
         self.payload = payload
         self.votes = votes
-        self.goesRound = goesRound
     }
 }
 

@@ -10,7 +10,7 @@ public enum LogMessageCodec {
         let payloads =
             switch message.body {
             case .chunk(let chunk): chunk.bytes.count
-            case .propose(let proposal), .ask(let proposal, _), .force(let proposal): proposal.payload.count
+            case .propose(let proposal), .force(let proposal): proposal.payload.count
             case .append(let append): append.items.reduce(0) { $0 + ($1.proposal?.payload.count ?? 0) + 32 }
             default: 0
             }
@@ -41,8 +41,6 @@ extension LogMessage: ByteCoded {
         case .turnedAway(let node, let version): write(12, node, version)
         case .force(let proposal): write(13, proposal)
         case .pulse: write(14)
-        case .ask(let proposal, let number): write(15, proposal, number)
-        case .committed(let epoch, let index): write(16, epoch, index)
         }
     }
 
@@ -67,8 +65,6 @@ extension LogMessage: ByteCoded {
         case 12: body = .turnedAway(try reader.read(), tableVersion: try reader.read())
         case 13: body = .force(try reader.read())
         case 14: body = .pulse
-        case 15: body = .ask(try reader.read(), after: try reader.read())
-        case 16: body = .committed(epoch: try reader.read(), index: try reader.read())
         default: throw .unknownKind(kind)
         }
     }
@@ -148,12 +144,12 @@ extension Proposal: ByteCoded {
     package func write(to writer: inout ByteWriter) {
         writer.write(request)
         writer.write(bytes: payload)
-        writer.write(votes, goesRound)
+        // The last byte is unused. Version 0.2 reads it as "order this entry through Corosync".
+        writer.write(votes, true)
     }
     package init(from reader: inout ByteReader) throws(CodingError) {
-        self.init(
-            request: try reader.read(), payload: try reader.readBytes(limit: LogLimits.payloadBytes), votes: try reader.read(),
-            goesRound: try reader.read())
+        self.init(request: try reader.read(), payload: try reader.readBytes(limit: LogLimits.payloadBytes), votes: try reader.read())
+        _ = try reader.read(Bool.self)
     }
 }
 

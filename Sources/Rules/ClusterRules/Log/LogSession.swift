@@ -1,7 +1,6 @@
 import ClusterModel
 
-/// One session: what was said in it so far. What was ordered all members have alike; acknowledgements of replicas come as they come, and
-/// what each has made durable itself it counts before the others hear of it.
+/// The state of one session. All members receive its messages in the same order, but each counts its own durable writes first.
 struct LogSession: Sendable {
     let tag: SessionTag
     let leftOut: [NodeID]
@@ -23,19 +22,6 @@ struct LogSession: Sendable {
     var openedAt = Duration.zero
     /// What was committed at two moments, ``ConfigurationLog/Settings/lagLimit`` apart; the newer is younger than that.
     var commitMarks: (older: UInt64, newer: UInt64, at: Duration) = (0, 0, .zero)
-    /// When something last came straight from each member, and when that last said that it hears this node straight, too.
-    var heardAt: [NodeID: Duration] = [:]
-    var heardBackAt: [NodeID: Duration] = [:]
-    /// When this node last said something straight.
-    var toldAt = Duration.zero
-    /// On the leader: the last entry that came round the group, and when one was last told to the others instead.
-    var cameRound: UInt64 = 0
-    var toldEntriesAt = Duration.zero
-    /// On the leader: what the others were told to be committed.
-    var toldCommitted: UInt64 = 0
-    /// On the others: the last entry that the leader is known to have, and the last that it said to be committed.
-    var leaderReached: UInt64 = 0
-    var leaderCommitted: UInt64 = 0
     /// Delivered proposals that are in no entry yet.
     var proposals: [RequestID: Proposal] = [:]
     /// The message that this node sent round when another seemed late.
@@ -142,13 +128,7 @@ struct LogSession: Sendable {
         return nil
     }
 
-    mutating func came(round index: UInt64) { cameRound = max(cameRound, index) }
     mutating func keepProposals(_ isWanted: (RequestID) -> Bool) { proposals = proposals.filter { isWanted($0.key) } }
-
-    /// The last entry that came round the group, or that another replica has: when it was made, this node was not alone.
-    func seenByOthers(than node: NodeID) -> UInt64 {
-        acknowledged.reduce(cameRound) { $1.key == node ? $0 : max($0, $1.value) }
-    }
 
     /// The highest entry that a majority of a table acknowledged; nil while none adopted the log.
     func reached(_ table: VoteTable) -> UInt64? {

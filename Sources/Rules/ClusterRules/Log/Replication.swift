@@ -6,8 +6,6 @@ public enum ReplicationInput: Hashable, Sendable {
     case membership([GroupMember])
     /// In the order of the group, own messages included.
     case delivered(from: GroupMember, LogMessage)
-    /// Came past the group, by ``ReplicationOutput/sendDirect(_:)``: in no order, perhaps twice or much later.
-    case receivedDirect(from: GroupMember, DirectMessage)
     /// The changes of an ``ReplicationOutput/persist(_:token:)`` are durable.
     case persisted(token: UInt64)
     /// They are not, and did not happen.
@@ -40,10 +38,6 @@ public enum ReplicationInput: Hashable, Sendable {
 public enum ReplicationOutput: Hashable, Sendable {
     /// To the group.
     case send(LogMessage)
-    /// To each other member of the group straight, past the group. May be lost: whatever is needed goes to the group as well in the end.
-    case sendDirect(DirectMessage)
-    /// To one of them.
-    case sendDirectTo(NodeID, DirectMessage)
     /// In one durable step, all or nothing. There is at most one at a time.
     case persist([DurableChange], token: UInt64)
     case readWitness(token: UInt64)
@@ -65,7 +59,7 @@ extension ReplicationOutput {
     /// Changes what the owner has or knows, and nothing that others wait for.
     var isForOwner: Bool {
         switch self {
-        case .send, .sendDirect, .sendDirectTo, .persist, .readWitness, .writeWitness: false
+        case .send, .persist, .readWitness, .writeWitness: false
         case .restore, .committed, .answer, .takeSnapshot, .dropped, .status: true
         }
     }

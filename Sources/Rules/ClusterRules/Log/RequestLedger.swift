@@ -62,8 +62,6 @@ public enum LogLimits {
     public static let chunksInFlight = 4
     /// How much of new entries one message carries, unless a single one is larger.
     static let appendBytes = 256 << 10
-    /// How much of them goes straight to the others in one datagram, which may have 64 KiB.
-    static let toldBytes = 48 << 10
     /// Proposals that the leader holds back while entries are not committed yet.
     static let proposalsHeldBack = 256
     /// Proposals of this node that wait for their answer.
