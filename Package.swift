@@ -97,20 +97,17 @@ let package = Package(
         library("Clients/DurableFiles"),
         library("Clients/UnixSockets"),
         library("Clients/Executors"),
-        library("Clients/Corosync", ["CCorosync", "ClusterModel", "DurableFiles", "Executors", subprocess]),
+        library("Clients/Processes", [subprocess]),
+        library("Clients/Corosync", ["CCorosync", "ClusterModel", "DurableFiles", "Executors", "Processes"]),
         library("Clients/QMP", ["UnixSockets", logging, nioCore, nioPosix]),
-        library("Clients/QEMU", ["ClusterModel", "CProcess", "Executors", "QMP", "UnixSockets", logging, subprocess]),
+        library("Clients/QEMU", ["CProcess", "ClusterModel", "Executors", "Processes", "QMP", "UnixSockets"]),
         library("Clients/SCSI"),
         library("Clients/ISCSI", ["CISCSI", "SCSI"]),
-        library("Clients/KernelDisks", ["CBlockDevice", "SCSI", subprocess]),
-        library("Clients/FenceAgents", ["ClusterModel", subprocess]),
+        library("Clients/KernelDisks", ["CBlockDevice", "Processes", "SCSI"]),
+        library("Clients/FenceAgents", ["ClusterModel", "Processes"]),
         // What is told outside of the cluster: webhooks and mail.
         library(
-            "Clients/Notifications",
-            [
-                "ClusterModel", crypto, nioCore, nioHTTP1, nioPosix, nioSSL, subprocess,
-                .product(name: "AsyncHTTPClient", package: "async-http-client"),
-            ]),
+            "Clients/Notifications", ["ClusterModel", "Processes", crypto, nioCore, nioHTTP1, nioPosix, nioSSL, .product(name: "AsyncHTTPClient", package: "async-http-client")]),
         // People who have signed in at somebody else's.
         library(
             "Clients/OpenIDConnect",
@@ -123,7 +120,7 @@ let package = Package(
         library("Clients/CloudInitSeed", ["ClusterModel"]),
         // By which files are known whole, and what manifests say of them.
         library("Clients/Checksums", [crypto]),
-        library("Clients/DiskImages", ["ByteStreams", "Checksums", "NBD", "UnixSockets", subprocess, systemPackage]),
+        library("Clients/DiskImages", ["ByteStreams", "Checksums", "NBD", "Processes", "UnixSockets", subprocess, systemPackage]),
         // Backups: repositories of restic, and disks as files that it copies.
         library("Clients/Restic", ["ClusterModel", "DiskImages", "Executors", "NBD", crypto, subprocess, systemPackage]),
         // Whether the host takes a user's password for right.
@@ -197,11 +194,7 @@ let package = Package(
                 "NodeClient", "NodeIdentity", "SCSI", "SharedDisks", "VMDefinitions", "ValidationReport", logging, yams,
             ]),
         library(
-            "Node/NodeHost",
-            [
-                "ClusterAPI", "ClusterModel", "ClusterRules", "DurableFiles", "Executors", "Heartbeat", "KernelDisks", "Membership",
-                "NodeClient", "NodeContext", "QEMU", "Watchdog", logging, nioCore, nioPosix, subprocess,
-            ]),
+            "Node/NodeHost", ["ClusterAPI", "ClusterModel", "ClusterRules", "DurableFiles", "Executors", "Heartbeat", "KernelDisks", "Membership", "NodeClient", "NodeContext", "Processes", "QEMU", "Watchdog", logging, nioCore, nioPosix]),
         library(
             "Node/NodeStorage",
             [
@@ -236,12 +229,7 @@ let package = Package(
                 "NodeHost", "NodeStorage", "SCSI", "SharedDisks", "Watchdog", logging,
             ]),
         library(
-            "Node/ClusterAdmin",
-            [
-                "ClusterAPI", "ClusterModel", "ClusterRules", "Corosync", "DiskImages", "Executors", "FenceAgents", "Membership",
-                "NodeClient", "NodeContext", "NodeHost", "NodeIdentity", "NodeStorage", "Notifications", "PAM", "QEMU", "SharedDisks",
-                "VMBackup", "VMRuntime", "Validation", "ValidationReport", logging, nioSSL, subprocess,
-            ]),
+            "Node/ClusterAdmin", ["ClusterAPI", "ClusterModel", "ClusterRules", "Corosync", "DiskImages", "Executors", "FenceAgents", "Membership", "NodeClient", "NodeContext", "NodeHost", "NodeIdentity", "NodeStorage", "Notifications", "PAM", "Processes", "QEMU", "SharedDisks", "VMBackup", "VMRuntime", "Validation", "ValidationReport", logging, nioSSL]),
         library(
             "Node/NodeMonitoring",
             [
@@ -249,13 +237,7 @@ let package = Package(
                 "NodeHost", "NodeStorage", "QEMU", "VMRuntime", logging,
             ]),
         library(
-            "Node/NodeValidation",
-            [
-                "ClusterAPI", "ClusterModel", "ClusterRules", "Corosync", "DurableFiles", "Executors", "ISCSI", "KernelDisks", "Membership",
-                "MigrationRules", "NodeClient", "NodeContext", "NodeHost", "NodeIdentity", "NodeStorage", "QEMU", "SCSI", "SharedDisks",
-                "SwitchoverFrames", "UnixSockets", "VMRuntime", "Validation", "ValidationReport", lifecycle, logging, nioCore, nioPosix,
-                nioSSL, subprocess,
-            ]),
+            "Node/NodeValidation", ["ClusterAPI", "ClusterModel", "ClusterRules", "Corosync", "DurableFiles", "Executors", "ISCSI", "KernelDisks", "Membership", "MigrationRules", "NodeClient", "NodeContext", "NodeHost", "NodeIdentity", "NodeStorage", "Processes", "QEMU", "SCSI", "SharedDisks", "SwitchoverFrames", "UnixSockets", "VMRuntime", "Validation", "ValidationReport", lifecycle, logging, nioCore, nioPosix, nioSSL]),
         library(
             "Node/NodeService",
             [
@@ -266,12 +248,7 @@ let package = Package(
 
         // What users run.
         program(
-            "Sources/Programs/apus",
-            [
-                "ByteStreams", "ClusterAPI", "ClusterModel", "DurableFiles", "Executors", "Lab", "NodeClient", "Validation",
-                "ValidationReport",
-                "VMDefinitions", "VMImport", argumentParser, subprocess,
-            ]),
+            "Sources/Programs/apus", ["ByteStreams", "ClusterAPI", "ClusterModel", "DurableFiles", "Executors", "Lab", "NodeClient", "Processes", "VMDefinitions", "VMImport", "Validation", "ValidationReport", argumentParser, subprocess]),
         program(
             "Sources/Programs/apusd",
             [
@@ -293,8 +270,7 @@ let package = Package(
         library("Testing/Simulation", ["ClusterModel", "ClusterRules", "MachineRules", "SeededRandom"]),
         program("Sources/Testing/Simulate", ["Simulation", argumentParser]),
         program(
-            "Sources/Testing/Bench",
-            ["ClusterAPI", "ClusterModel", "Lab", "NodeClient", "NodeIdentity", "QEMU", "QMP", argumentParser, logging, subprocess]),
+            "Sources/Testing/Bench", ["ClusterAPI", "ClusterModel", "Lab", "NodeClient", "NodeIdentity", "Processes", "QEMU", "QMP", argumentParser, logging]),
 
         // Pure, or with parts that need no lab.
         tests("ClusterModelTests", ["ClusterModel"]),
@@ -308,6 +284,7 @@ let package = Package(
         tests("VMImportTests", ["Checksums", "ClusterModel", "VMDefinitions", "VMImport"]),
         tests("DurableFilesTests", ["DurableFiles"]),
         tests("ExecutorsTests", ["Executors"]),
+        tests("ProcessesTests", ["Processes"]),
         tests("SCSITests", ["SCSI", "SeededRandom"]),
         tests("FenceAgentsTests", ["ClusterModel", "FenceAgents", subprocess]),
         tests("NotificationsTests", ["ClusterModel", "Notifications", subprocess]),

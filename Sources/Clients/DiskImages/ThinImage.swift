@@ -1,5 +1,5 @@
 import Foundation
-import Subprocess
+import Processes
 
 /// The image of a thin disk, in the room that it has: qcow2, which takes only as much as was written.
 ///
@@ -17,12 +17,9 @@ public struct ThinImage: Sendable {
     public func make(byteCount: UInt64, in folder: String) async throws {
         let path = "\(folder)/thin-\(UUID().uuidString)"
         defer { unlink(path) }
-        let result = try await Subprocess.run(
-            .name("qemu-img"), arguments: ["create", "-q", "-f", Self.driver, path, String(byteCount)], output: .discarded,
-            error: .string(limit: 64 << 10))
-        guard result.terminationStatus.isSuccess else {
-            throw ImageProblem(path, "cannot be created: \(ImageTool.Refusal(result.standardError).words).")
-        }
+        let arguments = ["qemu-img", "create", "-q", "-f", Self.driver, path, String(byteCount)]
+        let result = try await Program(arguments, timeout: .seconds(300), termination: .immediate).run()
+        guard result.isSuccess else { throw ImageProblem(path, "cannot be created: \(ImageTool.Refusal(result.errors).words).") }
         try await room.copy(try FileBytes(path: path), isBlank: false)
     }
 

@@ -1,6 +1,6 @@
 import ClusterModel
 import Foundation
-import Subprocess
+import Processes
 
 /// One of the programs `fence_*`, which switch a host off at its management board, a power switch or a hypervisor.
 ///
@@ -62,21 +62,15 @@ public struct FenceAgent: Sendable {
         var lines = ["action=\(action)"]
         for (name, value) in device?.options.sorted(by: { $0.key < $1.key }) ?? [] { lines.append("\(name)=\(value)") }
         if let password = device?.password { lines.append("password=\(password.exposed)") }
-        // A group of its own, with whatever the agent starts. It ends with all in it: by timeout(1), also when this service is gone, or by us.
-        var options = PlatformOptions()
-        options.processGroupID = 0
-        options.teardownSequence = [.send(signal: .kill, toProcessGroup: true, allowedDurationToNextStep: .seconds(1))]
+        // An agent that outlived its deadline could switch off a node that has returned.
+        let agent = Program(
+            [folder + "/" + name], timeout: .seconds(seconds), termination: .immediate,
+            environment: Program.systemEnvironment.merging(["PYTHONWARNINGS": "ignore"]) { $1 })
         do {
-            let ended = try await Subprocess.run(
-                .name("timeout"), arguments: ["--signal=KILL", String(seconds), folder + "/" + name],
-                environment: .custom(["PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL": "C", "PYTHONWARNINGS": "ignore"]),
-                platformOptions: options, input: .string(lines.joined(separator: "\n") + "\n"), output: .string(limit: 256 << 10),
-                error: .string(limit: 64 << 10))
-            guard case .exited(let code) = ended.terminationStatus else {
-                return Run(code: nil, output: "", reason: "it timed out after \(seconds) s and was killed")
-            }
-            let words = Self.lastWords(ended.standardError) ?? Self.lastWords(ended.standardOutput) ?? "it exited with code \(code)"
-            return Run(code: code, output: ended.standardOutput, reason: Self.hide(device?.password, in: words))
+            let result = try await agent.run(input: lines.joined(separator: "\n") + "\n")
+            if result.timedOut { return Run(code: nil, output: "", reason: "it timed out after \(seconds) s and was killed") }
+            let words = Self.lastWords(result.errors) ?? Self.lastWords(result.output) ?? "it exited with code \(result.exitCode)"
+            return Run(code: result.exitCode, output: result.output, reason: Self.hide(device?.password, in: words))
         } catch {
             throw .failed(agent: name, action: action, reason: Self.hide(device?.password, in: "\(error)"))
         }

@@ -1,6 +1,6 @@
 import Foundation
+import Processes
 import SCSI
-import Subprocess
 
 extension KernelDisk {
     /// The size of the block device; nil if the kernel does not know it.
@@ -31,13 +31,8 @@ extension KernelDisk {
             throw DeviceMapperError(
                 problem: "The paths of \(map) have different sizes. Repair the failed paths (multipath -ll) and try again")
         }
-        let result = try await Subprocess.run(
-            .name("timeout"), arguments: ["--kill-after=2", "60", "multipathd", "resize", "map", map], output: .string(limit: 4_096),
-            error: .string(limit: 4_096))
-        guard result.terminationStatus.isSuccess else {
-            let output = (result.standardOutput + result.standardError).trimmingCharacters(in: .whitespacesAndNewlines)
-            throw DeviceMapperError(problem: "multipathd resize map \(map) failed: \(output)")
-        }
+        let result = try await Program(["multipathd", "resize", "map", map], timeout: .seconds(60)).run()
+        guard result.isSuccess else { throw DeviceMapperError(problem: "multipathd resize map \(map) failed: \(result.text)") }
     }
 
     /// The sysfs directories of the SCSI devices or NVMe controllers that lead to the disk.

@@ -1,7 +1,7 @@
 import Foundation
 import Glibc
+import Processes
 import SCSI
-import Subprocess
 
 /// What a machine has of a shared disk, as a block device of its own (device-mapper): its QEMU may open that, and nothing else of the shared disk.
 public struct MappedDevice: Hashable, Sendable {
@@ -153,20 +153,13 @@ public struct MappedDevice: Hashable, Sendable {
 
     @discardableResult
     private static func run(_ arguments: [String], input: String = "") async throws(DeviceMapperError) -> String {
-        do {
-            let result = try await Subprocess.run(
-                .name("timeout"), arguments: .init(["--kill-after=2", "10", "dmsetup"] + arguments), input: .string(input),
-                output: .string(limit: 4_096), error: .string(limit: 4_096))
-            guard result.terminationStatus.isSuccess else {
-                throw DeviceMapperError(
-                    problem:
-                        "dmsetup \(arguments.joined(separator: " ")): \(result.standardError.trimmingCharacters(in: .whitespacesAndNewlines))"
-                )
-            }
-            return result.standardOutput
-        } catch let error as DeviceMapperError { throw error } catch {
-            throw DeviceMapperError(problem: "dmsetup cannot be run: \(error). Install the Debian package dmsetup")
+        let result: ProgramResult
+        do { result = try await Program(["dmsetup"] + arguments, timeout: .seconds(10)).run(input: input) } catch {
+            throw DeviceMapperError(problem: "dmsetup cannot be run: \(error)")
         }
+        if result.isMissing { throw DeviceMapperError(problem: "dmsetup is not installed. Install the Debian package dmsetup") }
+        guard result.isSuccess else { throw DeviceMapperError(problem: "dmsetup \(arguments.joined(separator: " ")): \(result.text)") }
+        return result.output
     }
 }
 

@@ -1,6 +1,6 @@
 import ClusterModel
 import Foundation
-import Subprocess
+import Processes
 
 /// Sends notifications as mail, with the program curl.
 struct MailClient: Sendable {
@@ -47,18 +47,15 @@ struct MailClient: Sendable {
     }
 
     private func run(_ options: String, hiding password: Secret?) async throws(DeliveryError) -> String {
-        // Its own deadline does not cover all of it; timeout(1) ends it also when this service is gone.
-        var platform = PlatformOptions()
-        platform.processGroupID = 0
-        platform.teardownSequence = [.send(signal: .kill, toProcessGroup: true, allowedDurationToNextStep: .seconds(1))]
+        // The timeout of curl does not cover every phase.
+        let curl = Program(
+            ["/usr/bin/curl", "--disable", "--config", "-"], timeout: .seconds(seconds + 5), termination: .immediate,
+            environment: Program.systemEnvironment, outputLimit: 64 << 10)
         do {
-            let ended = try await Subprocess.run(
-                .name("timeout"), arguments: ["--signal=KILL", "\(seconds + 5)", "/usr/bin/curl", "--disable", "--config", "-"],
-                environment: .custom(["PATH": "/usr/bin:/bin", "LC_ALL": "C"]), platformOptions: platform, input: .string(options),
-                output: .string(limit: 64 << 10), error: .string(limit: 64 << 10))
-            let dialogue = MailDialogue(ended.standardOutput)
-            if case .exited(0) = ended.terminationStatus { return dialogue.answer }
-            throw DeliveryError(dialogue.refusal ?? Self.words(of: ended.standardError))
+            let result = try await curl.run(input: options)
+            let dialogue = MailDialogue(result.output)
+            if result.isSuccess { return dialogue.answer }
+            throw DeliveryError(dialogue.refusal ?? Self.words(of: result.errors))
         } catch let error as DeliveryError {
             throw DeliveryError(password.map { error.description.replacing($0.exposed, with: "\($0)") } ?? error.description)
         } catch { throw DeliveryError("The email was not sent: curl cannot be run or produced too much output.") }

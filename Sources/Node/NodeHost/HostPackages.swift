@@ -3,7 +3,7 @@ import ClusterModel
 import DurableFiles
 import Foundation
 import KernelDisks
-import Subprocess
+import Processes
 
 /// This host's part when all hosts are updated. `host-update` of the package apus-node does the work in a unit of its own, which outlives this service,
 /// because the new packages restart it, and goes on after a power cut. They talk through files in one folder:
@@ -162,13 +162,9 @@ package struct HostPackages: HostOperations {
         return links.contains { !$0.hasSuffix("vmlinuz-" + running) }
     }
 
-    private func run(_ words: [String]) async throws(APIError) -> (isSuccess: Bool, text: String) {
-        do {
-            let result = try await Subprocess.run(
-                .name("timeout"), arguments: .init(["--kill-after=2", "20"] + words), input: .none, output: .string(limit: 4_096),
-                error: .string(limit: 4_096))
-            let text = (result.standardError + result.standardOutput).trimmingCharacters(in: .whitespacesAndNewlines)
-            return (result.terminationStatus.isSuccess, text)
-        } catch { throw APIError(.failed, "\(words[0]) cannot be run on \(node): \(error)", node: node) }
+    private func run(_ words: [String]) async throws(APIError) -> ProgramResult {
+        do { return try await Program(words, timeout: .seconds(20)).run() } catch {
+            throw APIError(.failed, "\(words[0]) cannot be run on \(node): \(error)", node: node)
+        }
     }
 }

@@ -3,7 +3,7 @@ import ClusterModel
 import Foundation
 import NodeClient
 import NodeContext
-import Subprocess
+import Processes
 
 /// Collects logs and host information for a support bundle.
 package struct SupportService: NodeComponent, SupportOperations {
@@ -37,10 +37,8 @@ package struct SupportService: NodeComponent, SupportOperations {
 
     private static func words(of command: String) async -> String {
         do {
-            let result = try await Subprocess.run(
-                .name("timeout"), arguments: ["--kill-after=2", "30", "sh", "-c", command], input: .none, output: .string(limit: 1 << 16),
-                error: .string(limit: 1 << 16))
-            return result.standardError + result.standardOutput
+            let result = try await Program(["sh", "-c", command], timeout: .seconds(30), outputLimit: 64 << 10).run()
+            return result.errors + result.output
         } catch { return "Not available: \(error)" }
     }
 }

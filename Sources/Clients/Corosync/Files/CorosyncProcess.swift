@@ -1,6 +1,6 @@
 import Foundation
 import Glibc
-import Subprocess
+import Processes
 
 /// Starts and stops Corosync on this host.
 ///
@@ -161,17 +161,9 @@ public struct CorosyncProcess: Hashable, Sendable {
     }
 
     private static func run(_ words: [String], within limit: Duration) async throws(CorosyncProcessError) -> (Int32, String) {
-        let seconds = max(1, limit.milliseconds / 1_000)
         do {
-            let ended = try await Subprocess.run(
-                .name("timeout"), arguments: Arguments(["--kill-after=5", "\(seconds)"] + words), input: .none,
-                output: .string(limit: 1 << 16), error: .string(limit: 1 << 16))
-            let code: Int32 =
-                switch ended.terminationStatus {
-                case .exited(let code): code
-                case .signaled(let signal): 128 + signal
-                }
-            return (code, ended.standardError + ended.standardOutput)
+            let result = try await Program(words, timeout: limit, termination: .graceful(seconds: 5)).run()
+            return (result.exitCode, result.errors + result.output)
         } catch {
             if Task.isCancelled { throw .cancelled }
             throw .notRun(program: words[0], "\(error)")

@@ -1,6 +1,6 @@
 import Foundation
 import Glibc
-import Subprocess
+import Processes
 
 /// How a short run of QEMU, or of another program of the host, went.
 struct QEMURun: Sendable {
@@ -26,33 +26,11 @@ struct QEMURun: Sendable {
                 ["/usr/bin/setpriv", "--reuid", "\(user.userID)", "--regid", "\(user.groupID)"] + groups
                 + ["--no-new-privs", "--inh-caps=-all", "--"] + command
         }
-        // The search path holds only the program's folder, so its name means exactly that file.
-        let location = URL(filePath: command[0])
-        let configuration = Configuration(
-            executable: .name(location.lastPathComponent), arguments: Arguments(Array(command.dropFirst())),
-            environment: .custom(["PATH": location.deletingLastPathComponent().path, "LC_ALL": "C"]))
-        let outcome: Result<QEMURun?, QEMUFactsError> = await withTaskGroup(of: Result<QEMURun?, QEMUFactsError>.self) { group in
-            group.addTask {
-                do {
-                    // Cancelling kills it.
-                    let result = try await Subprocess.run(
-                        configuration, input: .string(input), output: .string(limit: 4 << 20), error: .string(limit: 1 << 20))
-                    var code: Int32?
-                    if case .exited(let value) = result.terminationStatus { code = value }
-                    return .success(
-                        QEMURun(exitCode: code, output: result.standardOutput, errors: result.standardError, wasKilled: code == nil))
-                } catch {
-                    return .failure(.notStarted(program: program, reason: "\(error)"))
-                }
-            }
-            group.addTask {
-                do { try await Task.sleep(for: deadline) } catch { return .success(nil) }
-                return .success(nil)
-            }
-            let first = await group.next() ?? .success(nil)
-            group.cancelAll()
-            return first
-        }
-        return try outcome.get() ?? QEMURun(exitCode: nil, output: "", errors: "", wasKilled: true)
+        let qemu = Program(command, timeout: deadline, termination: .immediate, environment: Program.systemEnvironment)
+        do {
+            let result = try await qemu.run(input: input)
+            let wasKilled = result.exitCode > 128
+            return QEMURun(exitCode: wasKilled ? nil : result.exitCode, output: result.output, errors: result.errors, wasKilled: wasKilled)
+        } catch { throw .notStarted(program: program, reason: "\(error)") }
     }
 }

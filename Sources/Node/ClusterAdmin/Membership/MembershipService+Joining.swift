@@ -8,7 +8,7 @@ import Membership
 import NodeClient
 import NodeContext
 import NodeIdentity
-import Subprocess
+import Processes
 import VMRuntime
 
 /// The node as it offers itself to a cluster, becomes a member, and a free node again.
@@ -127,10 +127,8 @@ extension MembershipService: JoinOperations {
 enum CorosyncVersion {
     /// - Returns: For instance `3.1.7`; nil when there is none.
     static func installed() async -> String? {
-        let run = try? await Subprocess.run(
-            .name("timeout"), arguments: ["--kill-after=2", "5", "corosync", "-v"], input: .none, output: .string(limit: 4_096),
-            error: .discarded)
+        let run = try? await Program(["corosync", "-v"], timeout: .seconds(5)).run()
         // Corosync Cluster Engine, version '3.1.7'
-        return run?.standardOutput.split(separator: "'").dropFirst().first.map(String.init)
+        return run?.output.split(separator: "'").dropFirst().first.map(String.init)
     }
 }

@@ -2,11 +2,11 @@ import ClusterAPI
 import ClusterRules
 import Executors
 import Foundation
-import Subprocess
+import Processes
 
 /// The host's interfaces, read and changed by the programs of iproute2.
 package enum IPRoute {
-    private static let patience = Duration.seconds(20)
+    private static let timeout = 20
 
     /// In their order, up to the first that fails. Those of one program that follow each other take one process.
     static func run(_ steps: [[String]]) async throws(APIError) {
@@ -23,23 +23,18 @@ package enum IPRoute {
         }
     }
 
-    /// Not ended when the caller is: half a change of the network is worse than a whole one.
+    /// Ignores cancellation, because a partial network change is worse than a complete one.
     @discardableResult
     static func output(of words: [String], given input: String = "") async throws(APIError) -> String {
-        let task = Task<Result<String, APIError>, Never> {
-            do {
-                let ended = try await Subprocess.run(
-                    .name("env"), arguments: Arguments(words),
-                    environment: .custom(["PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL": "C"]),
-                    input: .string(input), output: .string(limit: 64 << 20), error: .string(limit: 1 << 20))
-                if ended.terminationStatus.isSuccess { return .success(ended.standardOutput) }
-                let said = ended.standardError.split(separator: "\n").prefix(2).joined(separator: " ")
-                return .failure(APIError(.failed, "`\(words.joined(separator: " "))` failed: \(said)"))
-            } catch { return .failure(APIError(.failed, "\(words[0]) cannot be run: \(error)")) }
+        let tool = Program(words, timeout: .seconds(timeout), termination: .immediate, environment: Program.systemEnvironment, outputLimit: 64 << 20)
+        let result: ProgramResult
+        do { result = try await Task { try await tool.run(input: input) }.value } catch {
+            throw APIError(.failed, "\(words[0]) cannot be run: \(error)")
         }
-        if let outcome = await Task(operation: { await task.value(until: .now + patience) }).value { return try outcome.get() }
-        task.cancel()
-        throw APIError(.timeout, "\(words[0]) timed out after \(patience.components.seconds) s.")
+        if result.isSuccess { return result.output }
+        if result.timedOut { throw APIError(.timeout, "\(words[0]) timed out after \(timeout) s.") }
+        let reason = result.errors.split(separator: "\n").prefix(2).joined(separator: " ")
+        throw APIError(.failed, "`\(words.joined(separator: " "))` failed: \(reason)")
     }
 
     package static func interfaces() async throws(APIError) -> [HostInterface] {

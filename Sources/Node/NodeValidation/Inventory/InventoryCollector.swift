@@ -4,6 +4,7 @@ import Foundation
 import Membership
 import NodeContext
 import NodeStorage
+import Processes
 
 /// Everything that the node can find out about itself without disturbing anybody.
 struct InventoryQuestion: ProbeQuestion {
@@ -124,8 +125,8 @@ struct ToolAnswers: Sendable {
         do throws(ProbeProblem) {
             let output = try await ToolRun.run(words)
             // dpkg-query ends with 1 when one of the packages is not known, and tells the others all the same.
-            if words[0] == "dpkg-query", output.exitCode == 1 { return .success(output.text) }
-            return .success(try await output.isSuccess ? output.text : ToolRun.text(words))
+            if words[0] == "dpkg-query", output.exitCode == 1 { return .success(output.output) }
+            return .success(try await output.isSuccess ? output.output : ToolRun.text(words))
         } catch { return .failure(error) }
     }
 }

@@ -1,4 +1,5 @@
 import ClusterModel
+import Processes
 import Validation
 
 /// Whether nodes find each other by name.
@@ -115,11 +116,11 @@ struct NameQuestion: ProbeQuestion {
     private static func entries(_ words: [String]) async throws -> [[String]] {
         let output = try await ToolRun.run(["getent"] + words, seconds: 4)
         switch output.exitCode {
-        case 0: return output.text.split(separator: "\n").map { $0.split(whereSeparator: \.isWhitespace).map(String.init) }
+        case 0: return output.output.split(separator: "\n").map { $0.split(whereSeparator: \.isWhitespace).map(String.init) }
         case 2: return []
-        case 124, 137, nil: throw ProbeProblem("The resolver did not respond within 4 s.")
+        case _ where output.timedOut: throw ProbeProblem("The resolver did not respond within 4 s.")
         case 127: throw ProbeProblem("getent is not installed.")
-        case let code?: throw ProbeProblem("getent \(words.joined(separator: " ")) exited with code \(code).")
+        case let code: throw ProbeProblem("getent \(words.joined(separator: " ")) exited with code \(code).")
         }
     }
 }

@@ -1,5 +1,6 @@
 import Foundation
 import Lab
+import Processes
 
 /// How fast the rules can be tried: seeds of 5,000 steps a minute, all cores busy.
 struct SimulateRate: Sendable {

@@ -1,6 +1,6 @@
 import Foundation
 import Lab
-import Subprocess
+import Processes
 
 /// The small C programs beside the benchmarks, compiled for this run: they share the processors with what they measure, so they
 /// are as little as can be.
@@ -39,19 +39,9 @@ struct BenchPrograms: Sendable {
     }
 }
 
-/// What a program of the host left when it ended.
-struct HostResult: Sendable {
-    var isSuccess: Bool
-    var output: String
-    var errors: String
-}
-
 /// Runs a program on the host itself, bounded in time.
-func hostCommand(_ words: [String], seconds: Int) async throws -> HostResult {
-    let ended = try await Subprocess.run(
-        .name("timeout"), arguments: Arguments(["--kill-after=10", String(seconds)] + words), input: .none, output: .string(limit: 4 << 20),
-        error: .string(limit: 1 << 20))
-    return HostResult(isSuccess: ended.terminationStatus.isSuccess, output: ended.standardOutput, errors: ended.standardError)
+func hostCommand(_ words: [String], seconds: Int) async throws -> ProgramResult {
+    try await Program(words, timeout: .seconds(seconds), termination: .graceful(seconds: 10)).run()
 }
 
 /// Percentiles of latencies in milliseconds, as the programs print them.

@@ -3,6 +3,7 @@ import ClusterModel
 import Foundation
 import Lab
 import NodeClient
+import Processes
 
 /// Apus in a lab as a cluster: nodes with Corosync, `apusd`, and a SAN, formed by the calls that an administrator's commands make.
 struct ClusterSide: Sendable {
