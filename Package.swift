@@ -188,11 +188,7 @@ let package = Package(
 
         // The components of apusd. Each depends only on those above it.
         library(
-            "Node/NodeContext",
-            [
-                "ClusterAPI", "ClusterModel", "ClusterRules", "DurableFiles", "Executors", "ISCSI", "MachineRules", "Membership",
-                "NodeClient", "NodeIdentity", "SCSI", "SharedDisks", "VMDefinitions", "ValidationReport", logging, yams,
-            ]),
+            "Node/NodeContext", ["ClusterAPI", "ClusterModel", "ClusterRules", "DurableFiles", "Executors", "ISCSI", "MachineRules", "Membership", "NodeClient", "NodeIdentity", "SCSI", "SharedDisks", "VMDefinitions", "ValidationReport", "Watchdog", logging, yams]),
         library(
             "Node/NodeHost", ["ClusterAPI", "ClusterModel", "ClusterRules", "DurableFiles", "Executors", "Heartbeat", "KernelDisks", "Membership", "NodeClient", "NodeContext", "Processes", "QEMU", "Watchdog", logging, nioCore, nioPosix]),
         library(
@@ -298,6 +294,7 @@ let package = Package(
         tests("NodeIdentityTests", ["NodeIdentity", subprocess]),
         tests("OpenIDConnectTests", ["ClusterModel", "OpenIDConnect", crypto, cryptoExtras]),
         tests("PAMTests", ["PAM"]),
+        tests("CoordinatorTests", ["ClusterAPI", "ClusterModel", "ClusterRules", "Executors", "Failover", "Membership", "NodeContext", "NodeStorage", "VMBackup", logging]),
         tests(
             "NodeServiceTests",
             [

@@ -8,7 +8,7 @@ import NodeContext
 /// Nodes that are to have no machines: those that run are moved away, live where that is possible.
 extension FailoverCoordinator {
     func drainNodes() async {
-        guard let state = await context.stateToLead() else { return }
+        guard let state = await log.stateToLead() else { return }
         let draining = state.nodes.values.filter { $0.service == .draining && $0.presence == .up }.sorted { $0.id < $1.id }
         let left = misses.nodes.union(draining.map(\.id))
         let names = Set(left.flatMap { state.machines(ownedBy: $0) }.map(\.name))
@@ -18,27 +18,26 @@ extension FailoverCoordinator {
 
     /// Orders what is not under way yet. The node itself sends only so many at a time.
     private func drain(_ node: ClusterNode, _ state: ClusterState) async {
-        guard let there = operations(of: node.name.rawValue) else { return }
         let known: [VMStatus]
         let underWay: Set<VMName>
         do throws(APIError) {
             // In this order: a machine that leaves between the two answers must not seem to stay.
-            underWay = try await Self.underWay(from: there)
-            known = try await there.ownMachines()
+            underWay = try await nodes.migratingMachines(on: node.name)
+            known = try await nodes.machines(on: node.name)
         } catch { return logger.info("a draining node does not respond", metadata: ["node": "\(node.name)", "reason": "\(error)"]) }
         let running = known.filter { $0.runs(on: node) }
         guard !running.isEmpty else {
             // What arrives yet is sent on when it is there.
             guard !known.contains(where: { $0.state == .incoming }) else { return }
-            _ = await context.engine.order(.nodeDrained(node: node.id), requestedBy: nil)
+            _ = await log.submit(.nodeDrained(node: node.id))
             return
         }
         let staying = running.compactMap { state.machines[$0.machine.name] }.filter { !underWay.contains($0.name) }
         // The node itself shuts them down; see `ClusterFollower.shutDownForDraining`.
         for machine in staying where machine.policy?.departure == .stop {
-            let since = departures[machine.name, default: Departure()].since
+            let since = departures[machine.name]?.since ?? clock.now
             departures[machine.name, default: Departure()].since = since
-            guard ContinuousClock.now - since > .seconds(60) else { continue }
+            guard clock.now - since > .seconds(60) else { continue }
             await noteStay(
                 machine.name, of: node.id, state,
                 because: "The guest has not shut down. Power it off with: apus vm stop \(machine.name) --force"
@@ -56,15 +55,10 @@ extension FailoverCoordinator {
             let kind: MigrationKind = isFirst && policy?.departure != .quick ? .live : .quick
             let order = MigrationOrder(vm: machine, from: node.name, destination: destination, kind: kind)
             do throws(APIError) {
-                _ = try await there.startMigration(order)
+                try await nodes.startMigration(order, on: node.name)
                 departures[machine, default: Departure()].orders += 1
             } catch { await noteStay(machine, of: node.id, state, because: error.message) }
         }
-    }
-
-    /// Machines that are on their way from a node.
-    static func underWay(from node: any PeerOperations) async throws(APIError) -> Set<VMName> {
-        Set(try await node.ownMigrations().filter { $0.record == nil }.map(\.order.vm))
     }
 
     /// Tells the history once for each reason.
@@ -79,7 +73,8 @@ extension FailoverCoordinator {
         /// Migrations that were accepted. More than one: those before failed.
         var orders = 0
         var problem: String?
-        var since = ContinuousClock.now
+        /// Since when the guest has been expected to shut down.
+        var since: Duration?
     }
 }
 

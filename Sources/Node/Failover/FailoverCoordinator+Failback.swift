@@ -14,11 +14,11 @@ extension FailoverCoordinator {
 
     func failBack() async {
         guard let state = await stateToLead(.failback, every: .seconds(30)) else { return }
-        let now = ContinuousClock.now
+        let now = clock.now
         let up = state.nodes.values.filter { $0.takesMachines }.map(\.id)
         wellSince = Dictionary(uniqueKeysWithValues: up.map { ($0, wellSince[$0] ?? now) })
         let well = Set(wellSince.filter { now - $0.value >= Self.probation }.keys)
-        let hour = Calendar.current.component(.hour, from: Date())
+        let hour = Calendar.current.component(.hour, from: clock.wallTime.date)
         let due = state.machines.values.sorted { ($0.rank, $0.name) < ($1.rank, $1.name) }.compactMap { machine in
             failback(of: machine, in: state, well: well, hour: hour).map { (machine, $0) }
         }
@@ -42,20 +42,15 @@ extension FailoverCoordinator {
     /// - Returns: Why it cannot go; nil when it is under way.
     @discardableResult
     private func send(_ machine: ClusterMachine, to destination: NodeName, _ state: ClusterState) async -> String? {
-        guard let owner = operations(of: state.name(of: machine.owner)) else { return nil }
+        guard let owner = state.nodes[machine.owner]?.name else { return nil }
         do throws(APIError) {
-            guard try await !Self.underWay(from: owner).contains(machine.name) else { return nil }
-            _ = try await owner.startMigration(
-                MigrationOrder(vm: machine.name, from: state.nodes[machine.owner]?.name, destination: destination, kind: .live))
+            guard try await !nodes.migratingMachines(on: owner).contains(machine.name) else { return nil }
+            try await nodes.startMigration(MigrationOrder(vm: machine.name, from: owner, destination: destination, kind: .live), on: owner)
             logger.notice("failing back a VM", metadata: ["vm": "\(machine.name)", "node": "\(destination)"])
             return nil
         } catch {
             logger.info("cannot fail back a VM yet", metadata: ["vm": "\(machine.name)", "reason": "\(error)"])
             return error.message
         }
-    }
-
-    func operations(of name: String, waiting deadline: Duration = .seconds(5)) -> (any OperatorOperations & PeerOperations)? {
-        name == node.rawValue ? machines : peers.client(of: NodeName(unchecked: name), waiting: deadline)
     }
 }

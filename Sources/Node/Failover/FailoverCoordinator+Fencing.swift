@@ -2,7 +2,6 @@ import ClusterAPI
 import ClusterModel
 import ClusterRules
 import Executors
-import FenceAgents
 import Logging
 import Membership
 import NodeContext
@@ -15,17 +14,17 @@ extension FailoverCoordinator {
         var isUnderWay = false
         /// ``ClusterNode/lossIndex`` of the loss that it is for, and since when the node has been out of the ring.
         var loss: UInt64?
-        var goneSince = ContinuousClock.now
+        var goneSince: Duration
         /// Why it was not possible last, and since when it is not.
-        var problem: (reason: String, since: ContinuousClock.Instant)?
+        var problem: (reason: String, since: Duration)?
         /// Whether the history knows that.
         var isTold = false
         /// The device is not asked again before; management boards shut those out who try too often.
-        var nextOrder = ContinuousClock.now
+        var nextOrder = Duration.zero
         var deviceProblem = ""
         var assessment: LostNodeAssessment?
         /// Since when the volumes have carried the request to stop feeding its watchdog.
-        var resetRequest: (loss: UInt64, writtenAt: ContinuousClock.Instant)?
+        var resetRequest: (loss: UInt64, writtenAt: Duration)?
     }
     /// A session that has just been lost is back sooner: nobody need know of it, and no host is switched off for it.
     private static let telling = Duration.seconds(5)
@@ -41,26 +40,28 @@ extension FailoverCoordinator {
         for node in lost {
             let loss = state.nodes[node]?.lossIndex
             // One that was back for a moment has fed its watchdog.
-            if fences[node]?.loss != loss || ring.contains(node) { fences[node, default: Fence()].goneSince = .now }
-            fences[node]?.loss = loss
+            var fence = fences[node] ?? Fence(goneSince: clock.now)
+            if fence.loss != loss || ring.contains(node) { fence.goneSince = clock.now }
+            fence.loss = loss
+            fences[node] = fence
         }
         let free = lost.filter { fences[$0]?.isUnderWay != true }
-        for node in free { fences[node, default: Fence()].isUnderWay = true }
+        for node in free { fences[node]?.isUnderWay = true }
         return free
     }
 
     func fence(_ node: NodeID) async {
         defer { fences[node]?.isUnderWay = false }
-        guard let reason = await awaitReasonToFence(node), let state = await context.stateToLead(), state.nodes[node]?.presence == .lost,
+        guard let reason = await awaitReasonToFence(node), let state = await log.stateToLead(), state.nodes[node]?.presence == .lost,
             state.nodes[node]?.lossIndex == fences[node]?.assessment?.loss
         else { return }
-        let (name, began) = (state.name(of: node), ContinuousClock.now)
+        let (name, began) = (state.name(of: node), clock.now)
         do {
             let proof = [reason.explanation, try await prove(node, state)].compactMap(\.self).joined(separator: " ")
             let command = ClusterCommand.nodeDown(node: node, presence: .fenced, reason: proof, loss: state.nodes[node]?.lossIndex)
-            let outcome = await context.engine.order(command, requestedBy: nil)
+            let outcome = await log.submit(command)
             logger.notice("fenced a failed node", metadata: ["node": "\(name)", "how": "\(proof)", "entry": "\(outcome)"])
-            turns.put(())
+            changes.put(())
         } catch {
             let since = fences[node]?.problem?.since ?? began
             // Another reason is worth another event.
@@ -68,7 +69,7 @@ extension FailoverCoordinator {
             fences[node]?.problem = ("\(error)", since)
             // A watchdog's time starts only after the other levels have been tried.
             let telling = Self.telling + (state.nodes[node]?.untilReset ?? .zero)
-            guard fences[node]?.isTold == false, ContinuousClock.now - since >= telling, await isLost(node) else { return }
+            guard fences[node]?.isTold == false, clock.now - since >= telling, await isLost(node) else { return }
             logger.error("cannot fence a failed node", metadata: ["node": "\(name)", "reason": "\(error)"])
             let sentence =
                 "The VMs of \(name) cannot fail over because \(name) is not fenced and may still write to the volumes. "
@@ -112,18 +113,18 @@ extension FailoverCoordinator {
 
     /// For how long a node has been out of the ring since its last loss.
     private func absence(of node: NodeID, _ state: ClusterState) -> Duration? {
-        fences[node].flatMap { $0.loss == state.nodes[node]?.lossIndex ? ContinuousClock.now - $0.goneSince : nil }
+        fences[node].flatMap { $0.loss == state.nodes[node]?.lossIndex ? clock.now - $0.goneSince : nil }
     }
 
     /// - Parameter isFinal: Nothing harder follows, so there is no need to try for a while.
     private func removeRegistration(of node: NodeID, isFinal: Bool) async throws -> String {
-        let end = ContinuousClock.now + Self.escalating
+        let end = clock.now + Self.escalating
         while true {
             do {
-                guard let state = await context.stateToLead() else { throw FenceFailure("Another node is now the leader.") }
+                guard let state = await log.stateToLead() else { throw FenceFailure("Another node is now the leader.") }
                 return try await removeRegistration(of: node, from: nil, state)
             } catch {
-                guard !isFinal, ContinuousClock.now < end, await pause(for: .milliseconds(500)) else { throw error }
+                guard !isFinal, clock.now < end, await clock.sleep(for: .milliseconds(500)) else { throw error }
             }
         }
     }
@@ -134,12 +135,11 @@ extension FailoverCoordinator {
     func removeRegistration(of node: NodeID, from disks: Set<DiskID>?, _ state: ClusterState) async throws -> String {
         let victim = state.nodes[node]
         let order = FenceOrder(node: node, isUp: victim?.presence == .up, loss: victim?.lossIndex, disks: disks?.sorted())
-        do { return try await volumes.fence(order) } catch let own as NoWayToVolumes {
+        do { return try await devices.removeRegistration(order) } catch let own as NoWayToVolumes {
             var problems = [own.description]
-            let others = state.nodes.values.filter { $0.presence == .up && $0.id != node && $0.name.rawValue != self.node.rawValue }
+            let others = state.nodes.values.filter { $0.presence == .up && $0.id != node && $0.name != self.node }
             for other in others.sorted(by: { $0.id < $1.id }) {
-                guard let peer = operations(of: other.name.rawValue, waiting: .seconds(8)) else { continue }
-                do throws(APIError) { return try await peer.fence(order).proof } catch {
+                do throws(APIError) { return try await nodes.fence(order, through: other.name) } catch {
                     problems.append("\(other.name): \(error.message)")
                 }
             }
@@ -148,20 +148,20 @@ extension FailoverCoordinator {
     }
 
     private func switchOff(_ node: NodeID) async throws -> String {
-        if let fence = fences[node], ContinuousClock.now < fence.nextOrder { throw FenceFailure(fence.deviceProblem) }
+        if let fence = fences[node], clock.now < fence.nextOrder { throw FenceFailure(fence.deviceProblem) }
         // Right before: one that has come back meanwhile is not switched off.
-        guard let victim = await context.stateToLead()?.nodes[node], victim.presence == .lost, let device = victim.fenceDevice else {
+        guard let victim = await log.stateToLead()?.nodes[node], victim.presence == .lost, let device = victim.fenceDevice else {
             throw FenceFailure("The node is no longer marked as failed, or another node is now the leader.")
         }
         logger.notice("powering off a failed node", metadata: ["node": "\(victim.name)", "agent": "\(device.agent)"])
         let failure = await withTaskGroup(of: String?.self) { group in
             group.addTask {
-                do { try await FenceAgent(device.agent).switchOff(at: device) } catch { return "\(error)" }
+                do { try await self.devices.powerOff(device) } catch { return "\(error)" }
                 return nil
             }
             // Agents may wait before they act. One that is not to act any more is killed.
             group.addTask {
-                while await self.isLost(node), await pause(for: .milliseconds(200)) {}
+                while await self.isLost(node), await self.clock.sleep(for: .milliseconds(200)) {}
                 return "The node rejoined the cluster, or another node is now the leader."
             }
             let first = await group.next() ?? nil
@@ -171,10 +171,10 @@ extension FailoverCoordinator {
         guard let failure else { return "\(device.agent) on \(self.node) powered off the node, and the fence device confirmed it." }
         let advice = "\(failure) Test the fence device with: apus node fencing \(victim.name) --test"
         fences[node]?.deviceProblem = advice
-        fences[node]?.nextOrder = .now + Self.untilNextOrder
+        fences[node]?.nextOrder = clock.now + Self.untilNextOrder
         throw FenceFailure(advice)
     }
 
     /// Whether it is still lost, and this node the one to fence it.
-    private func isLost(_ node: NodeID) async -> Bool { await context.stateToLead()?.nodes[node]?.presence == .lost }
+    private func isLost(_ node: NodeID) async -> Bool { await log.stateToLead()?.nodes[node]?.presence == .lost }
 }

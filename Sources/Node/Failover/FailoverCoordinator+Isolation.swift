@@ -5,8 +5,6 @@ import Foundation
 import Logging
 import Membership
 import NodeContext
-import NodeStorage
-import Watchdog
 
 /// Tells isolated nodes from failed ones before they are fenced.
 extension FailoverCoordinator {
@@ -15,13 +13,13 @@ extension FailoverCoordinator {
     /// - Returns: Why it is to be fenced now; nil if it is no longer lost or another node leads.
     func awaitReasonToFence(_ id: NodeID) async -> LostNodeAssessment.FenceReason? {
         var others: (facts: [NodeID: NodeFacts], askedAt: Duration)?
-        while let state = await context.stateToLead(), let node = state.nodes[id], node.presence == .lost {
+        while let state = await log.stateToLead(), let node = state.nodes[id], node.presence == .lost {
             let disks = await heartbeats.volumes(of: id, in: state)
             var facts = LostNodeAssessment.Facts(observations: await heartbeats.observations(of: id, on: disks))
-            let now = BootClock.now
+            let now = clock.now
             let unread = zip(disks, facts.observations).filter { $1.map { now - $0.readAt > HeartbeatTiming.timeout } ?? true }.map(\.0)
             // Asking the other nodes takes time, which a plain failover must not wait for.
-            let isLasting = fences[id].map { ContinuousClock.now - $0.goneSince > HeartbeatTiming.timeout * 2 } ?? false
+            let isLasting = fences[id].map { clock.now - $0.goneSince > HeartbeatTiming.timeout * 2 } ?? false
             if isLasting, facts.condition == .networkLost || !unread.isEmpty {
                 if others.map({ now - $0.askedAt >= .seconds(1) }) ?? true { others = (await self.facts(state), now) }
                 let survivors = others?.facts.values.map(\.self) ?? []
@@ -30,19 +28,19 @@ extension FailoverCoordinator {
                         && survivors.contains { $0.hasNetwork(for: machine) }
                 }
                 for disk in unread where survivors.contains(where: { $0.disks.contains(disk) }) {
-                    if await storage.connectedDisk(disk) == nil { facts.isLeaderBlind = true }
+                    if await !devices.isConnected(to: disk) { facts.isLeaderBlind = true }
                 }
             }
             let known = fences[id]?.assessment.flatMap { $0.loss == node.lossIndex ? $0 : nil }
             var assessment = known ?? LostNodeAssessment(loss: node.lossIndex, at: now)
-            let verdict = assessment.verdict(on: node, facts, in: state, at: now, wallTime: WallTime(Date()))
+            let verdict = assessment.verdict(on: node, facts, in: state, at: now, wallTime: clock.wallTime)
             fences[id]?.assessment = assessment
             if let isIsolated = verdict.isIsolated, isIsolated != (node.isIsolated == true) {
                 // If this does not become an entry, the next round proposes it again.
-                _ = await context.engine.order(.setIsolated(node: id, loss: node.lossIndex, isIsolated: isIsolated), requestedBy: nil)
+                _ = await log.submit(.setIsolated(node: id, loss: node.lossIndex, isIsolated: isIsolated))
             }
             if let reason = verdict.fence { return reason }
-            guard await pause(for: .milliseconds(isLasting ? 250 : 10)) else { break }
+            guard await clock.sleep(for: .milliseconds(isLasting ? 250 : 10)) else { break }
         }
         return nil
     }
@@ -56,9 +54,9 @@ extension FailoverCoordinator {
         // A failed attempt may have written some volumes and not others.
         fences[node]?.resetRequest = nil
         let wasThere = try await heartbeats.requestReset(of: node, loss: loss, in: state)
-        let writtenAt = (wasThere ? known : nil) ?? .now
+        let writtenAt = (wasThere ? known : nil) ?? clock.now
         fences[node]?.resetRequest = (loss, writtenAt)
-        return absence.map { min($0, .now - writtenAt) }
+        return absence.map { min($0, clock.now - writtenAt) }
     }
 }
 

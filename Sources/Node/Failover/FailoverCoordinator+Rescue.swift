@@ -48,8 +48,7 @@ extension FailoverCoordinator {
         _ machines: [ClusterMachine], from node: NodeID, to able: [NodeID: NodeFacts], _ kind: MigrationKind, _ state: ClusterState,
         because reason: (NodeName) -> String
     ) async {
-        let name = state.name(of: node)
-        guard let owner = operations(of: name), let underWay = try? await Self.underWay(from: owner) else { return }
+        guard let name = state.nodes[node]?.name, let underWay = try? await nodes.migratingMachines(on: name) else { return }
         let leaving = machines.filter { !underWay.contains($0.name) }
         let placement = place(leaving, on: able, beside: state.machines.values)
         for machine in leaving.map(\.name).sorted() {
@@ -58,8 +57,7 @@ extension FailoverCoordinator {
                 continue
             }
             do throws(APIError) {
-                _ = try await owner.startMigration(
-                    MigrationOrder(vm: machine, from: state.nodes[node]?.name, destination: destination, kind: kind))
+                try await nodes.startMigration(MigrationOrder(vm: machine, from: name, destination: destination, kind: kind), on: name)
                 await note("\(machine) is being migrated off \(name) with its memory state.", of: node, because: reason(destination))
             } catch { await noteStay(machine, of: node, state, because: error.message) }
         }

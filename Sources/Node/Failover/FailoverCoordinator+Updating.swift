@@ -5,28 +5,26 @@ import Foundation
 import Logging
 import Membership
 import NodeContext
-import NodeHost
 
 /// Hosts that get new packages: machines leave, packages are installed, the host restarts if it has to, machines come back. Then the next one.
 extension FailoverCoordinator {
     func updateHosts() async {
-        guard let state = await context.stateToLead(), let update = state.update, update.isUnderWay,
+        guard let state = await log.stateToLead(), let update = state.update, update.isUnderWay,
             let node = update.nodes.first.flatMap({ state.nodes[$0] })
         else {
             updating = nil
             return
         }
-        var host: (any HostOperations)? = node.name == self.node ? HostPackages(configuration) : nil
-        // One that is down would keep this waiting.
-        if host == nil, node.presence == .up { host = peers.client(of: node.name, waiting: .seconds(10)) }
-        let progress = try? await host?.hostUpdate()
+        // A request to a node that is down would only wait for its deadline.
+        let isReachable = node.name == self.node || node.presence == .up
+        let progress = isReachable ? try? await nodes.hostUpdate(of: node.name) : nil
         var step = UpdateStep(
             for: node, progress, hasMachines: await hasMachines(node), in: update,
             isReturning: state.machines.values.contains { $0.isReturning == true && $0.desired == .running })
         if step == .finish, let trouble = await trouble(with: node, state) { step = .wait(for: trouble) }
-        if updating?.step != step { updating = (step, .now) }
+        if updating?.step != step { updating = (step, clock.now) }
         let minutes = if case .wait(_, let minutes) = step { minutes } else { 30 }
-        let isLate = updating.map { ContinuousClock.now - $0.since > .seconds(60 * minutes) } ?? false
+        let isLate = updating.map { clock.now - $0.since > .seconds(60 * minutes) } ?? false
         do {
             switch step {
             case .order(let action):
@@ -37,11 +35,11 @@ extension FailoverCoordinator {
                 if action == .restart {
                     await note("Rebooting \(node.name) to load the new kernel.", of: node.id, because: "", .information)
                 }
-                try await host?.work(HostWork(update: update.id, action: action, packages: update.packages, release: update.release))
+                let work = HostWork(update: update.id, action: action, packages: update.packages, release: update.release)
+                if isReachable { try await nodes.perform(work, on: node.name) }
             case .drain:
-                _ = await context.engine.order(
-                    .pauseNode(node: node.id, drain: true, reason: "The host is being updated."), requestedBy: nil)
-            case .finish: _ = await context.engine.order(.nodeUpdated(node: node.id), requestedBy: nil)
+                _ = await log.submit(.pauseNode(node: node.id, drain: true, reason: "The host is being updated."))
+            case .finish: _ = await log.submit(.nodeUpdated(node: node.id))
             case .wait(let what, _):
                 if isLate { throw APIError(.timeout, "Timed out after \(minutes) minutes while waiting until \(what).") }
             case .stop(let reason): throw APIError(.failed, reason)
@@ -51,13 +49,13 @@ extension FailoverCoordinator {
             if !isLate, let error = error as? APIError, [.unreachable, .timeout].contains(error.code) { return }
             let reason = "\(error)"
             logger.error("failed to update a host", metadata: ["node": "\(node.name)", "reason": "\(reason)"])
-            _ = await context.engine.order(.endUpdate(problem: reason), requestedBy: nil)
+            _ = await log.submit(.endUpdate(problem: reason))
         }
     }
 
     /// Also when it does not say: draining a node that has none is soon over.
     private func hasMachines(_ node: ClusterNode) async -> Bool {
-        guard node.presence == .up, let known = try? await operations(of: node.name.rawValue)?.ownMachines() else { return true }
+        guard node.presence == .up, let known = try? await nodes.machines(on: node.name) else { return true }
         return known.contains { $0.runs(on: node) }
     }
 

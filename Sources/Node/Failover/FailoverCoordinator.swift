@@ -8,96 +8,92 @@ import Membership
 import NodeContext
 import NodeStorage
 
-/// What the leader of an open epoch does about nodes that were lost: it takes their right to write, then gives their machines to others.
+/// Runs on the leader. Fences failed nodes and reassigns their VMs, drains and updates nodes, and fails VMs back.
 ///
-/// Each step follows from the configuration alone, so a leader that dies half way is replaced by one that goes on.
-package actor FailoverCoordinator: NodeComponent {
-    package nonisolated let environment: NodeEnvironment
-    let context: ClusterContext
-    /// The VM operations of this node.
-    let machines: any MachineOperations
-    let storage: StorageAccess
-    let volumes: VolumeAccess
-    let heartbeats: HeartbeatMonitor
-    /// Told when nodes or machines have changed.
-    nonisolated let turns: Inbox<Void>
+/// Each step follows from the configuration alone, so a new leader continues the work of one that has died.
+package actor FailoverCoordinator {
+    let node: NodeName
+    let log: any LeaderLog
+    let nodes: any ClusterNodes
+    let devices: any FencingDevices
+    let heartbeats: any StorageHeartbeats
+    let clock: any NodeClock
+    let logger: Logger
+    /// Signals that nodes or VMs have changed.
+    let changes: Inbox<Void>
 
-    /// Lost nodes, and how far their fencing is.
+    /// The fencing progress of each failed node.
     var fences: [NodeID: Fence] = [:]
-    /// Machines for which there is no room, as the history was told.
+    /// The VMs that no node can run, with the reason that was last reported.
     private var stranded: [VMName: String] = [:]
-    /// Machines of nodes that are drained.
+    /// The VMs that are being moved off a node.
     var departures: [VMName: Departure] = [:]
-    /// What keeps machines from coming back to a node that was resumed, as the history was told.
+    /// The VMs that cannot fail back, with the reason that was last reported.
     var returnProblems: [VMName: String] = [:]
     var misses = Misses()
-    /// What the host that is updated is at, and since when.
-    var updating: (step: UpdateStep, since: ContinuousClock.Instant)?
-    /// Nodes that take machines, since this one leads.
-    var wellSince: [NodeID: ContinuousClock.Instant] = [:]
-    /// When each duty is due that is not looked after at every turn.
-    private var nextTurns: [SlowDuty: ContinuousClock.Instant] = [:]
+    /// The current step of the rolling update, and when it started.
+    var updating: (step: UpdateStep, since: Duration)?
+    /// Since when each node has accepted VMs, as far as this leader has seen.
+    var wellSince: [NodeID: Duration] = [:]
+    /// When each periodic task runs next.
+    private var nextTurns: [SlowDuty: Duration] = [:]
     enum SlowDuty { case reservations, rescue, returns, failback }
 
-    package init(
-        environment: NodeEnvironment, context: ClusterContext, machines: any MachineOperations, storage: StorageAccess,
-        volumes: VolumeAccess
+    init(
+        node: NodeName, log: any LeaderLog, changes: Inbox<Void>, nodes: any ClusterNodes, devices: any FencingDevices,
+        heartbeats: any StorageHeartbeats, clock: any NodeClock, logger: Logger
     ) {
-        self.environment = environment
-        self.storage = storage
-        turns = context.delegate.placementChanges
-        self.context = context
-        self.machines = machines
-        self.volumes = volumes
-        heartbeats = HeartbeatMonitor(context: context, storage: storage, logger: environment.logger)
+        self.node = node
+        self.log = log
+        self.changes = changes
+        self.nodes = nodes
+        self.devices = devices
+        self.heartbeats = heartbeats
+        self.clock = clock
+        self.logger = logger
     }
 
-    /// Until cancelled.
+    /// Runs until it is canceled.
     package func run() async {
-        await withTaskGroup(of: Void.self) { group in
-            // What was not possible before may be now.
-            group.addTask { repeat { self.turns.put(()) } while await pause(about: .seconds(1)) }
-            group.addTask { await self.follow() }
-            group.addTask { await self.heartbeats.run() }
-            group.addTask { await self.lookAfterNodes() }
-            await group.waitForAll()
-        }
-    }
-
-    private func follow() async {
         await withDiscardingTaskGroup { group in
-            for await _ in turns {
-                guard let state = await context.stateToLead() else {
-                    (stranded, wellSince) = ([:], [:])
-                    // Another node leads. What is under way sees that by itself.
-                    fences = fences.filter(\.value.isUnderWay)
-                    continue
-                }
-                // Beside the rest: switching a host off takes seconds, and machines of others must not wait for that.
-                let ring = await context.engine.view?.standing.ring ?? []
-                for node in takeLostNodes(state, ring: ring) { group.addTask { await self.fence(node) } }
-                await moveOrphans()
-            }
+            // A step that failed may succeed later without any change of the configuration.
+            group.addTask { repeat { self.changes.put(()) } while await self.clock.sleep(about: .seconds(1)) }
+            group.addTask { await self.heartbeats.run() }
+            // Maintenance asks the nodes, and one that has just died does not answer. Its VMs must not wait for that.
+            group.addTask { repeat { await self.maintainNodes() } while await self.clock.sleep(about: .milliseconds(500)) }
+            for await _ in changes { await failOver(in: &group) }
         }
     }
 
-    /// What has time. It asks the nodes, and one that has just died does not answer: its machines must not wait for that.
-    private func lookAfterNodes() async {
-        repeat {
-            await reserveVolumes()
-            await drainNodes()
-            await updateHosts()
-            await rescueMachines()
-            await returnMachines()
-            await failBack()
-        } while await pause(about: .milliseconds(500))
+    /// Starts to fence each failed node, and reassigns the VMs of fenced nodes.
+    ///
+    /// - Parameter group: Runs the fences. One can take seconds, and the VMs of other nodes must not wait for it.
+    func failOver(in group: inout DiscardingTaskGroup) async {
+        guard let state = await log.stateToLead() else {
+            (stranded, wellSince) = ([:], [:])
+            // A fence in progress notices by itself that another node leads.
+            fences = fences.filter(\.value.isUnderWay)
+            return
+        }
+        for node in takeLostNodes(state, ring: await log.ring) { group.addTask { await self.fence(node) } }
+        await moveOrphans()
+    }
+
+    /// Performs one round of the work that is not urgent.
+    func maintainNodes() async {
+        await reserveVolumes()
+        await drainNodes()
+        await updateHosts()
+        await rescueMachines()
+        await returnMachines()
+        await failBack()
     }
 
     /// The configuration, if it is this node that decides, for a duty that is due only every so often; nil while it is not.
     func stateToLead(_ duty: SlowDuty, every interval: Duration) async -> ClusterState? {
-        if let next = nextTurns[duty], ContinuousClock.now < next { return nil }
-        guard let state = await context.stateToLead() else { return nil }
-        nextTurns[duty] = .now + interval
+        if let next = nextTurns[duty], clock.now < next { return nil }
+        guard let state = await log.stateToLead() else { return nil }
+        nextTurns[duty] = clock.now + interval
         return state
     }
 
@@ -109,27 +105,27 @@ package actor FailoverCoordinator: NodeComponent {
     @discardableResult
     func note(_ sentence: String, of node: NodeID, because cause: String, _ severity: ClusterEvent.Severity = .warning) async -> Bool {
         let note = EventNote(node: node, severity: severity, cause: cause, sentence: sentence)
-        if case .applied = await context.engine.order(.noteEvent(note: note), requestedBy: nil) { return true }
+        if case .applied = await log.submit(.noteEvent(note: note)) { return true }
         return false
     }
 
     // MARK: New owners
 
     private func moveOrphans() async {
-        guard let state = await context.stateToLead() else { return }
-        let duties = FailoverDuties(in: state, at: WallTime(Date()))
+        guard let state = await log.stateToLead() else { return }
+        let duties = FailoverDuties(in: state, at: clock.wallTime)
         for (name, reason) in duties.toLeaveOff.sorted(by: { $0.key < $1.key }) { await leaveOff(name, because: reason, state) }
         // Those that were left off are owned by somebody, too.
-        guard let state = await context.stateToLead() else { return }
-        let orphans = FailoverDuties(in: state, at: WallTime(Date())).orphans
+        guard let state = await log.stateToLead() else { return }
+        let orphans = FailoverDuties(in: state, at: clock.wallTime).orphans
         guard !orphans.isEmpty else {
             stranded = [:]
             return
         }
         let owners = NewOwners(of: orphans, in: state, on: await facts(state))
-        for changes in owners.changes {
+        for batch in owners.changes {
             await withTaskGroup(of: Void.self) { group in
-                for change in changes { group.addTask { await self.order(change) } }
+                for change in batch { group.addTask { await self.order(change) } }
             }
         }
         await tellStranded(owners.left, state)
@@ -137,7 +133,7 @@ package actor FailoverCoordinator: NodeComponent {
 
     private func leaveOff(_ machine: VMName, because reason: String, _ state: ClusterState) async {
         guard let owner = state.machines[machine]?.owner else { return }
-        _ = await context.engine.order(.stopMachine(machine: machine), requestedBy: nil)
+        _ = await log.submit(.stopMachine(machine: machine))
         await note("\(machine) remains stopped.", of: owner, because: reason)
     }
 
@@ -154,25 +150,24 @@ package actor FailoverCoordinator: NodeComponent {
 
     private func order(_ change: OwnerChange) async {
         // What is not certain is seen in the configuration at the next turn.
-        let outcome = await context.engine.order(.changeOwner(change: change), requestedBy: nil)
+        let outcome = await log.submit(.changeOwner(change: change))
         if case .applied = outcome { return }
         logger.warning("failed to reassign a VM", metadata: ["vm": "\(change.machine)", "reason": "\(outcome)"])
-        turns.put(())
+        changes.put(())
     }
 
     /// What the nodes have that take machines. One that does not answer at once takes none.
     func facts(_ state: ClusterState, ofPaused: Bool = false) async -> [NodeID: NodeFacts] {
         let asked = state.nodes.filter { _, node in ofPaused ? node.presence == .up : node.takesMachines }
-        let peers = asked.compactMapValues { operations(of: $0.name.rawValue, waiting: .seconds(2)) }
-        return await peers.mapAtOnce(Self.facts).compactMapValues(\.self)
+        return await asked.mapAtOnce { await self.facts(of: $0.name) }.compactMapValues(\.self)
     }
 
     /// After a change of the ring a node compares first what runs there, which takes it a moment.
-    @Sendable private static func facts(of peer: any OperatorOperations & PeerOperations) async -> NodeFacts? {
-        let end = ContinuousClock.now + .seconds(2)
-        while let facts = try? await peer.facts() {
+    private func facts(of node: NodeName) async -> NodeFacts? {
+        let end = clock.now + .seconds(2)
+        while let facts = try? await nodes.facts(of: node) {
             if facts.isCompared != false { return facts }
-            guard ContinuousClock.now < end, (try? await Task.sleep(for: .milliseconds(20))) != nil else { return nil }
+            guard clock.now < end, await clock.sleep(for: .milliseconds(20)) else { return nil }
         }
         return nil
     }
@@ -182,7 +177,7 @@ package actor FailoverCoordinator: NodeComponent {
     private func reserveVolumes() async {
         guard await stateToLead(.reservations, every: .seconds(5)) != nil else { return }
         do {
-            let problems = try await volumes.reserve()
+            let problems = try await devices.reserveVolumes()
             for (volume, problem) in problems.sorted(by: { $0.key < $1.key }) {
                 logger.info("a volume is not reserved yet", metadata: ["volume": "\(volume)", "reason": "\(problem)"])
             }

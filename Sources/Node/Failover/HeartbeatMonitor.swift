@@ -12,7 +12,7 @@ import SharedDisks
 import Watchdog
 
 /// Reads the storage heartbeats of the other nodes. Every node does so, because any node can become the leader. Times are on ``BootClock``.
-actor HeartbeatMonitor {
+actor HeartbeatMonitor: StorageHeartbeats {
     /// Up to this size, a cluster notices a failure before a heartbeat can time out, so heartbeats are read all the time. In a larger one it is
     /// early enough to start when Corosync is late.
     private static let largestAlwaysWatched = 7

@@ -36,12 +36,8 @@ package struct BackupService: ClusterComponent {
     package func run() async {
         await withTaskGroup(of: Void.self) { group in
             group.addTask { await verifier.clearAway() }
-            group.addTask {
-                await BackupCoordinator(
-                    environment: environment, context: context, machines: machines, verifier: verifier, checker: checker
-                )
-                .run()
-            }
+            let jobs = RepositoryJobs(environment: environment, machines: machines, catalog: catalog, verifier: verifier, checker: checker)
+            group.addTask { await BackupCoordinator(log: context, jobs: jobs, clock: SystemClock(), logger: logger).run() }
         }
     }
 

@@ -1,0 +1,67 @@
+import ClusterAPI
+import ClusterModel
+import FenceAgents
+import NodeContext
+import NodeHost
+import NodeStorage
+
+extension FailoverCoordinator {
+    /// Creates a coordinator that acts on the real cluster.
+    ///
+    /// - Parameter machines: The VM operations of this node.
+    package init(
+        environment: NodeEnvironment, context: ClusterContext, machines: any MachineOperations, storage: StorageAccess,
+        volumes: VolumeAccess
+    ) {
+        self.init(
+            node: environment.configuration.node, log: context, changes: context.delegate.placementChanges,
+            nodes: APINodes(environment: environment, local: machines), devices: HostDevices(storage: storage, volumes: volumes),
+            heartbeats: HeartbeatMonitor(context: context, storage: storage, logger: environment.logger), clock: SystemClock(),
+            logger: environment.logger)
+    }
+}
+
+/// Reaches other nodes through the API, and this node directly.
+private struct APINodes: ClusterNodes, NodeComponent {
+    let environment: NodeEnvironment
+    let local: any MachineOperations
+
+    func facts(of node: NodeName) async throws(APIError) -> NodeFacts { try await operations(of: node, seconds: 2).facts() }
+    func machines(on node: NodeName) async throws(APIError) -> [VMStatus] { try await operations(of: node).ownMachines() }
+    func migratingMachines(on node: NodeName) async throws(APIError) -> Set<VMName> {
+        Set(try await operations(of: node).ownMigrations().filter { $0.record == nil }.map(\.order.vm))
+    }
+    func startMigration(_ order: MigrationOrder, on node: NodeName) async throws(APIError) {
+        _ = try await operations(of: node).startMigration(order)
+    }
+    func fence(_ order: FenceOrder, through node: NodeName) async throws(APIError) -> String {
+        try await operations(of: node, seconds: 8).fence(order).proof
+    }
+    func hostUpdate(of node: NodeName) async throws(APIError) -> HostUpdate { try await host(of: node).hostUpdate() }
+    func perform(_ work: HostWork, on node: NodeName) async throws(APIError) { try await host(of: node).work(work) }
+
+    private func operations(of name: NodeName, seconds: Int = 5) throws(APIError) -> any OperatorOperations & PeerOperations {
+        if name == node { local } else { try client(of: name, seconds: seconds) }
+    }
+
+    private func host(of name: NodeName) throws(APIError) -> any HostOperations {
+        if name == node { HostPackages(configuration) } else { try client(of: name, seconds: 10) }
+    }
+
+    private func client(of name: NodeName, seconds: Int) throws(APIError) -> any NodeOperations {
+        guard let client = peers.client(of: name, waiting: .seconds(seconds)) else {
+            throw error(.unreachable, "The address of \(name) is not known yet.")
+        }
+        return client
+    }
+}
+
+private struct HostDevices: FencingDevices {
+    let storage: StorageAccess
+    let volumes: VolumeAccess
+
+    func removeRegistration(_ order: FenceOrder) async throws -> String { try await volumes.fence(order) }
+    func reserveVolumes() async throws -> [String: String] { try await volumes.reserve() }
+    func isConnected(to disk: DiskID) async -> Bool { await storage.connectedDisk(disk) != nil }
+    func powerOff(_ device: FenceDevice) async throws { try await FenceAgent(device.agent).switchOff(at: device) }
+}

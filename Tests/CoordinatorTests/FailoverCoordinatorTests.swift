@@ -1,0 +1,183 @@
+import ClusterModel
+import ClusterRules
+import Executors
+import Testing
+
+@testable import Failover
+
+/// n1 leads a cluster of three nodes, and the VM `web` runs on n3.
+@Suite("Failover coordinator", .timeLimit(.minutes(2)))
+struct FailoverCoordinatorTests {
+    private let web = VMName(unchecked: "web")
+    private let clock = TestClock()
+    private let log: MemoryLog
+    private let hosts: MemoryHosts
+    private let coordinator: FailoverCoordinator
+
+    init() async throws {
+        log = try await MemoryLog(clock: clock)
+        hosts = MemoryHosts(log: log, clock: clock)
+        coordinator = FailoverCoordinator(
+            node: n1.name, log: log, changes: Inbox(), nodes: hosts, devices: hosts, heartbeats: hosts, clock: clock, logger: silentLogger)
+        try await log.addMachine(web, on: n3)
+    }
+
+    private var owner: NodeID? { get async { await log.state.machines[web]?.owner } }
+    private var presence: NodePresence? { get async { await log.state.nodes[n3.id]?.presence } }
+
+    private func loseNode() async throws { try await log.commit(.nodeDown(node: n3.id, presence: .lost, reason: "It left the ring.")) }
+
+    /// Runs the failover loop, with one second between the rounds.
+    private func failOver(rounds: Int = 2) async {
+        for _ in 0..<rounds {
+            await withDiscardingTaskGroup { await coordinator.failOver(in: &$0) }
+            clock.advance(by: .seconds(1))
+        }
+    }
+
+    /// Runs the maintenance loop, with five seconds between the rounds.
+    private func maintain(rounds: Int = 1) async {
+        for _ in 0..<rounds {
+            await coordinator.maintainNodes()
+            clock.advance(by: .seconds(5))
+        }
+    }
+
+    // MARK: Failed nodes
+
+    @Test("a failed node counts as fenced only after its lease has expired, and then its VM is reassigned")
+    func failure() async throws {
+        try await loseNode()
+        await failOver()
+        #expect(await hosts.actions == [.removeRegistration(of: n3.id, by: n1.name), .awaitLeaseEnd(.lost)])
+        #expect(await presence == .fenced)
+        #expect(await owner != n3.id)
+    }
+
+    @Test("a node that is not the leader does nothing")
+    func follower() async throws {
+        try await loseNode()
+        await log.loseLeadership(after: .zero)
+        await failOver()
+        await maintain()
+        #expect(await hosts.actions == [])
+        #expect(await log.submitted == [])
+    }
+
+    @Test("a node whose heartbeat advances is marked as isolated and keeps its VM")
+    func isolation() async throws {
+        await hosts.set { $0.heartbeat = .running }
+        try await loseNode()
+        await log.loseLeadership(after: .seconds(120))
+        await failOver()
+        #expect(await log.state.nodes[n3.id]?.isIsolated == true)
+        #expect(await hosts.actions == [])
+        #expect(await owner == n3.id)
+    }
+
+    @Test("the VM stays with a node that cannot be fenced, and one event reports that")
+    func fenceFails() async throws {
+        await hosts.set { $0.arrayRefusesToFence = true }
+        try await loseNode()
+        await failOver(rounds: 20)
+        #expect(await presence == .lost)
+        #expect(await owner == n3.id)
+        #expect(await log.notes.map(\.severity) == [.error])
+        await hosts.set { $0.arrayRefusesToFence = false }
+        await failOver()
+        #expect(await owner != n3.id)
+    }
+
+    @Test("another node fences if the leader cannot access the volumes")
+    func leaderWithoutStorage() async throws {
+        await hosts.set { $0.withoutStorage = [n1.name] }
+        try await loseNode()
+        await failOver()
+        #expect(await hosts.actions.first == .removeRegistration(of: n3.id, by: n2.name))
+        #expect(await presence == .fenced)
+    }
+
+    @Test("the fence device is used when the array cannot fence", arguments: [false, true])
+    func fenceDevice(fails: Bool) async throws {
+        try await log.commit(.setFenceDevice(node: n3.id, device: FenceDevice(agent: "fence_ipmilan", options: ["ip": "10.0.3.3"])))
+        await hosts.set { ($0.arrayRefusesToFence, $0.fenceDeviceFails) = (true, fails) }
+        try await loseNode()
+        await failOver()
+        #expect(await hosts.actions == (fails ? [] : [.powerOff]))
+        #expect(await presence == (fails ? .lost : .fenced))
+    }
+
+    @Test("the time of a watchdog counts from the reset request, not from the loss of the node")
+    func watchdog() async throws {
+        try await log.commit(.setWatchdog(node: n3.id, seconds: 30))
+        await hosts.set { ($0.arrayRefusesToFence, $0.heartbeat) = (true, .running) }
+        var settings = ResilienceSettings()
+        settings.isolationLimitSeconds = 600
+        try await log.commit(.setResilience(settings: settings))
+        try await loseNode()
+        await failOver()
+        #expect(await hosts.actions == [.requestReset])
+        #expect(await presence == .lost)
+        clock.advance(by: .seconds(60))
+        await failOver()
+        #expect(await presence == .fenced)
+    }
+
+    @Test("a VM that no node can run is reported once, and fails over when memory is free")
+    func stranded() async throws {
+        await hosts.set { $0.withoutMemory = [n1.name, n2.name] }
+        try await loseNode()
+        await failOver(rounds: 5)
+        #expect(await owner == n3.id)
+        #expect(await log.notes.count == 1)
+        await hosts.set { $0.withoutMemory = [n1.name] }
+        await failOver()
+        #expect(await owner == n2.id)
+    }
+
+    // MARK: Maintenance
+
+    @Test("a drain migrates live, waits for the migration, falls back to a quick one, and ends when the node is empty")
+    func drain() async throws {
+        await hosts.set { $0.withoutMemory = [n1.name] }
+        try await log.commit(.pauseNode(node: n3.id, drain: true, reason: "Maintenance."))
+        await maintain()
+        await hosts.set { $0.migrating = [web] }
+        await maintain(rounds: 3)
+        await hosts.set { $0.migrating = [] }
+        await maintain()
+        #expect(await hosts.actions == [.migrate(web, to: n2.name, .live), .migrate(web, to: n2.name, .quick)])
+        #expect(await log.state.nodes[n3.id]?.service == .draining)
+        try await log.commit(.changeOwner(change: OwnerChange(machine: web, from: n3.id, to: n2.id, epoch: 2, cause: .migration)))
+        await maintain()
+        #expect(await log.submitted.contains(.nodeDrained(node: n3.id)))
+    }
+
+    @Test("a VM leaves a node that has lost its storage for a while, after the node's registration was removed", arguments: [false, true])
+    func storageLoss(canFence: Bool) async {
+        await hosts.set { ($0.withoutStorage, $0.withoutMemory, $0.arrayRefusesToFence) = ([n3.name], [n1.name], !canFence) }
+        await maintain(rounds: 2)
+        #expect(await hosts.actions == [])
+        await maintain()
+        let rescue: [MemoryHosts.Action] = [.removeRegistration(of: n3.id, by: n1.name), .migrate(web, to: n2.name, .quick)]
+        #expect(await hosts.actions == (canFence ? rescue : []))
+    }
+
+    @Test("no VM moves when all nodes have lost their storage")
+    func arrayFailure() async {
+        await hosts.set { $0.withoutStorage = [n1.name, n2.name, n3.name] }
+        await maintain(rounds: 10)
+        #expect(await hosts.actions == [])
+    }
+
+    @Test("a VM fails back when its preferred owner has been up for ten minutes")
+    func failback() async throws {
+        var policy = MachinePolicy()
+        (policy.preferredOwners, policy.failback) = ([n2.name], .always)
+        try await log.commit(.setPolicy(machine: web, policy: policy))
+        await maintain(rounds: 119)
+        #expect(await hosts.actions == [])
+        await maintain(rounds: 6)
+        #expect(await hosts.actions == [.migrate(web, to: n2.name, .live)])
+    }
+}

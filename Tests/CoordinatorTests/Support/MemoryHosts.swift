@@ -1,0 +1,105 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import NodeStorage
+
+@testable import Failover
+
+/// The hosts, the array and the fence devices of a cluster. Records what the failover coordinator does to them.
+actor MemoryHosts: ClusterNodes, FencingDevices, StorageHeartbeats {
+    enum Action: Hashable {
+        case removeRegistration(of: NodeID, by: NodeName)
+        case powerOff
+        case requestReset
+        /// The presence of the node in the log while its lease was running out.
+        case awaitLeaseEnd(NodePresence?)
+        case migrate(VMName, to: NodeName, MigrationKind)
+    }
+
+    struct Faults {
+        var arrayRefusesToFence = false
+        var fenceDeviceFails = false
+        var withoutStorage: Set<NodeName> = []
+        var withoutMemory: Set<NodeName> = []
+        /// What the heartbeat of a lost node reports; nil if it has stopped.
+        var heartbeat: StorageHeartbeat.Condition?
+        var migrating: Set<VMName> = []
+    }
+
+    private let log: MemoryLog
+    private let clock: TestClock
+    private var faults = Faults()
+    private var observation: HeartbeatObservation?
+    private(set) var actions: [Action] = []
+
+    init(log: MemoryLog, clock: TestClock) { (self.log, self.clock) = (log, clock) }
+
+    func set(_ change: (inout Faults) -> Void) { change(&faults) }
+
+    // MARK: Nodes
+
+    func facts(of node: NodeName) -> NodeFacts {
+        NodeFacts(
+            node: node, apusVersion: "1", qemuVersion: "7", acceleration: .kvm, accelerationEvidence: "", machineTypes: ["pc-q35-7.2"],
+            cpuModels: ["Nehalem"], memoryTotalMiB: 8_192, memoryAvailableMiB: faults.withoutMemory.contains(node) ? 0 : 4_096, bridges: [],
+            disks: faults.withoutStorage.contains(node) ? [] : [volume], machinesRunning: 0, acceptsPostCopy: true)
+    }
+
+    func machines(on node: NodeName) async -> [VMStatus] {
+        let state = await log.state
+        return state.machines.values.filter { state.nodes[$0.owner]?.name == node }
+            .map { VMStatus(machine: $0.machine, state: .running, owner: node, epoch: $0.epoch, processID: 100, note: nil) }
+    }
+
+    func migratingMachines(on node: NodeName) -> Set<VMName> { faults.migrating }
+    func startMigration(_ order: MigrationOrder, on node: NodeName) { actions.append(.migrate(order.vm, to: order.destination, order.kind)) }
+
+    func fence(_ order: FenceOrder, through node: NodeName) throws(APIError) -> String {
+        guard !faults.withoutStorage.contains(node), !faults.arrayRefusesToFence else { throw APIError(.failed, "PREEMPT failed.") }
+        actions.append(.removeRegistration(of: order.node, by: node))
+        return "The registration was removed."
+    }
+
+    func hostUpdate(of node: NodeName) throws(APIError) -> HostUpdate { throw APIError(.refused, "These hosts have no packages.") }
+    func perform(_ work: HostWork, on node: NodeName) throws(APIError) { throw APIError(.refused, "These hosts have no packages.") }
+
+    // MARK: Devices
+
+    func removeRegistration(_ order: FenceOrder) throws -> String {
+        guard isConnected(to: volume) else { throw NoWayToVolumes("n1 cannot access the volumes.") }
+        return try fence(order, through: n1.name)
+    }
+
+    func reserveVolumes() -> [String: String] { [:] }
+    func isConnected(to disk: DiskID) -> Bool { !faults.withoutStorage.contains(n1.name) }
+
+    func powerOff(_ device: FenceDevice) throws {
+        if faults.fenceDeviceFails { throw FenceFailure("The BMC does not respond.") }
+        actions.append(.powerOff)
+    }
+
+    // MARK: Heartbeats
+
+    func run() {}
+    func volumes(of node: NodeID, in state: ClusterState) -> [DiskID] { [volume] }
+
+    func observations(of node: NodeID, on disks: [DiskID]) -> [HeartbeatObservation?] {
+        let now = clock.now
+        let heartbeat = faults.heartbeat.map {
+            StorageHeartbeat(incarnation: 1, counter: UInt64(now / HeartbeatTiming.interval), condition: $0)
+        }
+        observation = observation ?? HeartbeatObservation(heartbeat, readAt: now, completedAt: now)
+        observation?.update(heartbeat, readAt: now, completedAt: now)
+        return [observation]
+    }
+
+    func awaitLeaseEnd(of node: NodeID, in state: ClusterState) async {
+        actions.append(.awaitLeaseEnd(await log.state.nodes[node]?.presence))
+    }
+
+    func requestReset(of node: NodeID, loss: UInt64, in state: ClusterState) -> Bool {
+        if actions.contains(.requestReset) { return true }
+        actions.append(.requestReset)
+        return false
+    }
+}

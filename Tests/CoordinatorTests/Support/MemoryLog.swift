@@ -1,0 +1,80 @@
+import ClusterModel
+import ClusterRules
+import Foundation
+import Logging
+import Membership
+import NodeContext
+
+let (n1, n2, n3) = (TestNode(1), TestNode(2), TestNode(3))
+let volume = DiskID("naa.0002")
+let silentLogger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+
+struct TestNode: Hashable, Sendable {
+    let id: NodeID
+    let name: NodeName
+
+    init(_ number: UInt16) {
+        guard let id = NodeID(rawValue: number) else { preconditionFailure("\(number) is not a node ID") }
+        (self.id, name) = (id, NodeName(unchecked: "n\(number)"))
+    }
+}
+
+/// The configuration of a cluster of three nodes with one volume. It applies commands with the real rules, and n1 is its leader.
+actor MemoryLog: LeaderLog {
+    private let clock: TestClock
+    private var index: UInt64 = 0
+    private var leadsUntil: Duration?
+    private(set) var state = ClusterState()
+    /// The commands of the component under test that the rules accepted.
+    private(set) var submitted: [ClusterCommand] = []
+
+    init(clock: TestClock) async throws {
+        self.clock = clock
+        let nodes = [n1, n2, n3].map { node in
+            NewNode(
+                id: node.id, name: node.name, addresses: NodeAddresses(rings: ["10.0.1.\(node.id)"], migration: "10.0.2.\(node.id)"),
+                certificate: CertificateFacts(serial: "\(node.id)", fingerprint: "f\(node.id)", notAfter: WallTime(milliseconds: 1 << 40)))
+        }
+        let founding = ClusterFounding(
+            id: UUID(), name: ClusterName(unchecked: "office"), nodes: nodes,
+            disks: [ClusterDisk(id: volume, use: .clusterSharedVolume(id: UUID(), label: "data"), addedAt: clock.wallTime)], witness: .none,
+            quorum: QuorumSettings(model: .nodeMajority), votes: VoteTable(nodes: [n1.id: 1, n2.id: 1, n3.id: 1], witness: 0),
+            authority: ClusterAuthority(certificatePEM: "CERTIFICATE", privateKeyPEM: Secret("KEY")))
+        try commit(.createCluster(founding: founding), .raiseLevel(level: ClusterState.eventCodeLevel))
+    }
+
+    /// Applies commands that come from the test.
+    func commit(_ commands: ClusterCommand...) throws {
+        for command in commands {
+            index += 1
+            try apply(command, at: CommandPlace(index: index, time: clock.wallTime, proposer: n1.id), to: &state)
+        }
+    }
+
+    /// Adds a running VM with 512 MiB of memory.
+    func addMachine(_ name: VMName, on owner: TestNode) throws {
+        let number = state.machines.count + 1
+        let definition = VMDefinition(
+            name: name, id: UUID(), memoryMiB: 512, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2", firmware: .bios,
+            disks: [VMDisk(name: "root", byteCount: 1 << 30)], interfaces: [])
+        let machine = VirtualMachine(
+            definition: definition, extents: ["root": Extent(disk: volume, byteOffset: UInt64(number) << 30, byteCount: 1 << 30)],
+            firmwareVariables: nil, ownershipSlot: OwnershipSlot(disk: volume, index: number))
+        try commit(.addMachine(machine: machine, owner: owner.id, epoch: 1), .startMachine(machine: name))
+    }
+
+    func loseLeadership(after delay: Duration) { leadsUntil = clock.now + delay }
+    func regainLeadership() { leadsUntil = nil }
+
+    /// The events that the component under test has recorded.
+    var notes: [EventNote] { submitted.compactMap { if case .noteEvent(let note) = $0 { note } else { nil } } }
+
+    func stateToLead() -> ClusterState? { leadsUntil.map { clock.now < $0 } ?? true ? state : nil }
+    var ring: [NodeID] { state.nodes.values.filter { $0.presence == .up }.map(\.id) }
+
+    func submit(_ command: ClusterCommand) -> OrderOutcome {
+        do { try commit(command) } catch { return .rejected("\(error)") }
+        submitted.append(command)
+        return .applied
+    }
+}
