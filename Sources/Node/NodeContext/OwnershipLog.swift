@@ -11,7 +11,9 @@ import SharedDisks
 package protocol OwnershipLog: Sendable {
     /// Who may run it. A node that runs a machine has read its own name here.
     func read(_ machine: VirtualMachine) async throws -> OwnershipRecord
-    /// The same, for a machine that waits for its disk and is to leave the node: that disk cannot be read.
+    /// The record on the shared disk as it is, without a comparison with the log; nil if the slot has none for this VM.
+    func findRecord(of machine: VirtualMachine) async throws -> OwnershipRecord?
+    /// Like ``read(_:)``, for a machine that waits for its disk and is to leave the node: that disk cannot be read.
     func readToLeave(_ machine: VirtualMachine) async throws -> OwnershipRecord
     /// The same, for a destination that its source ordered to run a machine under this epoch.
     func read(_ machine: VirtualMachine, orderedUnder epoch: UInt64) async throws -> OwnershipRecord

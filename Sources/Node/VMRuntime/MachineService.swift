@@ -31,6 +31,7 @@ package struct MachineService: MachinePart, NodeComponent {
         let tools = MachineTools(
             environment: environment, storage: storage, host: host, store: try MachineStore(stateFolder: configuration.directories.state),
             roster: MachineRoster(), departures: Departures(configuration: configuration, logger: logger), networks: networks,
+            launcher: QEMULauncher(environment: environment, host: host, storage: storage, networks: networks), clock: SystemClock(),
             heartbeat: HeartbeatProcess(
                 runtime: configuration.directories.runtime, usesKernelDisks: storage.usesKernelDisks, logger: logger))
         self.tools = tools

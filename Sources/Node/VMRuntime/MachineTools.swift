@@ -15,8 +15,8 @@ struct MachineTools: Sendable {
     let roster: MachineRoster
     let departures: Departures
     let networks: HostNetworks
-    let senderFilters = SenderFilters()
-    let scopes = MachineScopes()
+    let launcher: any VMLauncher
+    let clock: any NodeClock
     let certificateWarning = CertificateWarning()
     let heartbeat: HeartbeatProcess
 }
@@ -30,6 +30,7 @@ extension MachinePart {
     nonisolated var environment: NodeEnvironment { tools.environment }
     nonisolated var storage: StorageAccess { tools.storage }
     nonisolated var host: HostCapabilities { tools.host }
+    nonisolated var clock: any NodeClock { tools.clock }
     nonisolated var roster: MachineRoster { tools.roster }
     /// With what a machine's memory is sent and received here.
     nonisolated func streams(of machine: LocalMachine) -> MemoryStreams {

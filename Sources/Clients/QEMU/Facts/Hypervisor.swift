@@ -46,9 +46,13 @@ public final class Hypervisor: Sendable {
     /// Probes the host.
     ///
     /// - Throws: If QEMU cannot be run at all. A failure of KVM is reported in ``status``.
-    public init(_ host: Host) async throws(QEMUFactsError) {
+    public convenience init(_ host: Host) async throws(QEMUFactsError) {
+        self.init(host, status: try await Self.probe(host, trustsCache: true))
+    }
+
+    init(_ host: Host, status: Status) {
         self.host = host
-        latest = Mutex(try await Self.probe(host, trustsCache: true))
+        latest = Mutex(status)
     }
 
     public var status: Status { latest.withLock { $0 } }

@@ -19,6 +19,9 @@ package struct DiskOwnership: MachineRegistry {
         guard machine.isIncomplete != true else { throw APIError(.refused, "\(machine.name) is being created or deleted.", node: node) }
         return try await storage.readOwnership(machine.ownershipSlot, of: machine.definition.id)
     }
+    package func findRecord(of machine: VirtualMachine) async throws -> OwnershipRecord? {
+        try await storage.findOwnership(machine.ownershipSlot, of: machine.definition.id)
+    }
     package func readToLeave(_ machine: VirtualMachine) async throws -> OwnershipRecord { try await read(machine) }
     package func read(_ machine: VirtualMachine, orderedUnder epoch: UInt64) async throws -> OwnershipRecord { try await read(machine) }
     package func handOver(_ machine: VirtualMachine, to successor: OwnershipRecord) async -> OwnershipWrite {

@@ -83,6 +83,10 @@ package struct ReplicatedOwnership: MachineRegistry {
         }
     }
 
+    package func findRecord(of machine: VirtualMachine) async throws -> OwnershipRecord? {
+        try await storage.findOwnership(machine.ownershipSlot, of: machine.definition.id)
+    }
+
     package func readToLeave(_ machine: VirtualMachine) async throws -> OwnershipRecord { try await record(of: machine) }
 
     package func read(_ machine: VirtualMachine, keptUnder epoch: UInt64?) async -> OwnershipRecord? { try? await read(machine) }

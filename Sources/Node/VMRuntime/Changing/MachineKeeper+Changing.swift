@@ -224,7 +224,7 @@ extension MachineKeeper {
                 try await tools.networks.makeTap(index, of: machine.definition, for: user, isPlugged: true)
             }
         }
-        await filterSenders(of: machine)
+        await tools.launcher.filterSenders(of: machine)
         try await local.follow(
             machine, attachments.disks, taps: machine.definition.taps, adapters: host.adapterSettings(for: local.process))
     }

@@ -12,7 +12,7 @@ extension MachineKeeper {
 
     /// - Returns: Whether a disk has more room now.
     func giveRoom(_ local: LocalMachine) async -> Bool {
-        guard registry.needsQuorum, await local.mayNeed(.room), since.full == nil || since.nextRoom <= .now else { return false }
+        guard registry.needsQuorum, await local.mayNeed(.room), since.full == nil || since.nextRoom <= clock.now else { return false }
         do {
             let filling = try await local.fillingDisks()
             guard !filling.isEmpty else { return false }
@@ -33,9 +33,9 @@ extension MachineKeeper {
             since.full = nil
             return true
         } catch {
-            since.nextRoom = .now + Self.pauseWhenFull
+            since.nextRoom = clock.now + Self.pauseWhenFull
             guard since.full == nil else { return false }
-            since.full = .now
+            since.full = clock.now
             logger.error("failed to grow a thin disk", metadata: ["vm": "\(name)", "reason": "\(error)"])
             tell(
                 name,

@@ -31,49 +31,57 @@ extension MachineKeeper {
     private func lookAfter() async {
         await adopt()
         keepShowingOrigin()
-        let mayStart = gate.mayStart
-        guard mayStart || gate.openEpoch != nil && !isUnderWay else {
-            // What runs here has to be known also without quorum. What QEMU does not say now it says the next time; until then it counts as running.
-            if let local { try? await settleState(local) }
-            return
+        var action = triage(.pending)
+        if action == .observe { action = triage(await observeQEMU()) }
+        switch action {
+        case .observe, .wait: return
+        // A QEMU that does not answer is asked again in the next round, and counts as running until then.
+        case .refreshState: if let local { try? await settleState(local) }
+        case .checkDrain: await endRest()
+        case .sleep: since.nextLook = clock.now + Self.restInterval
+        case .care: if let local { await care(for: local) }
+        case .decide(let qemu):
+            let mayStart = gate.mayStart
+            guard let life = await life(qemu), await settle(life), mayStart || !life.next.setsGoing else { return }
+            if local == nil, stored.awaitsNode == true { await endRest() } else { await carryOut(life) }
         }
-        if local == nil, stored.awaitsNode == true, isSettled { return await endRest() }
-        // What cannot be asked may run, and is neither replaced nor forgotten.
-        let isSilent = await isSilent()
-        if isSilent, isSettled || isUnderWay { return }
-        var qemu: QEMUCondition? = isSilent ? .running : nil
-        if let local, !isSilent {
-            shortenConsole(of: local)
-            if local.process.hasEnded {
-                qemu = await hasEnded(local)
-            } else {
-                guard let now = await condition(of: local) else { return }
-                qemu = now
-                if now == .received, isExpectedSoon { return }
-                if now == .running, since.refusedDisk != nil {
-                    since.refusedDisk = nil
-                    await local.set(.running)
-                }
-                if now == .running, isSettled, record != nil, stored.incoming == nil, stored.epoch != nil { return await care(for: local) }
-            }
-        } else if local == nil, isSettled, record != nil, !stored.shouldRun, !isUnderWay {
-            since.nextLook = .now + Self.restInterval
-            return
-        }
-        guard let life = await life(qemu) else { return }
-        guard await settle(life), mayStart || !life.next.setsGoing else { return }
-        if local == nil, stored.awaitsNode == true { await endRest() } else { await carryOut(life) }
     }
 
-    /// - Returns: What its guest did last; nil when QEMU ended by itself.
-    private func hasEnded(_ ended: LocalMachine) async -> QEMUCondition? {
-        rest.note = await clearAway(ended)
-        local = nil
-        // Its guest had switched itself off: that is no crash.
-        if await ended.hasShutDown { return .shutdown }
-        // Until it is decided what becomes of it. Whoever reads "stopped" meanwhile would start it.
-        if stored.shouldRun { rest.state = .starting }
-        return nil
+    private func triage(_ qemu: ReconcileTriage.Observation) -> ReconcileTriage.Action {
+        var triage = ReconcileTriage()
+        triage.qemu = qemu
+        triage.mayStart = gate.mayStart
+        triage.isEpochOpen = gate.openEpoch != nil
+        triage.isSettled = isSettled
+        triage.hasRecord = record != nil
+        triage.hasEpoch = stored.epoch != nil
+        triage.isArriving = stored.incoming != nil
+        triage.isLeaving = stored.outgoing != nil
+        triage.isStoppedForDrain = local == nil && stored.awaitsNode == true
+        triage.shouldRun = stored.shouldRun
+        return triage.next
+    }
+
+    /// Asks QEMU for its condition, and cleans up after one that has exited.
+    private func observeQEMU() async -> ReconcileTriage.Observation {
+        if await isSilent() { return .unreachable }
+        guard let local else { return .absent }
+        shortenConsole(of: local)
+        if local.process.hasEnded {
+            rest.note = await clearAway(local)
+            self.local = nil
+            if await local.hasShutDown { return .exited(afterShutdown: true) }
+            // A client that read "stopped" before the next step would start the VM.
+            if stored.shouldRun { rest.state = .starting }
+            return .exited(afterShutdown: false)
+        }
+        guard let condition = await condition(of: local) else { return .unanswered }
+        if condition == .received, isExpectedSoon { return .awaitingSource }
+        if condition == .running, since.refusedDisk != nil {
+            since.refusedDisk = nil
+            await local.set(.running)
+        }
+        return .reported(condition)
     }
 
     /// - Returns: nil when its monitor does not answer, which says nothing about the machine.
@@ -107,9 +115,9 @@ extension MachineKeeper {
     /// A machine that has just arrived is left to its source, which orders it to run and brings the frames it missed. Only when nothing is
     /// heard the record on the disk is asked.
     private var isExpectedSoon: Bool {
-        let arrived = since.arrived ?? .now
+        let arrived = since.arrived ?? clock.now
         since.arrived = arrived
-        return ContinuousClock.now - arrived < .seconds(2)
+        return clock.now - arrived < .seconds(2)
     }
 
     // MARK: What is known of it
@@ -127,7 +135,7 @@ extension MachineKeeper {
             let known = record
             let read = try await yielding { () async throws -> OwnershipRecord? in
                 if isKnown { return known }
-                return try await isFirst ? storage.findOwnership(machine.ownershipSlot, of: machine.definition.id) : registry.read(machine)
+                return try await isFirst ? registry.findRecord(of: machine) : registry.read(machine)
             }
             guard let read else { return nil }
             disk = read
@@ -233,10 +241,10 @@ extension MachineKeeper {
         await watchPostCopy(local)
         await settleTPM(local)
         await finishChange(local)
-        await filterSenders(of: local.machine)
+        await tools.launcher.filterSenders(of: local.machine)
         await followNetworks(local)
         if arrival == nil { await local.steerFrames(.byFlow) }
-        await applyScope(to: local)
+        await tools.launcher.applyScope(to: local.process, of: local.machine)
         _ = await giveRoom(local)
         await bringOverOrigin(local)
         await endRestoring()
@@ -251,9 +259,9 @@ extension MachineKeeper {
             since.waitsForMemory = nil
             return
         }
-        let began = since.waitsForMemory ?? .now
+        let began = since.waitsForMemory ?? clock.now
         since.waitsForMemory = began
-        guard ContinuousClock.now - began > SourceMigration.Deadline.postCopyStalled * 2 else { return }
+        guard clock.now - began > SourceMigration.Deadline.postCopyStalled * 2 else { return }
         do { try await loseMemory(local, because: "The source node sent no data for two minutes.") } catch {
             logger.error("failed to save the VM state", metadata: ["vm": "\(name)", "error": "\(error)"])
         }

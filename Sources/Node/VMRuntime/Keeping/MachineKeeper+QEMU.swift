@@ -1,6 +1,6 @@
-import CloudInitSeed
 import ClusterAPI
 import ClusterModel
+import Executors
 import Foundation
 import Logging
 import NodeContext
@@ -47,41 +47,23 @@ extension MachineKeeper {
     /// Builds the machine: adapters, QEMU, monitor. It does not run yet.
     func build(_ machine: VirtualMachine, _ layout: HardwareLayout, acceleration: Acceleration, incoming: Bool) async throws -> LocalMachine
     {
-        let user = try await host.users.claim(folder, for: machine.definition.id)
-        let attachments = try await storage.attachments(of: machine, for: user, images: registry.state?.images ?? [:])
-        try await makeAdapters(of: machine, for: user, arePlugged: !incoming)
+        let launch = Launch(machine: machine, folder: folder, layout: layout, acceleration: acceleration, isIncoming: incoming)
+        var started: MachineProcess?
         do {
-            var settings = MachineHostSettings(
-                acceleration: acceleration, folder: folder, attachments: attachments.disks,
-                firmwareVariables: attachments.firmwareVariables, taps: machine.definition.taps,
-                seed: CloudInitSeed(of: machine.definition)?.image, kernelNetworkFeatures: host.kernelNetworkFeatures, isIncoming: incoming)
-            settings.vhostNet = host.hypervisor.vhostNet
-            settings.origins = try await showOrigin(of: machine, to: user)
-            var commandLine = try QEMUCommandLine(machine.definition, layout: layout, on: settings)
-            try await commandLine.lendKernel(of: host.machineUser, to: user, in: folder)
-            let process = try await MachineProcess.start(commandLine, folder: folder, user: user)
-            do {
-                let state: VMRunState = incoming ? .incoming : .starting
-                let local = try await LocalMachine.attach(to: process, machine: machine, state: state, logger: logger)
-                local.noteFollowed(machine)
-                // Now, because memory stays charged to the cgroup in which it was first touched.
-                await applyScope(to: local)
-                return local
-            } catch {
-                try await process.kill(within: .seconds(5))
-                throw error
-            }
+            let process = try await tools.launcher.start(launch) { try await self.showOrigin(of: machine, to: $0) }
+            started = process
+            let local = try await LocalMachine.attach(to: process, machine: machine, state: incoming ? .incoming : .starting, logger: logger)
+            local.noteFollowed(machine)
+            // Now, because memory stays charged to the cgroup in which it was first touched.
+            await tools.launcher.applyScope(to: process, of: machine)
+            return local
         } catch {
+            let killed = await Result { [started] () async throws in try await started?.kill(within: .seconds(5)) }
             await endShowing()
-            await removeAdapters(of: machine)
+            if started != nil { await tools.launcher.cleanUp(after: machine, in: folder) }
+            try killed.get()
             throw error
         }
-    }
-
-    /// Puts the VM into its own cgroup, and follows a change of its priority.
-    func applyScope(to local: LocalMachine) async {
-        let priority = await registry.state?.machines[name]?.policy?.priority ?? .normal
-        await tools.scopes.apply(to: local.process, of: local.machine.definition, priority: priority, logger: logger)
     }
 
     /// Finds a QEMU that is here since before this service.
@@ -140,20 +122,11 @@ extension MachineKeeper {
     }
 
     private func clearAwayHost(of machine: VirtualMachine) async {
-        await removeAdapters(of: machine)
-        await MachineProcess.endCompanions(in: folder)
-        tools.scopes.remove(machine.name)
+        await tools.launcher.cleanUp(after: machine, in: folder)
         await endShowing()
         copies.restoring = Restoring()
         storage.detached(machine.definition.id)
         do { try folder.giveBack() } catch { log("failed to reset the owner of the runtime files of a VM", error) }
-    }
-
-    private func makeAdapters(of machine: VirtualMachine, for user: MachineUser, arePlugged: Bool) async throws {
-        for index in machine.definition.interfaces.indices {
-            try await tools.networks.makeTap(index, of: machine.definition, for: user, isPlugged: arePlugged)
-        }
-        await filterSenders(of: machine, isNew: true)
     }
 
     /// A network may get another VLAN, and the host another bridge for it, while the machine runs.
@@ -168,25 +141,7 @@ extension MachineKeeper {
             if since.unplugged == nil {
                 tell(name, "\(name) may be disconnected from a network: \(error)", .warning)
             }
-            since.unplugged = since.unplugged ?? .now
-        }
-    }
-
-    /// A machine runs also where its node cannot keep it from sending from other addresses than its own; the history says so.
-    func filterSenders(of machine: VirtualMachine, isNew: Bool = false) async {
-        do { try await tools.senderFilters.keep(machine.definition, isNew: isNew) } catch {
-            log("failed to apply the anti-spoofing filter of a VM", error)
-            guard await tools.senderFilters.isNews(error) else { return }
-            tell(
-                name, "Anti-spoofing filters are not active on \(node), so \(name) and other VMs there can send from any address: \(error)",
-                .warning)
-        }
-    }
-
-    private func removeAdapters(of machine: VirtualMachine) async {
-        do { try await tools.senderFilters.remove(machine.definition.id) } catch { log("failed to remove an anti-spoofing filter", error) }
-        for index in machine.definition.interfaces.indices {
-            do { try await machine.definition.tap(index).delete() } catch { log("failed to remove a network adapter", error) }
+            since.unplugged = since.unplugged ?? clock.now
         }
     }
 

@@ -76,7 +76,7 @@ extension MachineKeeper {
             quorum.isHeld = true
             try await local.pause()
             rest.note = Self.withoutQuorum
-            tell(name, "\(name) was paused on \(node) at \(Self.clock) because the node lost quorum.", .warning)
+            tell(name, "\(name) was paused on \(node) at \(timeOfDay) because the node lost quorum.", .warning)
             logger.warning("VM paused for want of quorum", metadata: ["vm": "\(name)"])
         case .resume:
             guard await mayKeepRunning(since: stored.epoch) else { return }
@@ -94,7 +94,7 @@ extension MachineKeeper {
                 logger.warning("virtual machine stopped", metadata: ["vm": "\(name)", "reason": "\(reason)"])
                 do { try await endQEMU() } catch { throw translate(error, while: "Stopping \(name)") }
                 rest.note = reason
-                tell(name, "\(name) was stopped on \(node) at \(Self.clock). \(reason)", .error)
+                tell(name, "\(name) was stopped on \(node) at \(timeOfDay). \(reason)", .error)
             }
             quorum.isHeld = false
         // It goes on already, or was never held here.
@@ -115,7 +115,7 @@ extension MachineKeeper {
     }
 
     /// By this node's clock, for what the others learn later.
-    private static var clock: String { Date().formatted(.iso8601.time(includingFractionalSeconds: false)) + "Z" }
+    private var timeOfDay: String { clock.wallTime.date.formatted(.iso8601.time(includingFractionalSeconds: false)) + "Z" }
 
     /// Whether the machine may run here whose memory is of `epoch`: no other node has owned it since. Always so with a fixed list of nodes, where
     /// nothing fails over.

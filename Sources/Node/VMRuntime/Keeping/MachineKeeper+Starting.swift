@@ -29,26 +29,27 @@ extension MachineKeeper {
         if await local.isEnding { throw error(.refused, "\(name) cannot be started yet. \(await local.note ?? "")") }
         let condition: QEMUCondition
         do { condition = try await local.condition() } catch { throw translate(error, while: "Querying the QEMU process of \(name)") }
-        switch condition {
-        case .running, .sending, .receiving, .received: throw error(.refused, "\(name) is already running.")
-        // What is being moved away is paused for another reason.
-        case _ where isMigrating, .switchingOver, .sent, .postCopySource: throw error(.refused, "\(name) is being migrated.")
-        case .paused, .ioError:
-            let record = try await ownedRecord()
-            let log = logFacts(await registry.state) ?? nil
-            let life = MachineLife(log: log, record: .here(epoch: record.epoch), qemu: condition, epoch: stored.epoch)
-            guard !life.isOutdated else { return try await startAnew() }
-            do {
-                if condition == .paused { return try await local.run() }
-                if try await local.retryDisk() { return }
-            } catch { throw translate(error, while: "Resuming \(name)") }
-            throw error(
-                .refused,
-                "A disk of \(name) still returns I/O errors, so the guest is paused. "
-                    + "The guest resumes automatically when the disk recovers."
-            )
-        case .shutdown, .broken: try await startAnew()
+        var life = MachineLife(log: nil, record: .unreadable, qemu: condition, epoch: stored.epoch)
+        life.isLeaving = isMigrating
+        if [.resume, .retryDisk].contains(life.onStartRequest) {
+            // Only the ownership tells whether its memory is still current.
+            life.record = .here(epoch: try await ownedRecord().epoch)
+            life.log = logFacts(await registry.state) ?? nil
         }
+        do {
+            switch life.onStartRequest {
+            case .boot: try await startAnew()
+            case .resume: try await local.run()
+            case .retryDisk:
+                if try await local.retryDisk() { return }
+                throw error(
+                    .refused,
+                    "A disk of \(name) still returns I/O errors, so the guest is paused. "
+                        + "The guest resumes automatically when the disk recovers.")
+            case .rejectAsRunning: throw error(.refused, "\(name) is already running.")
+            case .rejectAsMigrating: throw error(.refused, "\(name) is being migrated.")
+            }
+        } catch { throw translate(error, while: "Resuming \(name)") }
     }
 
     /// Boots it when its QEMU is there and of no more use.
@@ -176,9 +177,9 @@ extension MachineKeeper {
     /// Asks its guest to shut down, again when it has ignored that for a while.
     func askToShutDown() async {
         guard let local, isUndisturbed, !isMigrating, await local.state == .running,
-            since.askedToShutDown.map({ ContinuousClock.now - $0 > .seconds(30) }) ?? true
+            since.askedToShutDown.map({ clock.now - $0 > .seconds(30) }) ?? true
         else { return }
-        since.askedToShutDown = .now
+        since.askedToShutDown = clock.now
         do { try await local.askToShutDown() } catch { log("failed to send a shutdown request to a guest", error) }
     }
 

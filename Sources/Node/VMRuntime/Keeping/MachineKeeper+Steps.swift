@@ -48,7 +48,7 @@ extension MachineKeeper {
         case .rest: try await endAtRest(life)
         case .leaveCrashed:
             rest.state = .crashed
-            since.nextLook = .now + Self.restInterval
+            since.nextLook = clock.now + Self.restInterval
         case .end(let reason):
             if stored.incoming != nil {
                 await arrival?.close()
@@ -95,7 +95,7 @@ extension MachineKeeper {
 
     private func retryDisk(_ local: LocalMachine) async throws {
         try await settleState(local)
-        let began = since.refusedDisk ?? .now
+        let began = since.refusedDisk ?? clock.now
         if since.refusedDisk == nil { since.diskRetry = DiskRetry() }
         since.refusedDisk = began
         // Without a session it would be refused again. Once there is one, the guest goes on at once.
@@ -104,7 +104,7 @@ extension MachineKeeper {
             return
         }
         let hasMoreRoom = await giveRoom(local)
-        guard since.diskRetry.isDue(at: ContinuousClock.now - began) || hasMoreRoom, try await local.retryDisk() else { return }
+        guard since.diskRetry.isDue(at: clock.now - began) || hasMoreRoom, try await local.retryDisk() else { return }
         logger.notice("the disk accepts writes again, resumed the guest", metadata: ["vm": "\(name)"])
     }
 
@@ -127,7 +127,7 @@ extension MachineKeeper {
         // Whoever reads "stopped" meanwhile would start it.
         rest.state = .starting
         try await endQEMU()
-        if let count = attempts.crashed(at: Self.now()) {
+        if let count = attempts.crashed(at: clock.now) {
             rest.state = .crashed
             rest.note =
                 "The VM crashed \(count) times within \(Int(StartAttempts.crashWindow.seconds)) s and remains stopped. "
@@ -145,7 +145,7 @@ extension MachineKeeper {
             if let exclusion = await exclusion { throw error(.refused, exclusion) }
             try await launch(stored.machine)
         } catch { return await startFailed(because: error) }
-        attempts.started(at: Self.now())
+        attempts.started(at: clock.now)
         rest.note = nil
         rest.state = .stopped
         let why = breakdown.map { ". \($0.sentence)" } ?? "."
@@ -153,11 +153,11 @@ extension MachineKeeper {
     }
 
     private func startFailed(because error: any Error) async {
-        let (pause, isNew) = attempts.failed(because: "\(error)", at: Self.now())
+        let (pause, isNew) = attempts.failed(because: "\(error)", at: clock.now)
         rest.note = "The VM cannot be started: \(error)"
-        since.nextLook = .now + pause
+        since.nextLook = clock.now + pause
         if isNew { logger.warning("cannot start a VM yet", metadata: ["vm": "\(name)", "reason": "\(error)"]) }
-        let elapsed = attempts.failing(at: Self.now())
+        let elapsed = attempts.failing(at: clock.now)
         // Where it may not run it need not be tried for long.
         let isExcluded = await exclusion != nil
         if isExcluded || elapsed > StartAttempts.patience { await giveAway(after: elapsed) }

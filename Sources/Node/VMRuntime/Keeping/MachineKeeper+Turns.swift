@@ -13,7 +13,7 @@ struct TurnQueue {
     var waiting: [Turns.Turn.ID: CheckedContinuation<Bool, Never>] = [:]
     /// Whoever copies the machine, and has to wait until the node has looked after it.
     var copier: CheckedContinuation<Void, Never>?
-    var began: [Turns.Turn.ID: ContinuousClock.Instant] = [:]
+    var began: [Turns.Turn.ID: Duration] = [:]
 }
 
 /// One thing at a time is done to a machine. A migration has its turn only until it is under way; see ``MachineKeeper/isMigrating``.
@@ -42,7 +42,7 @@ extension MachineKeeper {
         for purpose: Turns.Purpose, _ body: nonisolated(nonsending) () async throws(APIError) -> Result
     ) async throws(APIError) -> Result {
         let (turn, _) = queue.turns.ask(for: purpose)
-        queue.began[turn.id] = .now
+        queue.began[turn.id] = clock.now
         defer { end(turn) }
         guard roster.add(self, as: name) else { throw error(.refused, "\(node) already has a VM named \(name).") }
         return try await body()
@@ -54,7 +54,7 @@ extension MachineKeeper {
     @discardableResult
     func ifFree(for purpose: Turns.Purpose, _ body: nonisolated(nonsending) () async -> Void) async -> Bool {
         guard !isForgotten, let turn = queue.turns.takeIfFree(for: purpose) else { return false }
-        queue.began[turn.id] = .now
+        queue.began[turn.id] = clock.now
         let before = local
         await body()
         // What is copied is one QEMU's.
@@ -93,7 +93,7 @@ extension MachineKeeper {
 
     private func take(_ purpose: Turns.Purpose, within patience: Duration) async throws(APIError) -> Turns.Turn {
         let (turn, begins) = queue.turns.ask(for: purpose, isStuck: isStuck)
-        queue.began[turn.id] = .now
+        queue.began[turn.id] = clock.now
         if !begins, await !waits(turn, within: patience) {
             queue.began[turn.id] = nil
             if Task.isCancelled { throw translate(CancellationError(), while: "Waiting for \(name)") }
@@ -127,14 +127,14 @@ extension MachineKeeper {
     private func end(_ turn: Turns.Turn) {
         queue.began[turn.id] = nil
         queue.turns.end(turn)
-        if turn.purpose != .look { since.nextLook = .now }
+        if turn.purpose != .look { since.nextLook = clock.now }
         admit()
         wakeCopier()
     }
 
     private func admit() {
         while let next = queue.turns.next(isStuck: isStuck) {
-            queue.began[next.id] = .now
+            queue.began[next.id] = clock.now
             queue.waiting.removeValue(forKey: next.id)?.resume(returning: true)
         }
     }
@@ -164,7 +164,7 @@ extension MachineKeeper {
             case .receive: "is being received in a migration"
             case .discard: "is being cleaned up"
             }
-        let seconds = queue.began[other.id].map { (ContinuousClock.now - $0).components.seconds } ?? 0
+        let seconds = queue.began[other.id].map { (clock.now - $0).components.seconds } ?? 0
         let advice =
             switch other.purpose {
             case .shutDown: "Wait, or power it off with: apus vm stop \(name) --force"

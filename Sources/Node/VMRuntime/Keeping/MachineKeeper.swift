@@ -47,21 +47,21 @@ actor MachineKeeper: MachinePart {
 
     /// Since when something is not as it should be, and when it is looked at next.
     struct Since {
-        var refusedDisk: ContinuousClock.Instant?
+        var refusedDisk: Duration?
         var diskRetry = DiskRetry()
         /// A thin disk needs more room, and got none; it is tried again then.
-        var full: ContinuousClock.Instant?
-        var nextRoom = ContinuousClock.now
+        var full: Duration?
+        var nextRoom = Duration.zero
         /// All of it is here, and it is not run yet.
-        var arrived: ContinuousClock.Instant?
+        var arrived: Duration?
         /// Its guest was last asked to shut down because the node is drained.
-        var askedToShutDown: ContinuousClock.Instant?
+        var askedToShutDown: Duration?
         /// An adapter of it cannot be put into its network.
-        var unplugged: ContinuousClock.Instant?
+        var unplugged: Duration?
         /// Its post-copy link is broken.
-        var waitsForMemory: ContinuousClock.Instant?
+        var waitsForMemory: Duration?
         /// What rests is looked at seldom, because there may be thousands.
-        var nextLook = ContinuousClock.now
+        var nextLook = Duration.zero
     }
 
     /// Copies of its disks that are made.
@@ -88,8 +88,6 @@ actor MachineKeeper: MachinePart {
 
     var stored: StoredMachine { notes.stored }
     var name: VMName { notes.stored.machine.name }
-    nonisolated static func now() -> Duration { ContinuousClock.now - start }
-    private static let start = ContinuousClock.now
 
     /// Another one, or none, has its name now.
     var isForgotten: Bool { roster[name] !== self }
@@ -198,7 +196,7 @@ actor MachineKeeper: MachinePart {
     /// Whether it is time to look at it, by whether there is a QEMU, and whether it is a whole machine.
     var due: Due? {
         if stored.machine.isIncomplete == true { return .unfinished }
-        guard since.nextLook <= .now, queue.turns.isFree || queue.turns.current?.purpose == .copy else { return nil }
+        guard since.nextLook <= clock.now, queue.turns.isFree || queue.turns.current?.purpose == .copy else { return nil }
         return local == nil ? .atRest : .running
     }
 

@@ -16,7 +16,7 @@ extension MachineKeeper {
             do {
                 // The node's own notes come before its disks are written: what breaks off is found by them, too.
                 try tools.store.save(stored)
-                record = try await storage.findOwnership(stored.machine.ownershipSlot, of: stored.machine.definition.id)
+                record = try await registry.findRecord(of: stored.machine)
                 try await fill()
                 try await registry.complete(stored.machine, requestedBy: requester)
                 try update { $0.machine.isIncomplete = nil }

@@ -1,0 +1,107 @@
+import CloudInitSeed
+import ClusterModel
+import Logging
+import NodeContext
+import NodeHost
+import NodeStorage
+import QEMU
+
+/// Starts the QEMU process of a VM, and manages what the process needs on the host: a user, disks, taps, filters and a cgroup.
+protocol VMLauncher: Sendable {
+    /// Starts QEMU with stopped vCPUs.
+    ///
+    /// - Parameter origins: Makes the backups that the disks are restored from readable for QEMU's user, and returns their paths.
+    func start(_ launch: Launch, origins: @Sendable (MachineUser) async throws -> [String: String]) async throws -> MachineProcess
+    /// Puts the process into its own cgroup, or updates the priority of that cgroup.
+    func applyScope(to process: MachineProcess, of machine: VirtualMachine) async
+    /// Updates the anti-spoofing filters. A failure is reported as an event, and the VM keeps running.
+    func filterSenders(of machine: VirtualMachine) async
+    /// Removes the taps, filters, helper processes and cgroup of a VM whose QEMU has exited.
+    func cleanUp(after machine: VirtualMachine, in folder: MachineFolder) async
+}
+
+/// What to start.
+struct Launch: Sendable {
+    var machine: VirtualMachine
+    var folder: MachineFolder
+    var layout: HardwareLayout
+    var acceleration: Acceleration
+    /// QEMU waits for a migration, and its taps are not attached to their bridges yet.
+    var isIncoming: Bool
+}
+
+/// Launches QEMU on this host.
+struct QEMULauncher: VMLauncher, NodeComponent {
+    let environment: NodeEnvironment
+    private let host: HostCapabilities
+    private let storage: StorageAccess
+    private let networks: HostNetworks
+    private let filters = SenderFilters()
+    private let scopes = MachineScopes()
+
+    init(environment: NodeEnvironment, host: HostCapabilities, storage: StorageAccess, networks: HostNetworks) {
+        self.environment = environment
+        self.host = host
+        self.storage = storage
+        self.networks = networks
+    }
+
+    func start(_ launch: Launch, origins: @Sendable (MachineUser) async throws -> [String: String]) async throws -> MachineProcess {
+        let (machine, definition, folder) = (launch.machine, launch.machine.definition, launch.folder)
+        let user = try await host.users.claim(folder, for: definition.id)
+        let attachments = try await storage.attachments(of: machine, for: user, images: registry.state?.images ?? [:])
+        for index in definition.interfaces.indices {
+            try await networks.makeTap(index, of: definition, for: user, isPlugged: !launch.isIncoming)
+        }
+        await filterSenders(of: machine, hasNewTaps: true)
+        do {
+            var settings = MachineHostSettings(
+                acceleration: launch.acceleration, folder: folder, attachments: attachments.disks,
+                firmwareVariables: attachments.firmwareVariables, taps: definition.taps, seed: CloudInitSeed(of: definition)?.image,
+                kernelNetworkFeatures: host.kernelNetworkFeatures, isIncoming: launch.isIncoming)
+            settings.vhostNet = host.hypervisor.vhostNet
+            settings.origins = try await origins(user)
+            var commandLine = try QEMUCommandLine(definition, layout: launch.layout, on: settings)
+            try await commandLine.lendKernel(of: host.machineUser, to: user, in: folder)
+            return try await MachineProcess.start(commandLine, folder: folder, user: user)
+        } catch {
+            await removeAdapters(of: machine)
+            throw error
+        }
+    }
+
+    func applyScope(to process: MachineProcess, of machine: VirtualMachine) async {
+        let priority = await registry.state?.machines[machine.name]?.policy?.priority ?? .normal
+        await scopes.apply(to: process, of: machine.definition, priority: priority, logger: logger)
+    }
+
+    func filterSenders(of machine: VirtualMachine) async { await filterSenders(of: machine, hasNewTaps: false) }
+
+    private func filterSenders(of machine: VirtualMachine, hasNewTaps: Bool) async {
+        do { try await filters.keep(machine.definition, isNew: hasNewTaps) } catch {
+            warn("failed to apply the anti-spoofing filter of a VM", machine, error)
+            guard await filters.isNews(error) else { return }
+            let name = machine.name
+            tell(
+                name, "Anti-spoofing filters are not active on \(node), so \(name) and other VMs there can send from any address: \(error)",
+                .warning)
+        }
+    }
+
+    func cleanUp(after machine: VirtualMachine, in folder: MachineFolder) async {
+        await removeAdapters(of: machine)
+        await MachineProcess.endCompanions(in: folder)
+        scopes.remove(machine.name)
+    }
+
+    private func removeAdapters(of machine: VirtualMachine) async {
+        do { try await filters.remove(machine.definition.id) } catch { warn("failed to remove an anti-spoofing filter", machine, error) }
+        for index in machine.definition.interfaces.indices {
+            do { try await machine.definition.tap(index).delete() } catch { warn("failed to remove a network adapter", machine, error) }
+        }
+    }
+
+    private func warn(_ message: Logger.Message, _ machine: VirtualMachine, _ error: any Error) {
+        logger.warning(message, metadata: ["vm": "\(machine.name)", "error": "\(error)"])
+    }
+}
