@@ -12,7 +12,7 @@ package struct NodeEnvironment: Sendable {
     package let logger: Logger
     package let gate: QuorumGate
     /// Events about local VMs that are not in the cluster's log yet.
-    package let pendingEvents = UntoldFindings()
+    package let pendingEvents = PendingEvents()
 
     package init(configuration: NodeConfiguration, registry: any MachineRegistry, peers: Peers, logger: Logger) {
         self.configuration = configuration
@@ -35,8 +35,8 @@ extension NodeComponent {
     package nonisolated var logger: Logger { environment.logger }
     package nonisolated var gate: QuorumGate { environment.gate }
 
-    /// Notes something for the cluster's history, which can be told only with quorum.
-    package nonisolated func tell(_ machine: VMName, _ sentence: String, problem: String? = nil, _ severity: ClusterEvent.Severity? = nil) {
+    /// Queues an event for the cluster's log. It is written when the node has quorum.
+    package nonisolated func recordEvent(_ machine: VMName, _ sentence: String, problem: String? = nil, _ severity: ClusterEvent.Severity? = nil) {
         guard registry.needsQuorum else { return }
         environment.pendingEvents.add(ReconciliationFinding(machine: machine, problem: problem, sentence: sentence, severity: severity))
     }

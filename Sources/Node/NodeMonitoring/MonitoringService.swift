@@ -17,7 +17,7 @@ package struct MonitoringService: NodeComponent, MonitoringOperations {
     let otherWork: OtherWork
     let sampler: ClusterLoads
     /// The last inventory of the shared disks. The storage layer logs why it cannot be read.
-    let disksSeen = Outlook<[SharedDiskStatus]>()
+    let disksSeen = RefreshingCache<[SharedDiskStatus]>()
     private let cluster: any ClusterStatusOperations
     private let hypervisor: Hypervisor
 

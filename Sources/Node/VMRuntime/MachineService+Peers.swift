@@ -30,9 +30,9 @@ extension MachineService: PeerOperations {
         return all + tools.departures.history.records().map(\.asStatus)
     }
 
-    public func allocate(_ request: AllocationRequest) async throws(APIError) -> VirtualMachine { try await sharedRoom.allocate(request) }
-    public func release(_ machine: VirtualMachine) async throws(APIError) { try await sharedRoom.release(machine) }
-    public func changeRoom(_ order: RoomOrder) async throws(APIError) -> RoomGrant { try await sharedRoom.change(order) }
+    public func allocate(_ request: AllocationRequest) async throws(APIError) -> VirtualMachine { try await allocator.allocate(request) }
+    public func release(_ machine: VirtualMachine) async throws(APIError) { try await allocator.release(machine) }
+    public func changeRoom(_ order: RoomOrder) async throws(APIError) -> RoomGrant { try await allocator.change(order) }
 
     public func openLinkTest() async throws(APIError) -> LinkTestReady {
         do { return try await LinkTest.receive(on: configuration.ownAddress.migration) } catch {
@@ -49,7 +49,7 @@ extension MachineService: PeerOperations {
 
     public func backUp(_ machine: VMName, by plan: BackupPlanName) async throws(APIError) {
         if let owner = try await remoteOwner(of: machine) { return try await owner.backUp(machine, by: plan) }
-        try await keeper(of: machine).backUp(by: plan, to: try await catalog.repository(of: plan))
+        try await controller(of: machine).backUp(by: plan, to: try await catalog.repository(of: plan))
     }
 
     // MARK: Machines that come
@@ -89,7 +89,7 @@ extension MachineService: PeerOperations {
         guard reasons.isEmpty, let layout = offer.hardware else { throw error(.refused, reasons.joined(separator: "\n")) }
         let stored = StoredMachine(
             machine: offer.machine, shouldRun: true, incoming: .init(migration: offer.migration, source: offer.source, epoch: offer.epoch))
-        return try await MachineKeeper(stored, record: record, tools: tools).receive(offer, layout)
+        return try await VMController(stored, record: record, tools: tools).receive(offer, layout)
     }
 
     /// A machine that left a moment ago may still be forwarding frames; that normally takes less than a second, and 5 s if its
@@ -129,17 +129,17 @@ extension MachineService: PeerOperations {
     }
 
     public func resumeIncoming(_ request: ResumeRequest) async throws(APIError) -> ResumeReply {
-        guard let keeper = roster.arrival(request.migration) else {
+        guard let controller = roster.arrival(request.migration) else {
             throw error(.refused, "\(node) has no record of migration \(request.migration).")
         }
-        return try await keeper.resume(request)
+        return try await controller.resume(request)
     }
 
     public func deliverFrames(_ request: FrameDelivery) async throws(APIError) -> FrameReply {
-        guard let keeper = roster.arrival(request.migration) else {
+        guard let controller = roster.arrival(request.migration) else {
             throw error(.notFound, "\(node) has no record of migration \(request.migration).")
         }
-        return try await keeper.deliver(request)
+        return try await controller.deliver(request)
     }
 
     public func incomingState(_ migration: UUID) async throws(APIError) -> IncomingState {
@@ -148,19 +148,19 @@ extension MachineService: PeerOperations {
     }
 
     public func recoverIncoming(_ migration: UUID) async throws(APIError) -> IncomingReady {
-        guard let keeper = roster.arrival(migration) else { throw error(.notFound, "\(node) has no record of migration \(migration).") }
-        return try await keeper.recover(migration)
+        guard let controller = roster.arrival(migration) else { throw error(.notFound, "\(node) has no record of migration \(migration).") }
+        return try await controller.recover(migration)
     }
 
     public func discardIncoming(_ migration: UUID, reason: String) async throws(APIError) {
-        guard let keeper = roster.arrival(migration) else {
+        guard let controller = roster.arrival(migration) else {
             // It may have overtaken the offer, which would leave a machine here that nobody comes back for.
             return earlyDiscards.add(migration)
         }
         // Also a request that is cancelled must wait until no QEMU is being started for it: one that appears after its machine was forgotten would
         // be nobody's.
         try await toItsEnd { () async throws(APIError) in
-            do throws(APIError) { try await keeper.discard(migration, because: reason) } catch {
+            do throws(APIError) { try await controller.discard(migration, because: reason) } catch {
                 // Somebody else was quicker.
                 if roster.arrival(migration) != nil { throw error }
             }

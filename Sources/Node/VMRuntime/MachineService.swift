@@ -12,7 +12,7 @@ import NodeStorage
 import QEMU
 import VMDefinitions
 
-/// What a node answers about machines: it finds the keeper of the one that is asked for, here or on the node that owns it.
+/// What a node answers about machines: it finds the controller of the one that is asked for, here or on the node that owns it.
 package struct MachineService: MachinePart, NodeComponent {
     let tools: MachineTools
     package var environment: NodeEnvironment { tools.environment }
@@ -47,9 +47,9 @@ package struct MachineService: MachinePart, NodeComponent {
                 metadata: ["file": "\(file.file)", "reason": "\(file.reason)"])
         }
         for machine in stored {
-            let keeper = MachineKeeper(machine, tools: tools)
-            _ = tools.roster.add(keeper, as: machine.machine.name)
-            if let arrival = machine.incoming ?? machine.arrived { tools.roster.note(arrival.migration, brings: keeper) }
+            let controller = VMController(machine, tools: tools)
+            _ = tools.roster.add(controller, as: machine.machine.name)
+            if let arrival = machine.incoming ?? machine.arrived { tools.roster.note(arrival.migration, brings: controller) }
         }
     }
 
@@ -75,17 +75,17 @@ package struct MachineService: MachinePart, NodeComponent {
 
     // MARK: Whose machine it is
 
-    /// The keeper of a machine that is this node's, as far as is known.
-    func keeper(of name: VMName) throws(APIError) -> MachineKeeper {
-        guard let keeper = roster[name] else { throw error(.notFound, "VM \(name) is no longer on \(node).") }
-        return keeper
+    /// The controller of a machine that is this node's, as far as is known.
+    func controller(of name: VMName) throws(APIError) -> VMController {
+        guard let controller = roster[name] else { throw error(.notFound, "VM \(name) is no longer on \(node).") }
+        return controller
     }
 
     /// The node an operation on a machine belongs to; nil when it is this one.
     func remoteOwner(of name: VMName) async throws(APIError) -> (any OperatorOperations & PeerOperations)? {
-        let keeper = roster[name]
-        let isOurs = await keeper?.belongsHere == true
-        if isOurs, await keeper?.record != nil { return nil }
+        let controller = roster[name]
+        let isOurs = await controller?.belongsHere == true
+        if isOurs, await controller?.record != nil { return nil }
         // What this node has not read lately another one may know.
         let found = try await machine(name)
         guard let owner = found.owner else {
@@ -111,7 +111,7 @@ extension MachineService: OperatorOperations {
     public func machines() async throws(APIError) -> [VMStatus] { await machineStatuses() }
 
     public func machine(_ name: VMName) async throws(APIError) -> VMStatus {
-        if let keeper = roster[name], await keeper.isOwned { return await keeper.status.with(registry.state?.machines[name]) }
+        if let controller = roster[name], await controller.isOwned { return await controller.status.with(registry.state?.machines[name]) }
         if let found = await machineStatuses().first(where: { $0.machine.name == name }) { return found }
         throw error(.notFound, "There is no VM \(name). See: apus vm list")
     }
@@ -129,13 +129,13 @@ extension MachineService: OperatorOperations {
         // Nobody wants it any more.
         if await maker.cancel(name), roster[name] == nil { return }
         if let owner = try await remoteOwner(of: name) { return try await owner.deleteMachine(name) }
-        try await keeper(of: name).delete()
+        try await controller(of: name).delete()
     }
 
     public func startMachine(_ name: VMName) async throws(APIError) -> VMStatus {
         try await requireQuorum(to: "start a VM")
         if let owner = try await remoteOwner(of: name) { return try await owner.startMachine(name) }
-        if try await keeper(of: name).start() { return try await machine(name) }
+        if try await controller(of: name).start() { return try await machine(name) }
         // Until it runs on the node that may run it, or for half a minute.
         let end = ContinuousClock.now + .seconds(30)
         while true {
@@ -147,56 +147,56 @@ extension MachineService: OperatorOperations {
 
     public func stopMachine(_ name: VMName, force: Bool) async throws(APIError) -> VMStatus {
         if let owner = try await remoteOwner(of: name) { return try await owner.stopMachine(name, force: force) }
-        try await keeper(of: name).stop(force: force)
+        try await controller(of: name).stop(force: force)
         return try await machine(name)
     }
 
     public func changeMachine(_ name: VMName, _ request: ChangeMachineRequest) async throws(APIError) -> VMStatus {
         try await requireQuorum(to: "change a VM")
         if let owner = try await remoteOwner(of: name) { return try await owner.changeMachine(name, request) }
-        try await keeper(of: name).change(request)
+        try await controller(of: name).change(request)
         return try await machine(request.definition.name)
     }
 
     public func moveDisks(of name: VMName, _ request: MoveDisksRequest) async throws(APIError) -> VMStatus {
         try await requireQuorum(to: "move disks")
         if let owner = try await remoteOwner(of: name) { return try await owner.moveDisks(of: name, request) }
-        try await keeper(of: name).moveDisks(request)
+        try await controller(of: name).moveDisks(request)
         return try await machine(name)
     }
 
     public func backUpMachine(_ name: VMName, _ request: BackupRequest) async throws(APIError) -> MachineBackup {
         guard request.folder.hasPrefix("/") else { throw error(.invalid, "Specify the directory as an absolute path.") }
         if let owner = try await remoteOwner(of: name) { return try await owner.backUpMachine(name, request) }
-        return try await keeper(of: name).backUp(request)
+        return try await controller(of: name).backUp(request)
     }
 
     public func cancelBackup(of name: VMName) async throws(APIError) {
         if let owner = try await remoteOwner(of: name) { return try await owner.cancelBackup(of: name) }
-        try await keeper(of: name).cancelBackup()
+        try await controller(of: name).cancelBackup()
     }
 
     public func snapshots(of name: VMName) async throws(APIError) -> [MachineSnapshot] {
         if let owner = try await remoteOwner(of: name) { return try await owner.snapshots(of: name) }
-        return try await keeper(of: name).snapshots()
+        return try await controller(of: name).snapshots()
     }
 
     public func takeSnapshot(of name: VMName, _ request: SnapshotRequest) async throws(APIError) -> MachineSnapshot {
         try await requireQuorum(to: "take a snapshot")
         if let owner = try await remoteOwner(of: name) { return try await owner.takeSnapshot(of: name, request) }
-        return try await keeper(of: name).takeSnapshot(request)
+        return try await controller(of: name).takeSnapshot(request)
     }
 
     public func deleteSnapshot(_ snapshot: SnapshotName, of name: VMName) async throws(APIError) {
         try await requireQuorum(to: "delete a snapshot")
         if let owner = try await remoteOwner(of: name) { return try await owner.deleteSnapshot(snapshot, of: name) }
-        try await keeper(of: name).deleteSnapshot(snapshot)
+        try await controller(of: name).deleteSnapshot(snapshot)
     }
 
     public func revertMachine(_ name: VMName, to snapshot: SnapshotName) async throws(APIError) -> VMStatus {
         try await requireQuorum(to: "revert a VM")
         if let owner = try await remoteOwner(of: name) { return try await owner.revertMachine(name, to: snapshot) }
-        try await keeper(of: name).revert(to: snapshot)
+        try await controller(of: name).revert(to: snapshot)
         return try await machine(name)
     }
 
@@ -205,24 +205,24 @@ extension MachineService: OperatorOperations {
     public func planMigration(_ order: MigrationOrder) async throws(APIError) -> MigrationPlan {
         try await requireQuorum(to: "migrate a VM")
         if let owner = try await remoteOwner(of: order.vm) { return try await owner.planMigration(order) }
-        return try await keeper(of: order.vm).planMigration(order)
+        return try await controller(of: order.vm).planMigration(order)
     }
 
     public func planMigrations(of name: VMName, _ request: PlanMigrationsRequest) async throws(APIError) -> [DestinationPlan] {
         try await requireQuorum(to: "migrate a VM")
         if let owner = try await remoteOwner(of: name) { return try await owner.planMigrations(of: name, request) }
-        return try await keeper(of: name).planMigrations(request.kind)
+        return try await controller(of: name).planMigrations(request.kind)
     }
 
     public func startMigration(_ order: MigrationOrder) async throws(APIError) -> MigrationStatus {
         try await requireQuorum(to: "migrate a VM")
         if let owner = try await remoteOwner(of: order.vm) { return try await owner.startMigration(order) }
-        return try await keeper(of: order.vm).migrate(order)
+        return try await controller(of: order.vm).migrate(order)
     }
 
     public func cancelMigration(of vm: VMName) async throws(APIError) -> MigrationStatus {
         if let owner = try await remoteOwner(of: vm) { return try await owner.cancelMigration(of: vm) }
-        return try await keeper(of: vm).cancelMigration()
+        return try await controller(of: vm).cancelMigration()
     }
 
     public func followMigration(_ id: UUID) async throws(APIError) -> AsyncThrowingStream<MigrationStatus, any Error> {
@@ -292,7 +292,7 @@ extension MachineService: OperatorOperations {
             }
         } catch { throw translate(error, while: "Restoring \(name)") }
         if name != definition.name {
-            do { _ = try await sharedRoom.change(.tidy(machine: name)) } catch {
+            do { _ = try await allocator.change(.tidy(machine: name)) } catch {
                 // The extents are renamed when the volume's table is next written.
                 logger.info("failed to rename the extents, will retry later", metadata: ["vm": "\(name)", "reason": "\(error)"])
             }
@@ -301,7 +301,7 @@ extension MachineService: OperatorOperations {
         return try await machine(name)
     }
 
-    public func discardMachine(_ id: UUID) async throws(APIError) { try await sharedRoom.change(.discard(machine: id)) }
+    public func discardMachine(_ id: UUID) async throws(APIError) { try await allocator.change(.discard(machine: id)) }
 
     // MARK: Where machines run
 
@@ -344,7 +344,7 @@ extension MachineService: OperatorOperations {
             guard !isPassedOn else { throw error(.refused, "\(name) is being transferred to another node. Try again in a moment.") }
             return try await owner.openChannel(kind, of: name, isPassedOn: true)
         }
-        return try await keeper(of: name).openChannel(kind)
+        return try await controller(of: name).openChannel(kind)
     }
 
     // MARK: Disks and images
@@ -363,8 +363,8 @@ extension MachineService: OperatorOperations {
         try await requireQuorum(to: "remove an image")
         try await images.remove(name)
     }
-    public func disks() async throws(APIError) -> [SharedDiskStatus] { try await sharedRoom.disks() }
+    public func disks() async throws(APIError) -> [SharedDiskStatus] { try await allocator.disks() }
     public func initializeDisk(_ request: InitializeDiskRequest) async throws(APIError) -> SharedDiskStatus {
-        try await sharedRoom.initializeDisk(request)
+        try await allocator.initializeDisk(request)
     }
 }

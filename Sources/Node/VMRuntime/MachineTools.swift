@@ -36,6 +36,6 @@ extension MachinePart {
     nonisolated func streams(of machine: LocalMachine) -> MemoryStreams {
         MemoryStreams(identityFolder: configuration.directories.identity + "/qemu", user: machine.process.user)
     }
-    nonisolated var sharedRoom: SharedRoom { SharedRoom(environment: environment, storage: storage) }
+    nonisolated var allocator: VolumeAllocator { VolumeAllocator(environment: environment, storage: storage) }
     nonisolated var catalog: BackupCatalog { BackupCatalog(environment: environment) }
 }

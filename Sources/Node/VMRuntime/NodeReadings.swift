@@ -124,8 +124,8 @@ extension MachinePart {
                 machine: inLog.machine, state: .unknown, owner: owner?.name, epoch: inLog.epoch,
                 note: "\(state?.name(of: inLog.owner) ?? "") owns the VM and \(why).\(inLog.problem.map { " \($0)" } ?? "")")
         }
-        for (name, keeper) in roster.all where byName[name] == nil {
-            var status = await keeper.status
+        for (name, controller) in roster.all where byName[name] == nil {
+            var status = await controller.status
             status.state = .unknown
             status.note = "\(status.owner.map { "\($0)" } ?? "The owner node") does not respond."
             byName[name] = status
@@ -151,7 +151,7 @@ extension VMStatus {
     }
 }
 
-extension MachineKeeper {
+extension VMController {
     /// The memory that its QEMU here was promised, in MiB, and its process; nil when there is none.
     var promise: (mebibytes: Int, process: Int32)? { local.map { (HostMemory.needs(of: stored.machine.definition), $0.process.processID) } }
 }

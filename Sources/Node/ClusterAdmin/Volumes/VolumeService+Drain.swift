@@ -68,14 +68,14 @@ extension VolumeService {
         case .deletedVM(let name, let id):
             guard let (machine, epoch) = state.storedVM(id) else {
                 // Its purge was interrupted.
-                try await sharedRoom.change(.discard(machine: id))
+                try await allocator.change(.discard(machine: id))
                 break
             }
             guard machine.moves == nil else { throw error(.refused, "\(name) was deleted during a disk move. Undelete or purge it.") }
             for part in machine.diskNames(on: disk) {
                 try await transfer(.deletedDisk(machine: id, epoch: epoch, disk: part), to: destination)
             }
-            if machine.ownershipSlot.disk == disk { try await sharedRoom.change(.moveOwnership(machine: id, volume: destination)) }
+            if machine.ownershipSlot.disk == disk { try await allocator.change(.moveOwnership(machine: id, volume: destination)) }
         case .transfer(let id, let node):
             guard let transfer = state.transfer(id), mayEnd(transfer, in: state) else {
                 throw error(.busy, "Wait for \(node) to finish the transfer, or start that node if it is down.")
@@ -101,7 +101,7 @@ extension VolumeService {
         let id = UUID()
         activeTransfers.insert(id)
         defer { activeTransfers.remove(id) }
-        try await sharedRoom.change(.beginTransfer(id: id, node: own, subject: subject, volume: destination))
+        try await allocator.change(.beginTransfer(id: id, node: own, subject: subject, volume: destination))
         let state = try await awaitState { $0.transfer(id) != nil }
         let source = state.extents(of: subject).map(\.extent)
         guard !source.isEmpty, let target = state.transfer(id)?.extents.map(\.extent) else {
@@ -126,7 +126,7 @@ extension VolumeService {
                 try await perform(.reopenImages(machine: vm.machine.definition.id), on: owner(of: name, in: state))
             }
         }
-        try await sharedRoom.change(.endTransfer(id: transfer.id))
+        try await allocator.change(.endTransfer(id: transfer.id))
     }
 
     /// Releases the space of transfers that this node or an evicted node did not finish. Runs until it is cancelled.

@@ -28,7 +28,7 @@ package actor VolumeService: NodeComponent, VolumeOperations {
         self.machines = machines
     }
 
-    nonisolated var sharedRoom: SharedRoom { SharedRoom(environment: environment, storage: storage) }
+    nonisolated var allocator: VolumeAllocator { VolumeAllocator(environment: environment, storage: storage) }
 
     package func growVolume(_ request: VolumeRequest) async throws(APIError) -> SharedDiskStatus {
         try await requireQuorum(to: "grow a volume")
@@ -39,7 +39,7 @@ package actor VolumeService: NodeComponent, VolumeOperations {
         }
         // A node that cannot access the new space could not take over a VM that uses it.
         try await performOnAllNodes(.rescan(disk: disk.id, byteCount: byteCount), failure: "Volume \(label) keeps its size.")
-        try await sharedRoom.change(.grow(disk: disk.id))
+        try await allocator.change(.grow(disk: disk.id))
         let grown = try await volume(request.volume).disk
         guard grown.byteCount >= byteCount else {
             throw error(.failed, "The coordinator still saw the old size of \(label). Repeat the command.")
@@ -55,7 +55,7 @@ package actor VolumeService: NodeComponent, VolumeOperations {
 
     package func removeVolume(_ request: VolumeRequest) async throws(APIError) {
         let state = try await state(to: "remove a volume")
-        let visible = try await sharedRoom.disks()
+        let visible = try await allocator.disks()
         // The LUN may be unmapped already, and a repeated request finds the volume only on the SAN.
         let known = state.volumes.filter { $0.value == request.volume || $0.key.rawValue == request.volume }
         let id = if known.count == 1, let only = known.keys.first { only } else { try select(request.volume, among: visible).id }
@@ -114,7 +114,7 @@ package actor VolumeService: NodeComponent, VolumeOperations {
 
     /// A volume of this cluster, by label or disk ID.
     func volume(_ name: String) async throws(APIError) -> (disk: SharedDiskStatus, label: String) {
-        let disk = try select(name, among: try await sharedRoom.disks())
+        let disk = try select(name, among: try await allocator.disks())
         guard let label = disk.content.volume, disk.volumeState != .unused else {
             throw error(.refused, "\(name) is not a volume of this cluster. See: apus disk list")
         }

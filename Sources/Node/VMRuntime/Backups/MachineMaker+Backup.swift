@@ -36,7 +36,7 @@ extension MachineMaker {
                         parts.origin = BackupOrigin(repository: found.repository.location, id: found.backup.id)
                     }
                     try await self.checkIsNew(definition)
-                    self.tell(name, "\(name) is being restored from backup \(found.kept.summary).", .information)
+                    self.recordEvent(name, "\(name) is being restored from backup \(found.kept.summary).", .information)
                     return try await self.make(
                         CreateMachineRequest(definition: definition, volume: volume),
                         from: open.disks(of: definition).mapValues(DiskSource.backup),

@@ -111,7 +111,7 @@ actor ImageLibrary: MachinePart {
         } catch { throw self.error(.invalid, "\(error)") }
         guard file.byteCount > 0 else { throw error(.invalid, "\(request.path) is empty.") }
         let order = RoomOrder.makeImage(name: name, byteCount: file.byteCount, volume: request.volume, maker: node)
-        guard var image = try await sharedRoom.change(order).image else { throw error(.failed, "Failed to allocate space for \(name).") }
+        guard var image = try await allocator.change(order).image else { throw error(.failed, "Failed to allocate space for \(name).") }
         do {
             progress.begin(total: image.extent.byteCount + file.byteCount * 2)
             let bytes = try await storage.bytes(of: [image.extent])
@@ -127,7 +127,7 @@ actor ImageLibrary: MachinePart {
             try await registry.settle(.setImage(name: name, image: whole), requestedBy: requester) { $0.images?[name] == whole }
         } catch {
             let cause = translate(error, while: "Adding \(name)")
-            do { try await sharedRoom.change(.removeImage(name: name)) } catch {
+            do { try await allocator.change(.removeImage(name: name)) } catch {
                 logger.error("failed to remove an incomplete image, will retry later", metadata: ["image": "\(name)", "error": "\(error)"])
             }
             throw cause
@@ -155,7 +155,7 @@ actor ImageLibrary: MachinePart {
             throw error(.notFound, "There is no image \(name). See: apus image list")
         }
         guard underWay[name] == nil else { throw error(.refused, "\(name) is still being added.") }
-        try await sharedRoom.change(.removeImage(name: name))
+        try await allocator.change(.removeImage(name: name))
     }
 
     /// Removes what this node did not finish.
@@ -163,7 +163,7 @@ actor ImageLibrary: MachinePart {
         await uploads.tidy()
         guard let state = await registry.state, let id = registry.nodeID else { return }
         for (name, image) in state.images ?? [:] where image.digest == nil && image.maker == id && underWay[name] == nil {
-            await sharedRoom.finish("an incomplete image", name.rawValue, .removeImage(name: name))
+            await allocator.finish("an incomplete image", name.rawValue, .removeImage(name: name))
         }
     }
 }

@@ -86,7 +86,7 @@ actor MachineMaker: MachinePart {
     ///   - images: What its disks begin with, by disk.
     ///   - original: The machine that it is a copy of.
     private func make(
-        _ request: CreateMachineRequest, _ images: [String: String], _ original: (keeper: MachineKeeper, machine: VirtualMachine)?,
+        _ request: CreateMachineRequest, _ images: [String: String], _ original: (controller: VMController, machine: VirtualMachine)?,
         _ progress: DiskProgress
     ) async throws(APIError) -> VMStatus {
         // Before images are unpacked.
@@ -105,7 +105,7 @@ actor MachineMaker: MachinePart {
     ///   - parts: Of the backup that it is made of.
     func make(
         _ request: CreateMachineRequest, from sources: [String: DiskSource],
-        _ original: (keeper: MachineKeeper, machine: VirtualMachine)?, _ parts: BackupParts?, _ progress: DiskProgress
+        _ original: (controller: VMController, machine: VirtualMachine)?, _ parts: BackupParts?, _ progress: DiskProgress
     ) async throws(APIError) -> VMStatus {
         let complete = try await addingDrivers(
             to: try await choosingProcessor(await withKnownFilters(request.definition)), hasSystem: !sources.isEmpty)
@@ -119,15 +119,15 @@ actor MachineMaker: MachinePart {
             }
         }
         let thinRoom = try await self.thinRoom(for: definition, sources)
-        var machine = try await sharedRoom.allocate(
+        var machine = try await allocator.allocate(
             AllocationRequest(definition: definition, volume: request.volume, owner: node, thinRoom: thinRoom))
         // The configuration has it in the step in which the machine becomes complete.
         machine.origin = parts?.origin
-        let keeper = MachineKeeper(StoredMachine(machine: machine, shouldRun: false), making: progress, tools: tools)
-        try await keeper.make { [machine] () async throws in
+        let controller = VMController(StoredMachine(machine: machine, shouldRun: false), making: progress, tools: tools)
+        try await controller.make { [machine] () async throws in
             try await self.fill(machine, machine.origin == nil ? sources : [:], original, parts?.variables, progress)
         }
-        return await keeper.status
+        return await controller.status
     }
 
     /// How much each thin disk needs, by name; nil where there are none.
@@ -206,7 +206,7 @@ actor MachineMaker: MachinePart {
     ///
     /// - Parameter kept: The UEFI variables of its backup.
     private func fill(
-        _ machine: VirtualMachine, _ sources: [String: DiskSource], _ original: (keeper: MachineKeeper, machine: VirtualMachine)?,
+        _ machine: VirtualMachine, _ sources: [String: DiskSource], _ original: (controller: VMController, machine: VirtualMachine)?,
         _ kept: [UInt8]?, _ progress: DiskProgress
     ) async throws {
         // Of a thin disk nothing is read that was not written.
@@ -228,7 +228,7 @@ actor MachineMaker: MachinePart {
             try await image.make(byteCount: copied ?? disk.byteCount, in: configuration.directories.state)
         }
         var sources = sources
-        if let original, try await original.keeper.copyRunning(to: machine, progress) {
+        if let original, try await original.controller.copyRunning(to: machine, progress) {
             for disk in original.machine.definition.disks { sources[disk.name] = nil }
         }
         for (disk, source) in sources.sorted(by: { $0.key < $1.key }) {

@@ -29,11 +29,11 @@ extension ClusterFollower {
         let rank = isSiteOff ? ShutdownOrder.rank(of: await runningRanks(state), after: elapsed) : 0
         for machine in state.machines(ownedBy: id)
         where machine.desired == .running && machine.rank >= rank && (isLate || machine.policy?.departure == .stop) {
-            guard let keeper = roster[machine.name] else { continue }
-            if isSiteOff, elapsed > ShutdownOrder.limit, await keeper.since.askedToShutDown != nil {
-                await keeper.endForShutdown()
+            guard let controller = roster[machine.name] else { continue }
+            if isSiteOff, elapsed > ShutdownOrder.limit, await controller.since.askedToShutDown != nil {
+                await controller.endForShutdown()
             } else {
-                await keeper.askToShutDown()
+                await controller.askToShutDown()
             }
         }
     }

@@ -10,8 +10,8 @@ import Membership
 import NodeContext
 import NodeStorage
 
-/// Has the machines of this node follow its quorum and the configuration of its cluster. It tells their keepers what has changed; what that means for a
-/// machine is the keeper's to know.
+/// Has the machines of this node follow its quorum and the configuration of its cluster. It tells their controllers what has changed; what that means for a
+/// machine is the controller's to know.
 ///
 /// When an epoch opens: end what may run elsewhere by now, register at the volumes, bring every machine here and the configuration together, serve the
 /// disks, start what is to run. Until then this node starts nothing.
@@ -87,7 +87,7 @@ actor ClusterFollower: MachinePart {
                 }
                 if phase != before { logger.notice("the quorum state for local VMs changed", metadata: ["standing": "\(phase)"]) }
                 if phase == .open, before == .open, await !areHeld { continue }
-                for keeper in roster.all.values { steps.addTask { await keeper.follow(phase) } }
+                for controller in roster.all.values { steps.addTask { await controller.follow(phase) } }
                 // Until all is well, time alone changes what is to be done.
                 if await pause(for: .milliseconds(phase == .isolated ? 50 : 20)) { gate.changes.put(()) }
             }
@@ -105,7 +105,7 @@ actor ClusterFollower: MachinePart {
                 guard let id = registry.nodeID else { continue }
                 guard let epoch = gate.openEpoch, await registry.state != nil else {
                     // What runs here has to be known also without quorum: a service that was started again finds guests that are to be paused.
-                    for keeper in roster.all.values { looks.addTask { await keeper.look() } }
+                    for controller in roster.all.values { looks.addTask { await controller.reconcile() } }
                     continue
                 }
                 let isNewEpoch = epoch != gate.comparedEpoch
@@ -133,16 +133,16 @@ actor ClusterFollower: MachinePart {
     /// Brings machines and configuration together where that is due. One that waits for its disk does not hold up the others for long.
     private func settle(_ looks: inout DiscardingTaskGroup, in state: ClusterState) async {
         let making = await maker.creations
-        let due = await roster.askAll { keeper in
-            let name = await keeper.name
-            return await keeper.mustSettle(isKnown: state.machines[name] != nil || making[name] != nil)
+        let due = await roster.askAll { controller in
+            let name = await controller.name
+            return await controller.mustSettle(isKnown: state.machines[name] != nil || making[name] != nil)
         }
         let names = due.filter(\.value).keys
         guard !names.isEmpty else { return }
         let done = Inbox<Bool>()
-        for keeper in names.compactMap({ roster[$0] }) {
+        for controller in names.compactMap({ roster[$0] }) {
             looks.addTask {
-                await keeper.look()
+                await controller.reconcile()
                 done.put(true)
             }
         }
@@ -163,7 +163,7 @@ actor ClusterFollower: MachinePart {
         let stored = StoredMachine(machine: inLog.machine, shouldRun: inLog.desired == .running)
         do {
             try tools.store.save(stored)
-            if roster.add(MachineKeeper(stored, tools: tools), as: inLog.name) {
+            if roster.add(VMController(stored, tools: tools), as: inLog.name) {
                 logger.notice("adopted a VM from the cluster configuration", metadata: ["vm": "\(inLog.name)"])
             }
         } catch { logger.error("failed to save the VM state", metadata: ["vm": "\(inLog.name)", "error": "\(error)"]) }
@@ -173,7 +173,7 @@ actor ClusterFollower: MachinePart {
     func takeUp(_ name: VMName) async {
         guard let inLog = await registry.state?.machines[name] else { return }
         await takeUp(inLog)
-        await roster[name]?.look()
+        await roster[name]?.reconcile()
     }
 
     // MARK: Owners
@@ -186,8 +186,8 @@ actor ClusterFollower: MachinePart {
             var due: [VMName] = []
             for inLog in state.machines(ownedBy: id) {
                 if inLog.desired == .running { await takeUp(inLog) }
-                guard let keeper = roster[inLog.name] else { continue }
-                if inLog.desired == .running, await keeper.isDue(by: inLog) { due.append(inLog.name) }
+                guard let controller = roster[inLog.name] else { continue }
+                if inLog.desired == .running, await controller.isDue(by: inLog) { due.append(inLog.name) }
             }
             let areAllDue = startsAll
             startsAll = false
@@ -201,7 +201,7 @@ actor ClusterFollower: MachinePart {
         let inLog = await registry.state?.machines ?? [:]
         for (_, alike) in Dictionary(grouping: names, by: { inLog[$0]?.rank ?? 0 }).sorted(by: { $0.key < $1.key }) {
             await withTaskGroup(of: Void.self) { group in
-                for keeper in alike.compactMap({ roster[$0] }) { group.addTask { await keeper.look() } }
+                for controller in alike.compactMap({ roster[$0] }) { group.addTask { await controller.reconcile() } }
             }
         }
     }
@@ -220,12 +220,12 @@ actor ClusterFollower: MachinePart {
                 let making = await maker.creations
                 let due = await roster.askAll { await $0.due }.compactMapValues(\.self)
                 // What could not be tidied the last time may be possible now, also without news.
-                for (name, keeper) in roster.all {
+                for (name, controller) in roster.all {
                     let (isBeingMade, isDue) = (making[name] != nil, due[name] == .running)
                     looks.addTask {
                         // First: nothing is tidied in the middle of a look.
-                        if !isBeingMade { await keeper.tidy(inLog[name]) }
-                        if isDue { await keeper.look() }
+                        if !isBeingMade { await controller.tidy(inLog[name]) }
+                        if isDue { await controller.reconcile() }
                     }
                 }
                 let atRest = due.filter { $0.value == .atRest }.map(\.key)
@@ -282,7 +282,7 @@ actor ClusterFollower: MachinePart {
         let making = await maker.creations
         for (name, creation) in making where roster[name] != nil && known[creation.id]?.owner != id { creation.task.cancel() }
         return try await withThrowingTaskGroup(of: UUID?.self) { group in
-            for keeper in roster.all.values { group.addTask { try await keeper.endIfForeign(known, in: state, on: id) } }
+            for controller in roster.all.values { group.addTask { try await controller.endIfForeign(known, in: state, on: id) } }
             var open = Set(making.values.map(\.id))
             for try await machine in group { if let machine { open.insert(machine) } }
             return open

@@ -8,10 +8,10 @@ import QEMU
 import QMP
 
 /// Starting and stopping, as operators order it.
-extension MachineKeeper {
+extension VMController {
     /// - Returns: Whether it was started here, and not given to a node that may run it.
     func start() async throws(APIError) -> Bool {
-        try await withTurn(for: .start) { () async throws(APIError) in
+        try await withOperationLock(for: .start) { () async throws(APIError) in
             if let local {
                 try await goOn(local)
             } else if let exclusion = await exclusion {
@@ -92,8 +92,8 @@ extension MachineKeeper {
     }
 
     func stop(force: Bool) async throws(APIError) {
-        let isBeingStarted = queue.turns.current?.purpose == .start
-        try await withTurn(for: force ? .end : .shutDown) { () async throws(APIError) in
+        let isBeingStarted = queue.lock.current?.purpose == .start
+        try await withOperationLock(for: force ? .end : .shutDown) { () async throws(APIError) in
             guard process != nil || rest.state == .crashed || stored.shouldRun || isBeingStarted else {
                 throw error(.refused, "\(name) is already stopped.")
             }
@@ -109,7 +109,7 @@ extension MachineKeeper {
             } catch { throw translate(error, while: "Stopping \(name)") }
             rest.state = .stopped
             rest.note = nil
-            await tellDesired(.stopped)
+            await recordDesired(.stopped)
         }
     }
 
@@ -138,12 +138,12 @@ extension MachineKeeper {
                 "\(name) did not shut down within 60 s. The guest may be ignoring the ACPI power button. Power it off with: "
                     + "apus vm stop \(name) --force")
         // Until whoever ends it is done.
-        case nil: return try await withTurn(for: .look) { () async throws(APIError) in false }
+        case nil: return try await withOperationLock(for: .reconcile) { () async throws(APIError) in false }
         }
     }
 
     /// A machine may be stopped also without quorum; the configuration then learns of it when there is one again.
-    private func tellDesired(_ desired: DesiredState) async {
+    private func recordDesired(_ desired: DesiredState) async {
         guard gate.mayStart else { return }
         do { try await registry.want(desired, of: name, requestedBy: requester) } catch {
             logger.info(
@@ -185,11 +185,11 @@ extension MachineKeeper {
 
     /// Its guest does not listen, and its host goes off in any case.
     func endForShutdown() async {
-        await ifFree(for: .look) {
+        await ifFree(for: .reconcile) {
             guard local != nil else { return }
             do {
                 try await endQEMU()
-                tell(
+                recordEvent(
                     name, "\(name) was powered off on \(node) because the guest did not shut down in time for the cluster shutdown.",
                     .warning)
             } catch { logger.error("failed to power off a VM", metadata: ["vm": "\(name)", "reason": "\(error)"]) }

@@ -8,7 +8,7 @@ import NodeContext
 import QMP
 
 /// What migrations left behind whose service has died, or could not tell the other end.
-extension MachineKeeper {
+extension VMController {
     /// The service died while QEMU sent memory: the guest goes on here, the copy is thrown away.
     func cancelOrphan(_ local: LocalMachine) async throws {
         let transfer = transfer(of: local)

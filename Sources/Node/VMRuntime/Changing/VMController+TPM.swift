@@ -8,7 +8,7 @@ import QEMU
 import QMP
 
 /// TPMs of machines that came from another node.
-extension MachineKeeper {
+extension VMController {
     /// Brings what a machine's TPM has kept on this node so far to its volume, where it keeps everything from then on. Safe to repeat.
     ///
     /// Only once the machine is this node's. A machine runs also when that fails: its TPM works, and this is done at the next look.

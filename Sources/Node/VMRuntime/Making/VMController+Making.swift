@@ -8,7 +8,7 @@ import NodeStorage
 import QEMU
 
 /// A machine that is being made, or copied.
-extension MachineKeeper {
+extension VMController {
     /// Fills its disks. From then on it can be started.
     func make(_ fill: @Sendable () async throws -> Void) async throws(APIError) {
         try await enter(for: .create) { () async throws(APIError) in
@@ -34,7 +34,7 @@ extension MachineKeeper {
     func whileCopied<Result: Sendable>(
         _ copy: @Sendable (VirtualMachine) async throws(APIError) -> Result
     ) async throws(APIError) -> Result {
-        try await withTurn(for: .copy) { () async throws(APIError) in
+        try await withOperationLock(for: .copy) { () async throws(APIError) in
             guard !isMigrating else { throw error(.refused, "\(name) is being migrated. Clone it after the migration.") }
             guard local == nil || registry.needsQuorum else {
                 throw error(

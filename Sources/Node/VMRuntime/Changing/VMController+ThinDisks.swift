@@ -6,7 +6,7 @@ import NodeContext
 import NodeStorage
 
 /// Thin disks get more room before they are full, and those that found none as soon as there is some.
-extension MachineKeeper {
+extension VMController {
     /// How often a volume is asked again that had no room.
     private static let pauseWhenFull = Duration.seconds(5)
 
@@ -18,18 +18,18 @@ extension MachineKeeper {
             guard !filling.isEmpty else { return false }
             if stored.machine.moves != nil {
                 // Where a disk goes there is only as much room as it had when that began.
-                queue.turns.endCopy()
+                queue.lock.endCopy()
                 try await endMoves()
-                tell(
+                recordEvent(
                     name,
                     "The disk move of \(name) was canceled because its thin disks had to grow on the source volume. Move the disks again.",
                     .warning)
             }
             let needed = filling.mapValues { ThinRoom.next(after: $0.room, for: $0.disk.byteCount) }
-            guard let machine = try await sharedRoom.change(.extend(machine: name, disks: needed)).machine else { return false }
+            guard let machine = try await allocator.change(.extend(machine: name, disks: needed)).machine else { return false }
             try update { $0.machine = machine }
             try await followDefinition()
-            if since.full != nil { tell(name, "The disks of \(name) have free space again.") }
+            if since.full != nil { recordEvent(name, "The disks of \(name) have free space again.") }
             since.full = nil
             return true
         } catch {
@@ -37,7 +37,7 @@ extension MachineKeeper {
             guard since.full == nil else { return false }
             since.full = clock.now
             logger.error("failed to grow a thin disk", metadata: ["vm": "\(name)", "reason": "\(error)"])
-            tell(
+            recordEvent(
                 name,
                 "A thin disk of \(name) cannot grow: \(error) When the disk is full, \(name) pauses, and resumes automatically "
                     + "when space is available. Free up space on the volume, or grow the volume.", .warning)

@@ -6,7 +6,7 @@ import NodeContext
 import QEMU
 
 /// The machine's screen and serial port.
-extension MachineKeeper {
+extension VMController {
     func openChannel(_ kind: MachineChannelKind) async throws(APIError) -> any MachineChannel {
         // A service that has just begun may not have found it yet.
         if local == nil { await look() }
@@ -31,7 +31,7 @@ extension MachineKeeper {
         while ContinuousClock.now < end {
             if isForgotten { return .moved }
             if let owner = record?.owner, owner != node { return .moved }
-            if self.local !== local, queue.turns.isFree, !isMigrating {
+            if self.local !== local, queue.lock.isFree, !isMigrating {
                 let isAtRest = !stored.shouldRun || stored.awaitsNode == true
                 return isAtRest ? .stopped : .failed(rest.note ?? "QEMU exited and was restarted.")
             }

@@ -14,7 +14,7 @@ import QEMU
 import QMP
 
 /// Carrying out what ``MachineLife`` says.
-extension MachineKeeper {
+extension VMController {
     func carryOut(_ life: MachineLife) async {
         let step = life.next
         let isUsual =
@@ -48,17 +48,17 @@ extension MachineKeeper {
         case .rest: try await endAtRest(life)
         case .leaveCrashed:
             rest.state = .crashed
-            since.nextLook = clock.now + Self.restInterval
+            since.nextRound = clock.now + Self.restInterval
         case .end(let reason):
             if stored.incoming != nil {
                 await arrival?.close()
                 arrival = nil
             }
             try await endQEMU()
-            tell(name, "\(name) was powered off on \(node). \(reason)", .warning)
+            recordEvent(name, "\(name) was powered off on \(node). \(reason)", .warning)
         case .discard(let reason):
             try await endQEMU()
-            if [.running, .paused, .ioError].contains(life.qemu) { tell(name, "\(name) was powered off on \(node). \(reason)", .warning) }
+            if [.running, .paused, .ioError].contains(life.qemu) { recordEvent(name, "\(name) was powered off on \(node). \(reason)", .warning) }
             try await forget()
         case .forget: try await forget()
         case .claim: try await claim()
@@ -73,9 +73,9 @@ extension MachineKeeper {
     /// It is to be off.
     private func endAtRest(_ life: MachineLife) async throws {
         // Only its QEMU can bring a copy of its disks to an end.
-        if local != nil, queue.turns.copy != nil { return }
+        if local != nil, queue.lock.copy != nil { return }
         if life.qemu == .running {
-            tell(name, "\(name) was powered off on \(node) because its desired state in the cluster configuration is stopped.", .warning)
+            recordEvent(name, "\(name) was powered off on \(node) because its desired state in the cluster configuration is stopped.", .warning)
         }
         try await endQEMU()
         rest.state = .stopped
@@ -149,13 +149,13 @@ extension MachineKeeper {
         rest.note = nil
         rest.state = .stopped
         let why = breakdown.map { ". \($0.sentence)" } ?? "."
-        tell(name, "\(name) restarted on \(node)\(why)", .warning)
+        recordEvent(name, "\(name) restarted on \(node)\(why)", .warning)
     }
 
     private func startFailed(because error: any Error) async {
         let (pause, isNew) = attempts.failed(because: "\(error)", at: clock.now)
         rest.note = "The VM cannot be started: \(error)"
-        since.nextLook = clock.now + pause
+        since.nextRound = clock.now + pause
         if isNew { logger.warning("cannot start a VM yet", metadata: ["vm": "\(name)", "reason": "\(error)"]) }
         let elapsed = attempts.failing(at: clock.now)
         // Where it may not run it need not be tried for long.
@@ -178,7 +178,7 @@ extension MachineKeeper {
             starting.machine.definition = machine.planned ?? machine.machine.definition
             guard let successor = place([starting], on: others, beside: state.machines.values).nodes[name] else { return }
             guard case .applied = try await give(machine, to: successor) else { return }
-            tell(name, "\(name) was reassigned to \(state.name(of: successor)). \(rest.note ?? "")", .warning)
+            recordEvent(name, "\(name) was reassigned to \(state.name(of: successor)). \(rest.note ?? "")", .warning)
         } catch { logger.warning("failed to reassign a VM to another node", metadata: ["vm": "\(name)", "reason": "\(error)"]) }
     }
 

@@ -14,7 +14,7 @@ import Restic
 import VMDefinitions
 
 /// Backups by a plan: into a repository, which takes only what has changed.
-extension MachineKeeper {
+extension VMController {
     /// - Parameter repository: That of the plan.
     func backUp(by plan: BackupPlanName, to repository: ResticRepository) async throws(APIError) {
         _ = try await backUp(to: repository.location, by: plan) { (progress) async throws(APIError) in
@@ -60,7 +60,7 @@ extension MachineKeeper {
     }
 
     private func add(to repository: ResticRepository, by plan: BackupPlanName, _ progress: DiskProgress) async throws(APIError) -> Made {
-        try await withTurn(for: .copy) { () async throws(APIError) in
+        try await withOperationLock(for: .copy) { () async throws(APIError) in
             guard !isMigrating else { throw error(.refused, "\(name) is being migrated. Back it up after the migration.") }
             copies.progress = progress
             defer { copies.progress = nil }

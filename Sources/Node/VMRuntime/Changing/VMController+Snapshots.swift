@@ -10,15 +10,15 @@ import QEMU
 import QMP
 
 /// What machines were at earlier times, as their thin disks keep it.
-extension MachineKeeper {
+extension VMController {
     func snapshots() async throws(APIError) -> [MachineSnapshot] {
-        try await withTurn(for: .copy) { () async throws(APIError) in
+        try await withOperationLock(for: .copy) { () async throws(APIError) in
             do { return try await list() } catch { throw translate(error, while: "Listing the snapshots of \(name)") }
         }
     }
 
     func takeSnapshot(_ request: SnapshotRequest) async throws(APIError) -> MachineSnapshot {
-        try await withTurn(for: .change) { () async throws(APIError) in
+        try await withOperationLock(for: .change) { () async throws(APIError) in
             guard !isMigrating else { throw error(.refused, "\(name) is being migrated. Take the snapshot after the migration.") }
             do {
                 let machine = try await finishSnapshots()
@@ -59,7 +59,7 @@ extension MachineKeeper {
     }
 
     func deleteSnapshot(_ snapshot: SnapshotName) async throws(APIError) {
-        try await withTurn(for: .change) { () async throws(APIError) in
+        try await withOperationLock(for: .change) { () async throws(APIError) in
             guard !isMigrating else { throw error(.refused, "\(name) is being migrated. Delete the snapshot after the migration.") }
             do {
                 // Of one that was half made nothing is left then, which is what is wanted.
@@ -77,7 +77,7 @@ extension MachineKeeper {
     }
 
     func revert(to snapshot: SnapshotName) async throws(APIError) {
-        try await withTurn(for: .change) { () async throws(APIError) in
+        try await withOperationLock(for: .change) { () async throws(APIError) in
             guard local == nil else { throw error(.refused, "\(name) is not stopped. Stop it first with: apus vm stop \(name)") }
             do {
                 var machine = try await finishSnapshots()
@@ -92,7 +92,7 @@ extension MachineKeeper {
                 machine.reverting = snapshot
                 try await settle(machine)
                 _ = try await finishReverting()
-                tell(
+                recordEvent(
                     name,
                     (["\(name) was reverted to snapshot \(snapshot)."] + [kept.remark(for: machine)].compactMap(\.self))
                         .joined(separator: " "))
@@ -104,9 +104,9 @@ extension MachineKeeper {
 
     /// Removes what broke off, also of a machine that nobody gives orders for.
     func finishInterrupted() async {
-        guard stored.machine.partialSnapshot != nil, stored.machine.isIncomplete != true, queue.turns.isFree, !isMigrating else { return }
+        guard stored.machine.partialSnapshot != nil, stored.machine.isIncomplete != true, queue.lock.isFree, !isMigrating else { return }
         do throws(APIError) {
-            try await withTurn(for: .change) { () async throws(APIError) in
+            try await withOperationLock(for: .change) { () async throws(APIError) in
                 do { _ = try await finishSnapshots() } catch { throw translate(error, while: "Removing an incomplete snapshot") }
             }
         } catch { logger.info("cannot remove an incomplete snapshot yet", metadata: ["vm": "\(name)", "reason": "\(error)"]) }
@@ -201,7 +201,7 @@ extension MachineKeeper {
             let room = machine.room(of: disk.name)
             if room == ThinRoom.most(for: disk.byteCount) { more[disk.name] = ThinRoom.next(after: room, for: disk.byteCount) }
         }
-        guard !more.isEmpty, let larger = try await sharedRoom.change(.extend(machine: machine.name, disks: more)).machine else { return }
+        guard !more.isEmpty, let larger = try await allocator.change(.extend(machine: machine.name, disks: more)).machine else { return }
         try update { $0.machine = larger }
         try await followDefinition()
     }

@@ -7,7 +7,7 @@ import NodeHost
 import QEMU
 
 /// What stands in the way of a migration, and what it would cost. A plan and an order ask the same, so that the plan promises what the order does.
-extension MachineKeeper {
+extension VMController {
     func planMigration(_ order: MigrationOrder) async throws(APIError) -> MigrationPlan {
         try checkNumbers(of: order)
         return try await plan(order)

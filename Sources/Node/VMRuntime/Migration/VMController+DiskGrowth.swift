@@ -11,7 +11,7 @@ import QEMU
 import QMP
 
 /// Grows thin disks before a migration. They cannot grow during it, because the destination opens them with the extents of the offer.
-extension MachineKeeper {
+extension VMController {
     private static let sampleInterval = Duration.milliseconds(400)
     /// A slow link, used only to decide whether the real one is worth measuring: 1 Gbit/s.
     private static let assumedBitsPerSecond: UInt64 = 1_000_000_000
@@ -19,7 +19,7 @@ extension MachineKeeper {
     /// Grows disks as usual while a migration waits in the queue, which can take an hour.
     func growDisksWhileQueued() async {
         guard let departure, departure.local.machine.definition.hasThinDisks else { return }
-        await ifFree(for: .look) {
+        await ifFree(for: .reconcile) {
             guard await departure.status.progress.phase == .queued, let local, await local.state == .running else { return }
             _ = await giveRoom(local)
         }
@@ -32,16 +32,16 @@ extension MachineKeeper {
     func growDisks(for order: MigrationOrder, to peer: any PeerOperations) async throws(APIError) {
         guard stored.machine.definition.hasThinDisks, registry.needsQuorum else { return }
         // The lock also waits for `growDisksWhileQueued()`.
-        try await withTurn(for: .move) { () async throws(APIError) in
+        try await withOperationLock(for: .move) { () async throws(APIError) in
             guard let local, await local.state == .running else { return }
             do {
                 let needed = try await predictedGrowth(of: local, for: order, to: peer)
-                if !needed.isEmpty, let machine = try await sharedRoom.change(.extend(machine: name, disks: needed)).machine {
+                if !needed.isEmpty, let machine = try await allocator.change(.extend(machine: name, disks: needed)).machine {
                     try update { $0.machine = machine }
                     logger.info("thin disks grown for a migration", metadata: ["vm": "\(name)", "bytes": "\(needed)"])
                 }
             } catch  where !Task.isCancelled {
-                tell(
+                recordEvent(
                     name,
                     "The thin disks of \(name) could not be grown before its migration: \(error) If one fills up, \(name) pauses until "
                         + "the migration ends.", .warning)

@@ -6,11 +6,10 @@ import Membership
 import NodeClient
 import NodeContext
 
-/// Shared disks, and the room that machines and images have there. Volume metadata is written by the coordinator alone; others pass the request on.
+/// Allocates and frees space on the volumes.
 ///
-/// A change of it is carried out to its end: a write that is cut short may reach the disk after the next one, and give room back to a machine that is no
-/// more.
-package struct SharedRoom: NodeComponent {
+/// A change ignores cancellation. An interrupted write could reach the disk after the next one, and return space to a deleted VM.
+package struct VolumeAllocator: NodeComponent {
     package let environment: NodeEnvironment
     package let storage: StorageAccess
 

@@ -1,6 +1,5 @@
-/// What takes its time to find out, as it was a while ago: whoever watches the cluster asks often, and must not wait for a node or a SAN that does
-/// not answer.
-package actor Outlook<Value: Sendable> {
+/// Caches the result of a slow query and refreshes it in the background, so that callers never wait for a node or a SAN.
+package actor RefreshingCache<Value: Sendable> {
     /// nil while it is not known.
     package private(set) var known: Value?
     private var askedAt: ContinuousClock.Instant?

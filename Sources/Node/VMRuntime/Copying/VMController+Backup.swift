@@ -10,7 +10,7 @@ import NodeStorage
 import QEMU
 
 /// Copies of machines as files: a definition, and a raw image of each disk.
-extension MachineKeeper {
+extension VMController {
     func backUp(_ request: BackupRequest) async throws(APIError) -> MachineBackup {
         try await backUp(to: request.folder) { (progress) async throws(APIError) in try await self.backUp(to: request.folder, progress) }
     }
@@ -76,7 +76,7 @@ extension MachineKeeper {
             if Task.isCancelled, copies.backups[index].cancelledBy == nil { return }
             // Of a plan's the cluster is told by whoever made it.
             if copies.backups[index].plan != nil { return }
-            tell(name, "The backup of \(name) to \(copies.backups[index].folder) failed: \(problem.message)", .warning)
+            recordEvent(name, "The backup of \(name) to \(copies.backups[index].folder) failed: \(problem.message)", .warning)
         }
         note { $0.backup = nil }
     }
@@ -105,12 +105,12 @@ extension MachineKeeper {
         // The next one may be under way.
         if copies.backups.isEmpty { note { $0.backup = nil } }
         guard let rest else { return }
-        tell(name, "The backup of \(name) to \(folder) failed because the node service on \(node) stopped. \(rest)", .warning)
+        recordEvent(name, "The backup of \(name) to \(folder) failed because the node service on \(node) stopped. \(rest)", .warning)
     }
 
     private func backUp(to folder: String, _ progress: DiskProgress) async throws(APIError) -> MachineBackup {
         let date = Date()
-        let files = try await withTurn(for: .copy) { () async throws(APIError) in
+        let files = try await withOperationLock(for: .copy) { () async throws(APIError) in
             guard !isMigrating else { throw error(.refused, "\(name) is being migrated. Back it up after the migration.") }
             copies.progress = progress
             defer { copies.progress = nil }

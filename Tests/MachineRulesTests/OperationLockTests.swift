@@ -2,15 +2,15 @@ import MachineRules
 import Testing
 
 @Suite("Whose turn it is to do something to a machine")
-struct TurnsTests {
+struct OperationLockTests {
     @Test("One after the other, in the order in which they asked")
     func order() {
-        var turns = Turns()
+        var turns = OperationLock()
         let (first, begins) = turns.ask(for: .start)
         #expect(begins)
         let (second, third) = (turns.ask(for: .change), turns.ask(for: .delete))
         #expect(!second.begins && !third.begins)
-        #expect(turns.takeIfFree(for: .look) == nil)
+        #expect(turns.takeIfFree(for: .reconcile) == nil)
         turns.end(first)
         #expect(turns.next()?.id == second.turn.id)
         #expect(turns.next() == nil)
@@ -19,9 +19,9 @@ struct TurnsTests {
         #expect(turns.next() == nil && turns.isFree)
     }
 
-    @Test("Who ends a machine does not wait for one who only waits himself", arguments: Turns.Purpose.allCases)
-    func overtaking(purpose: Turns.Purpose) {
-        var turns = Turns()
+    @Test("Who ends a machine does not wait for one who only waits himself", arguments: OperationLock.Purpose.allCases)
+    func overtaking(purpose: OperationLock.Purpose) {
+        var turns = OperationLock()
         let (first, _) = turns.ask(for: .shutDown)
         let (waiting, _) = turns.ask(for: .change)
         let (other, begins) = turns.ask(for: purpose)
@@ -39,12 +39,12 @@ struct TurnsTests {
 
     @Test("The node looks after a machine beside a copy of its disks, unless it reads them itself")
     func besideCopy() throws {
-        var turns = Turns()
+        var turns = OperationLock()
         let (copy, _) = turns.ask(for: .copy)
-        #expect(turns.takeIfFree(for: .look) == nil, "nothing may start it")
+        #expect(turns.takeIfFree(for: .reconcile) == nil, "nothing may start it")
         turns.setYielding(true, copy)
         #expect(turns.takeIfFree(for: .discard) == nil)
-        guard let look = turns.takeIfFree(for: .look) else {
+        guard let look = turns.takeIfFree(for: .reconcile) else {
             Issue.record("the guest would stand still for hours for want of room")
             return
         }
@@ -52,7 +52,7 @@ struct TurnsTests {
         turns.end(look)
         #expect(turns.has(copy) == true)
         // The QEMU that copied was ended.
-        let taken = turns.takeIfFree(for: .look)
+        let taken = turns.takeIfFree(for: .reconcile)
         let second = try #require(taken)
         turns.endCopy()
         turns.end(second)
@@ -61,7 +61,7 @@ struct TurnsTests {
 
     @Test("A guest whose disk refuses its writes leaves in the middle of a copy")
     func stuck() {
-        var turns = Turns()
+        var turns = OperationLock()
         let (copy, _) = turns.ask(for: .copy)
         turns.setYielding(true, copy)
         #expect(!turns.ask(for: .move).begins)

@@ -6,32 +6,32 @@ import MachineRules
 import NodeContext
 import QEMU
 
-/// Those who wait for their turn, as ``Turns`` says whose it is.
-struct TurnQueue {
-    var turns = Turns()
+/// The ``OperationLock`` of a VM, and the tasks that wait for it.
+struct LockQueue {
+    var lock = OperationLock()
     /// Told true when their turn begins, and false when they have waited long enough.
-    var waiting: [Turns.Turn.ID: CheckedContinuation<Bool, Never>] = [:]
+    var waiting: [OperationLock.Turn.ID: CheckedContinuation<Bool, Never>] = [:]
     /// Whoever copies the machine, and has to wait until the node has looked after it.
     var copier: CheckedContinuation<Void, Never>?
-    var began: [Turns.Turn.ID: Duration] = [:]
+    var began: [OperationLock.Turn.ID: Duration] = [:]
 }
 
-/// One thing at a time is done to a machine. A migration has its turn only until it is under way; see ``MachineKeeper/isMigrating``.
-extension MachineKeeper {
+/// One thing at a time is done to a machine. A migration has its turn only until it is under way; see ``VMController/isMigrating``.
+extension VMController {
     /// How long an order waits for the one before it. The node's own look at a machine takes milliseconds, a start seconds.
     static let patience = Duration.seconds(15)
 
-    /// Waits for a turn, looks at the machine anew, and ends the turn when `body` is done.
+    /// Acquires the lock, refreshes the state of the VM, and runs `body`.
     ///
-    /// - Parameter patience: How long to wait for others.
-    /// - Throws: What `body` throws; or that the other is not done in time, or that nothing is left of the machine.
-    func withTurn<Result>(
-        for purpose: Turns.Purpose, within patience: Duration = MachineKeeper.patience,
+    /// - Parameter patience: How long to wait for the lock.
+    /// - Throws: The error of `body`, or an error if the wait times out or the VM has left this node.
+    func withOperationLock<Result>(
+        for purpose: OperationLock.Purpose, within patience: Duration = VMController.patience,
         _ body: nonisolated(nonsending) () async throws(APIError) -> Result
     ) async throws(APIError) -> Result {
         let turn = try await take(purpose, within: patience)
         defer { end(turn) }
-        try await look(for: purpose)
+        try await prepare(for: purpose)
         return try await body()
     }
 
@@ -39,32 +39,32 @@ extension MachineKeeper {
     ///
     /// - Throws: What `body` throws; or that there is a machine of its name already.
     func enter<Result>(
-        for purpose: Turns.Purpose, _ body: nonisolated(nonsending) () async throws(APIError) -> Result
+        for purpose: OperationLock.Purpose, _ body: nonisolated(nonsending) () async throws(APIError) -> Result
     ) async throws(APIError) -> Result {
-        let (turn, _) = queue.turns.ask(for: purpose)
+        let (turn, _) = queue.lock.ask(for: purpose)
         queue.began[turn.id] = clock.now
         defer { end(turn) }
         guard roster.add(self, as: name) else { throw error(.refused, "\(node) already has a VM named \(name).") }
         return try await body()
     }
 
-    /// The same as ``withTurn(for:within:_:)`` for what can as well be done later.
+    /// The same as ``withOperationLock(for:within:_:)`` for what can as well be done later.
     ///
-    /// - Returns: Whether it was done; not while it is somebody else's turn, except as of ``Turns/copy``.
+    /// - Returns: Whether it was done; not while it is somebody else's turn, except as of ``OperationLock/copy``.
     @discardableResult
-    func ifFree(for purpose: Turns.Purpose, _ body: nonisolated(nonsending) () async -> Void) async -> Bool {
-        guard !isForgotten, let turn = queue.turns.takeIfFree(for: purpose) else { return false }
+    func ifFree(for purpose: OperationLock.Purpose, _ body: nonisolated(nonsending) () async -> Void) async -> Bool {
+        guard !isForgotten, let turn = queue.lock.takeIfFree(for: purpose) else { return false }
         queue.began[turn.id] = clock.now
         let before = local
         await body()
         // What is copied is one QEMU's.
-        if local !== before { queue.turns.endCopy() }
+        if local !== before { queue.lock.endCopy() }
         end(turn)
         return true
     }
 
     /// Nobody does anything to it, except that the node looks after it: that takes seconds where its QEMU does not answer.
-    var isUndisturbed: Bool { queue.turns.isFree || queue.turns.current?.purpose == .look }
+    var isUndisturbed: Bool { queue.lock.isFree || queue.lock.current?.purpose == .reconcile }
 
     /// Waits for something outside. What ends the machine may have its turn meanwhile.
     ///
@@ -72,10 +72,10 @@ extension MachineKeeper {
     func yielding<Result, Failure: Error>(
         _ wait: nonisolated(nonsending) () async throws(Failure) -> Result
     ) async throws(Failure) -> Result? {
-        guard let turn = queue.turns.current else { return nil }
-        queue.turns.setYielding(true, turn)
+        guard let turn = queue.lock.current else { return nil }
+        queue.lock.setYielding(true, turn)
         admit()
-        defer { queue.turns.setYielding(false, turn) }
+        defer { queue.lock.setYielding(false, turn) }
         do throws(Failure) {
             let result = try await wait()
             return await isStill(turn) ? result : nil
@@ -86,13 +86,13 @@ extension MachineKeeper {
     }
 
     /// Whether somebody was not overtaken. Who looks after the machine beside a copy is let come to an end first.
-    private func isStill(_ turn: Turns.Turn) async -> Bool {
-        while queue.turns.has(turn) == nil { await withCheckedContinuation { queue.copier = $0 } }
-        return queue.turns.has(turn) == true
+    private func isStill(_ turn: OperationLock.Turn) async -> Bool {
+        while queue.lock.has(turn) == nil { await withCheckedContinuation { queue.copier = $0 } }
+        return queue.lock.has(turn) == true
     }
 
-    private func take(_ purpose: Turns.Purpose, within patience: Duration) async throws(APIError) -> Turns.Turn {
-        let (turn, begins) = queue.turns.ask(for: purpose, isStuck: isStuck)
+    private func take(_ purpose: OperationLock.Purpose, within patience: Duration) async throws(APIError) -> OperationLock.Turn {
+        let (turn, begins) = queue.lock.ask(for: purpose, isStuck: isStuck)
         queue.began[turn.id] = clock.now
         if !begins, await !waits(turn, within: patience) {
             queue.began[turn.id] = nil
@@ -108,7 +108,7 @@ extension MachineKeeper {
     }
 
     /// - Returns: Whether the turn has begun.
-    private func waits(_ turn: Turns.Turn, within patience: Duration) async -> Bool {
+    private func waits(_ turn: OperationLock.Turn, within patience: Duration) async -> Bool {
         let timer = Task { if await pause(for: patience) { self.giveUp(turn) } }
         defer { timer.cancel() }
         return await withTaskCancellationHandler {
@@ -118,22 +118,22 @@ extension MachineKeeper {
         }
     }
 
-    private func giveUp(_ turn: Turns.Turn) {
+    private func giveUp(_ turn: OperationLock.Turn) {
         guard let waiter = queue.waiting.removeValue(forKey: turn.id) else { return }
-        queue.turns.giveUp(turn)
+        queue.lock.giveUp(turn)
         waiter.resume(returning: false)
     }
 
-    private func end(_ turn: Turns.Turn) {
+    private func end(_ turn: OperationLock.Turn) {
         queue.began[turn.id] = nil
-        queue.turns.end(turn)
-        if turn.purpose != .look { since.nextLook = clock.now }
+        queue.lock.end(turn)
+        if turn.purpose != .reconcile { since.nextRound = clock.now }
         admit()
         wakeCopier()
     }
 
     private func admit() {
-        while let next = queue.turns.next(isStuck: isStuck) {
+        while let next = queue.lock.next(isStuck: isStuck) {
             queue.began[next.id] = clock.now
             queue.waiting.removeValue(forKey: next.id)?.resume(returning: true)
         }
@@ -149,7 +149,7 @@ extension MachineKeeper {
 
     /// For whoever waited in vain.
     private var refusal: String {
-        guard let other = queue.turns.copy ?? queue.turns.current else { return "\(name) is busy on \(node). Try again." }
+        guard let other = queue.lock.copy ?? queue.lock.current else { return "\(name) is busy on \(node). Try again." }
         let what =
             switch other.purpose {
             case .create: "is being created"
@@ -160,7 +160,7 @@ extension MachineKeeper {
             case .delete: "is being deleted"
             case .change: "is being changed"
             case .copy: "is being copied"
-            case .look: "is being reconciled"
+            case .reconcile: "is being reconciled"
             case .receive: "is being received in a migration"
             case .discard: "is being cleaned up"
             }
@@ -177,12 +177,12 @@ extension MachineKeeper {
     }
 
     /// What is so now: a QEMU that has ended is gone, and one from before a restart of this service is found again.
-    private func look(for purpose: Turns.Purpose) async throws(APIError) {
+    private func prepare(for purpose: OperationLock.Purpose) async throws(APIError) {
         if let ended = local, ended.process.hasEnded {
             rest.note = await clearAway(ended)
             local = nil
         }
-        guard purpose.isOrder else { return }
+        guard purpose.isRequest else { return }
         // Whoever ends it needs no monitor, and must not wait for one that does not answer.
         if !purpose.overtakes, local == nil {
             await adopt()

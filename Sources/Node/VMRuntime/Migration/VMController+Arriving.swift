@@ -10,7 +10,7 @@ import QEMU
 import QMP
 
 /// The machine on its way to this node: what its source asks.
-extension MachineKeeper {
+extension VMController {
     /// Builds it, ready to receive memory.
     func receive(_ offer: IncomingOffer, _ layout: HardwareLayout) async throws(APIError) -> IncomingReady {
         try await enter(for: .receive) { () async throws(APIError) in
@@ -218,7 +218,7 @@ extension MachineKeeper {
     func discard(_ migration: UUID, because reason: String) async throws(APIError) {
         // It has run here since.
         guard source(of: migration) != nil else { return }
-        try await withTurn(for: .discard, within: .seconds(30)) { () async throws(APIError) in
+        try await withOperationLock(for: .discard, within: .seconds(30)) { () async throws(APIError) in
             guard source(of: migration) != nil else { return }
             let read: OwnershipRecord
             do { read = try await registry.read(stored.machine) } catch { throw translate(error, while: "Discarding \(name)") }

@@ -16,9 +16,9 @@ import VMDefinitions
 ///
 /// The configuration has each step before the machine does, and ``followDefinition()`` brings the machine after it. What broke off in
 /// between is so finished at the next look at the machine.
-extension MachineKeeper {
+extension VMController {
     func change(_ request: ChangeMachineRequest) async throws(APIError) {
-        try await withTurn(for: .change) { () async throws(APIError) in
+        try await withOperationLock(for: .change) { () async throws(APIError) in
             guard !isMigrating else { throw error(.refused, "\(name) is being migrated. Change it after the migration.") }
             do {
                 // With some disks reverted and some not, none may come or go.
@@ -113,7 +113,7 @@ extension MachineKeeper {
         var missing = machine.missingRoom(for: wanted)
         let needsVariables = wanted.firmware == .uefi && machine.firmwareVariables == nil
         if needsVariables { missing[VirtualMachine.firmwareVariablesName] = UEFIFirmware().variablesByteCount }
-        let larger = missing.isEmpty ? machine : try await sharedRoom.change(.extend(machine: machine.name, disks: missing)).machine
+        let larger = missing.isEmpty ? machine : try await allocator.change(.extend(machine: machine.name, disks: missing)).machine
         guard let larger else { throw error(.failed, "Failed to allocate space for \(machine.name).") }
         // Also what was left over from a change that broke off: nobody knows what is there.
         for disk in wanted.disks {
@@ -172,7 +172,7 @@ extension MachineKeeper {
         _ = roster.add(self, as: new)
         roster.remove(self, named: name)
         try tools.store.remove(name)
-        do { _ = try await sharedRoom.change(.tidy(machine: new)) } catch {
+        do { _ = try await allocator.change(.tidy(machine: new)) } catch {
             // They get their names when the volume is written the next time.
             logger.info("failed to rename the extents, will retry later", metadata: ["vm": "\(new)", "reason": "\(error)"])
         }
@@ -189,7 +189,7 @@ extension MachineKeeper {
         }
         if var planned = inLog.planned {
             do { try await record(planned, of: inLog.machine) } catch let problem as FirmwareVariablesError {
-                tell(name, "Failed to add the newer Microsoft Secure Boot keys to the firmware of \(name): \(problem)", .warning)
+                recordEvent(name, "Failed to add the newer Microsoft Secure Boot keys to the firmware of \(name): \(problem)", .warning)
                 planned.secureBootKeys = nil
                 try await record(planned, of: inLog.machine)
             }
@@ -205,7 +205,7 @@ extension MachineKeeper {
         guard registry.needsQuorum, !local.follows(machine) else { return }
         do { try await followDefinition() } catch {
             logger.error("failed to apply the definition to a running VM", metadata: ["vm": "\(name)", "reason": "\(error)"])
-            tell(name, "The devices of \(name) do not match its definition: \(error) The change takes effect at the next start.", .warning)
+            recordEvent(name, "The devices of \(name) do not match its definition: \(error) The change takes effect at the next start.", .warning)
             local.noteFollowed(machine)
         }
     }

@@ -10,8 +10,8 @@ import NodeStorage
 import QEMU
 import SwitchoverFrames
 
-/// Looking after the machine: gathering what ``MachineLife`` needs to know.
-extension MachineKeeper {
+/// Reconciliation: gathering the facts for the rules.
+extension VMController {
     /// How a note begins that is gone with its cause.
     private static let ownerUnknown = "Cannot determine the owner of the VM: "
     /// How often a machine is looked at that is off, and is to be.
@@ -21,14 +21,14 @@ extension MachineKeeper {
     var isSettled: Bool { !registry.needsQuorum || quorum.settledIn != nil && quorum.settledIn == gate.openEpoch }
     private var isUnderWay: Bool { stored.incoming != nil || stored.outgoing != nil }
 
-    /// Looks at the machine, and does what is to be done about it. Not while somebody else does something to it, or a migration takes it away.
-    func look() async {
+    /// Performs one round of reconciliation, unless an operation or a migration is in progress.
+    func reconcile() async {
         if isMigrating { return await growDisksWhileQueued() }
         guard stored.machine.isIncomplete != true else { return }
-        await ifFree(for: .look) { await lookAfter() }
+        await ifFree(for: .reconcile) { await reconcileLocked() }
     }
 
-    private func lookAfter() async {
+    private func reconcileLocked() async {
         await adopt()
         keepShowingOrigin()
         var action = triage(.pending)
@@ -38,7 +38,7 @@ extension MachineKeeper {
         // A QEMU that does not answer is asked again in the next round, and counts as running until then.
         case .refreshState: if let local { try? await settleState(local) }
         case .checkDrain: await endRest()
-        case .sleep: since.nextLook = clock.now + Self.restInterval
+        case .sleep: since.nextRound = clock.now + Self.restInterval
         case .care: if let local { await care(for: local) }
         case .decide(let qemu):
             let mayStart = gate.mayStart
@@ -202,7 +202,7 @@ extension MachineKeeper {
     /// - Returns: Whether that is so. What is in dispute is told, and looked at again within a second.
     private func settle(_ life: MachineLife) async -> Bool {
         if let dispute = life.dispute {
-            if quorum.dispute == nil { tell(name, "The ownership information of \(name) is inconsistent. \(dispute)", problem: dispute) }
+            if quorum.dispute == nil { recordEvent(name, "The ownership information of \(name) is inconsistent. \(dispute)", problem: dispute) }
             if rest.note != dispute {
                 logger.warning(
                     "the configuration log and the ownership record disagree",

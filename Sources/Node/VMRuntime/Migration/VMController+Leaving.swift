@@ -11,7 +11,7 @@ import NodeHost
 import QEMU
 
 /// Moving the machine to another node.
-extension MachineKeeper {
+extension VMController {
     func migrate(_ order: MigrationOrder) async throws(APIError) -> MigrationStatus {
         try checkNumbers(of: order)
         // Who was told that a migration is over may order the next one at once, while this node still tidies up after it.
@@ -20,7 +20,7 @@ extension MachineKeeper {
             do { try await Task.sleep(for: .milliseconds(5)) } catch { throw translate(error, while: "Migrating \(name)") }
         }
         // A second order at the same moment waits until this one is a migration under way, and is refused for that.
-        return try await withTurn(for: .move) { () async throws(APIError) in try await begin(order) }
+        return try await withOperationLock(for: .move) { () async throws(APIError) in try await begin(order) }
     }
 
     private func begin(_ order: MigrationOrder) async throws(APIError) -> MigrationStatus {
@@ -134,7 +134,7 @@ extension MachineKeeper {
     func cancelMigration() async throws(APIError) -> MigrationStatus {
         // The order that is to be cancelled may be on its way to becoming a migration.
         let end = ContinuousClock.now + Self.patience
-        while queue.turns.current?.purpose == .move, ContinuousClock.now < end {
+        while queue.lock.current?.purpose == .move, ContinuousClock.now < end {
             do { try await Task.sleep(for: .milliseconds(5)) } catch {
                 throw translate(error, while: "Canceling the migration of \(name)")
             }

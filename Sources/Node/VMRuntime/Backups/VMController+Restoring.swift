@@ -25,7 +25,7 @@ struct Restoring {
 ///
 /// Which blocks a disk has its image says, and which backup has the others the configuration. So any node goes on where another one has died
 /// (Docs/decisions/0038-a-machine-starts-from-its-backup.md).
-extension MachineKeeper {
+extension VMController {
     /// Why nothing else can be done to its disks; nil when they are whole.
     var restoringRefusal: String? {
         guard stored.machine.origin != nil else { return nil }
@@ -99,7 +99,7 @@ extension MachineKeeper {
     private func noteRestoring(_ error: any Error) {
         let problem = "\(error)"
         if copies.restoring.problem == nil, local != nil {
-            tell(
+            recordEvent(
                 name,
                 "The disk restore of \(name) has stalled. The guest waits whenever it needs data that is not restored yet. \(problem)",
                 .warning)

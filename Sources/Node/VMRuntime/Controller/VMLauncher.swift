@@ -82,7 +82,7 @@ struct QEMULauncher: VMLauncher, NodeComponent {
             warn("failed to apply the anti-spoofing filter of a VM", machine, error)
             guard await filters.isNews(error) else { return }
             let name = machine.name
-            tell(
+            recordEvent(
                 name, "Anti-spoofing filters are not active on \(node), so \(name) and other VMs there can send from any address: \(error)",
                 .warning)
         }

@@ -10,7 +10,7 @@ import QEMU
 import QMP
 
 /// The machine's QEMU on this node: built, found again after a restart of the service, and ended.
-extension MachineKeeper {
+extension VMController {
     /// Boots the machine, whose record names this node.
     func launch(_ machine: VirtualMachine) async throws {
         var machine = try await takingUpPlans(of: machine)
@@ -139,7 +139,7 @@ extension MachineKeeper {
             since.unplugged = nil
         } catch {
             if since.unplugged == nil {
-                tell(name, "\(name) may be disconnected from a network: \(error)", .warning)
+                recordEvent(name, "\(name) may be disconnected from a network: \(error)", .warning)
             }
             since.unplugged = since.unplugged ?? clock.now
         }

@@ -1,19 +1,19 @@
-/// Who does something to a machine now, and who waits: one thing at a time is done to it, in the order in which that was asked for.
+/// A FIFO lock with preemption that serializes the operations on one VM.
 ///
-/// Whoever only waits for something outside yields meanwhile. Then those may overtake him that must not wait, as one who ends the machine; and the node may
-/// look after a machine whose disks are copied.
-public struct Turns: Hashable, Sendable {
+/// The holder yields while it only waits for something external. An operation that powers off the VM can then preempt it, and reconciliation
+/// can run beside a disk copy.
+public struct OperationLock: Hashable, Sendable {
     public enum Purpose: Hashable, Sendable, CaseIterable {
         // What operators order.
         case start, shutDown, end, move, delete, change, copy
         // What the node does by itself.
-        case create, look, receive, discard, endForQuorum
+        case create, reconcile, receive, discard, endForQuorum
 
         /// Whether it is for a machine that this node owns; what is still arriving is its source's.
-        public var isOrder: Bool {
+        public var isRequest: Bool {
             switch self {
             case .start, .shutDown, .end, .move, .delete, .change, .copy: true
-            case .create, .look, .receive, .discard, .endForQuorum: false
+            case .create, .reconcile, .receive, .discard, .endForQuorum: false
             }
         }
         /// Whether it need not wait for one who only waits himself: for the guest to shut down, or for a disk that does not answer.
@@ -81,7 +81,7 @@ public struct Turns: Hashable, Sendable {
     /// - Returns: nil while it is somebody's turn, except when the node looks after a machine whose disks are copied.
     public mutating func takeIfFree(for purpose: Purpose) -> Turn? {
         if let current {
-            guard purpose == .look, current.purpose == .copy, current.isYielding else { return nil }
+            guard purpose == .reconcile, current.purpose == .copy, current.isYielding else { return nil }
             copy = current
         } else if !waiting.isEmpty {
             return nil

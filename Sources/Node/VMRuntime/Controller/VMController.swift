@@ -7,10 +7,10 @@ import MigrationRules
 import NodeContext
 import QEMU
 
-/// Looks after one machine on this node, and does one thing after the other to it. It knows nothing of any other machine.
+/// The controller of one VM on this node. It gathers facts, asks ``ReconcileTriage`` and ``MachineLife``, and performs the step.
 ///
-/// What is to be done ``MachineLife`` decides, and whose turn it is ``Turns``. This gathers the facts and carries out the steps.
-actor MachineKeeper: MachinePart {
+/// ``OperationLock`` serializes all operations on the VM. Controllers do not wait for each other.
+actor VMController: MachinePart {
     nonisolated let tools: MachineTools
     var notes: Notes
     /// Who may run it, as read last; that is asked again before anything depends on it.
@@ -19,7 +19,7 @@ actor MachineKeeper: MachinePart {
     var local: LocalMachine?
     var rest = Rest()
     var attempts = StartAttempts()
-    var queue = TurnQueue()
+    var queue = LockQueue()
     var quorum = QuorumNotes()
     var since = Since()
     /// The migration that takes it away, until its last frames were forwarded.
@@ -61,7 +61,7 @@ actor MachineKeeper: MachinePart {
         /// Its post-copy link is broken.
         var waitsForMemory: Duration?
         /// What rests is looked at seldom, because there may be thousands.
-        var nextLook = Duration.zero
+        var nextRound = Duration.zero
     }
 
     /// Copies of its disks that are made.
@@ -196,7 +196,7 @@ actor MachineKeeper: MachinePart {
     /// Whether it is time to look at it, by whether there is a QEMU, and whether it is a whole machine.
     var due: Due? {
         if stored.machine.isIncomplete == true { return .unfinished }
-        guard since.nextLook <= clock.now, queue.turns.isFree || queue.turns.current?.purpose == .copy else { return nil }
+        guard since.nextRound <= clock.now, queue.lock.isFree || queue.lock.current?.purpose == .copy else { return nil }
         return local == nil ? .atRest : .running
     }
 

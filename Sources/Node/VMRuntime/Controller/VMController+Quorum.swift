@@ -26,7 +26,7 @@ struct QuorumNotes {
     var suspicion: String?
 }
 
-extension MachineKeeper {
+extension VMController {
     static let withoutQuorum = "Paused: this node has no quorum. See: apus cluster status"
 
     /// Has the machine follow the node's quorum: held when that is lost, ended when it stays lost, going on when it returns.
@@ -76,7 +76,7 @@ extension MachineKeeper {
             quorum.isHeld = true
             try await local.pause()
             rest.note = Self.withoutQuorum
-            tell(name, "\(name) was paused on \(node) at \(timeOfDay) because the node lost quorum.", .warning)
+            recordEvent(name, "\(name) was paused on \(node) at \(timeOfDay) because the node lost quorum.", .warning)
             logger.warning("VM paused for want of quorum", metadata: ["vm": "\(name)"])
         case .resume:
             guard await mayKeepRunning(since: stored.epoch) else { return }
@@ -84,17 +84,17 @@ extension MachineKeeper {
             quorum.isHeld = false
             rest.note = nil
             let isIsolated = quorum.standing == .isolated
-            tell(name, "\(name) resumed: \(node) \(isIsolated ? "can access its volumes" : "has quorum") again.", .information)
+            recordEvent(name, "\(name) resumed: \(node) \(isIsolated ? "can access its volumes" : "has quorum") again.", .information)
             logger.notice(
                 "\(isIsolated ? "storage heartbeat" : "quorum") restored: the virtual machine runs on this node again",
                 metadata: ["vm": "\(name)"])
         case .end(let reason):
-            try await withTurn(for: .endForQuorum, within: .seconds(2)) { () async throws(APIError) in
+            try await withOperationLock(for: .endForQuorum, within: .seconds(2)) { () async throws(APIError) in
                 guard self.local != nil else { return }
                 logger.warning("virtual machine stopped", metadata: ["vm": "\(name)", "reason": "\(reason)"])
                 do { try await endQEMU() } catch { throw translate(error, while: "Stopping \(name)") }
                 rest.note = reason
-                tell(name, "\(name) was stopped on \(node) at \(timeOfDay). \(reason)", .error)
+                recordEvent(name, "\(name) was stopped on \(node) at \(timeOfDay). \(reason)", .error)
             }
             quorum.isHeld = false
         // It goes on already, or was never held here.
@@ -176,7 +176,7 @@ extension MachineKeeper {
                 let reason =
                     inLog.map { "The VM was reassigned to \(state.name(of: $0.owner)) while this node was out of the cluster." }
                     ?? "The VM was deleted while this node was out of the cluster."
-                tell(name, "\(name) was powered off on \(node). \(reason)", .warning)
+                recordEvent(name, "\(name) was powered off on \(node). \(reason)", .warning)
                 logger.warning(
                     "the QEMU process of a VM that this node no longer owns was ended", metadata: ["vm": "\(name)", "reason": "\(reason)"])
                 // Whoever has his turn finds that it has ended; else the rest of it goes now.
@@ -185,7 +185,7 @@ extension MachineKeeper {
                 }
             }
         }
-        let mayBeOpen = local != nil || !queue.turns.isFree || stored.incoming != nil || unreachableProcess != nil
+        let mayBeOpen = local != nil || !queue.lock.isFree || stored.incoming != nil || unreachableProcess != nil
         return mayBeOpen ? machine : nil
     }
 
@@ -215,7 +215,7 @@ extension MachineKeeper {
     /// Takes up changes that the configuration has and this node's notes do not: it was interrupted, or lost them.
     func followLog() async {
         // Asked for here: what somebody else has read may be older than what has been changed since.
-        guard let inLog = await registry.state?.machines[name], queue.turns.isFree, !isMigrating, stored.incoming == nil,
+        guard let inLog = await registry.state?.machines[name], queue.lock.isFree, !isMigrating, stored.incoming == nil,
             stored.outgoing == nil, stored.machine != inLog.machine, stored.machine.definition.id == inLog.machine.definition.id
         else { return }
         note { $0.machine = inLog.machine }
@@ -223,7 +223,7 @@ extension MachineKeeper {
 
     /// Whether it came to this node, or is this node's to start, and nothing is done about that yet.
     func isDue(by inLog: ClusterMachine) -> Bool {
-        local == nil && queue.turns.isFree && stored.incoming == nil && stored.outgoing == nil && !isMigrating
+        local == nil && queue.lock.isFree && stored.incoming == nil && stored.outgoing == nil && !isMigrating
             && (record?.epoch ?? 0) < inLog.epoch
     }
 
@@ -234,7 +234,7 @@ extension MachineKeeper {
         // Deleted by somebody else, and there is nothing of it here.
         let isLoose = !isKnown && local == nil && !stored.shouldRun && stored.incoming == nil && stored.outgoing == nil
         if isLoose { quorum.settledIn = nil }
-        return !isSettled && queue.turns.isFree && !isMigrating && stored.machine.isIncomplete != true
+        return !isSettled && queue.lock.isFree && !isMigrating && stored.machine.isIncomplete != true
     }
 
     /// What is to be told of a machine that this node owns: what it is by now, when the configuration says otherwise, and what keeps it from being as it
@@ -242,7 +242,7 @@ extension MachineKeeper {
     func report(_ inLog: ClusterMachine, overlap: String?) async -> (order: ClusterCommand?, finding: ReconciliationFinding?) {
         guard isUndisturbed, stored.incoming == nil, !isMigrating else { return (nil, nil) }
         var order: ClusterCommand?
-        if queue.turns.isFree, record?.owner == node, stored.shouldRun != (inLog.desired == .running) {
+        if queue.lock.isFree, record?.owner == node, stored.shouldRun != (inLog.desired == .running) {
             // Shut down by its guest, given up after too many crashes, or stopped by an operator while there was no quorum.
             order = stored.shouldRun ? .startMachine(machine: name) : .stopMachine(machine: name)
         }

@@ -2,8 +2,8 @@ import ClusterModel
 import ClusterRules
 import Synchronization
 
-/// What the cluster's history is still to be told of machines here.
-package final class UntoldFindings: Sendable {
+/// Events about local VMs that are not in the cluster's log yet.
+package final class PendingEvents: Sendable {
     private let findings = Mutex<[ReconciliationFinding]>([])
 
     func add(_ finding: ReconciliationFinding) {

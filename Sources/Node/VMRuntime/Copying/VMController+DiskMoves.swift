@@ -14,7 +14,7 @@ import QEMU
 ///
 /// The node's data path copies them, and writes what the guest writes to both places. When these are the same the configuration says that the disk
 /// lies on its new volume: whichever node starts the machine before that finds all of it in the old place, and after it in the new one.
-extension MachineKeeper {
+extension VMController {
     func moveDisks(_ request: MoveDisksRequest) async throws(APIError) {
         try await withDiskMove { progress in
             let known = stored.machine.definition.disks.map(\.name)
@@ -38,7 +38,7 @@ extension MachineKeeper {
                 try await endMoves()
             }
             guard stored.machine.ownershipSlot.disk == volume,
-                let moved = try await sharedRoom.change(.moveOwnership(machine: stored.machine.definition.id, volume: destination)).machine
+                let moved = try await allocator.change(.moveOwnership(machine: stored.machine.definition.id, volume: destination)).machine
             else { return }
             try update { $0.machine.ownershipSlot = moved.ownershipSlot }
         }
@@ -46,7 +46,7 @@ extension MachineKeeper {
 
     /// Switches the CD-ROM drives to the current location of their images. The guest sees no media change.
     func reopenImages() async throws(APIError) {
-        try await withTurn(for: .change) { () async throws(APIError) in
+        try await withOperationLock(for: .change) { () async throws(APIError) in
             guard !isMigrating else { throw error(.refused, "\(name) is being migrated. Try again after the migration.") }
             guard let local else { return }
             do {
@@ -58,7 +58,7 @@ extension MachineKeeper {
     }
 
     private func withDiskMove(_ body: (DiskProgress) async throws -> Void) async throws(APIError) {
-        try await withTurn(for: .copy) { () async throws(APIError) in
+        try await withOperationLock(for: .copy) { () async throws(APIError) in
             guard !isMigrating else { throw error(.refused, "\(name) is being migrated. Move its disks after the migration.") }
             guard registry.needsQuorum else { throw error(.refused, "Disks cannot be moved with a fixed list of nodes.") }
             let progress = DiskProgress()
@@ -77,7 +77,7 @@ extension MachineKeeper {
         let known = before.definition.disks.map(\.name)
         let sizes = request.isCompacted == true ? try await neededRoom(of: request.disks ?? known) : [:]
         let order = RoomOrder.move(machine: name, disks: request.disks ?? known, volume: request.volume, sizes: sizes.isEmpty ? nil : sizes)
-        guard let machine = try await sharedRoom.change(order).machine, let moves = machine.moves else {
+        guard let machine = try await allocator.change(order).machine, let moves = machine.moves else {
             let already = request.isCompacted == true ? " and cannot be compacted further" : ""
             throw error(.refused, "These disks of \(name) are already on \(request.volume)\(already).")
         }
@@ -116,7 +116,7 @@ extension MachineKeeper {
             throw error
         }
         let saved = sizes.reduce(0) { $0 + before.room(of: $1.key) - $1.value } >> 20
-        tell(
+        recordEvent(
             name,
             "\(disks.count == 1 ? "A disk" : "\(disks.count) disks") of \(name) "
                 + (sizes.isEmpty ? "moved to the volume \(request.volume)." : "released \(saved) MiB after compaction."))
@@ -192,7 +192,7 @@ extension MachineKeeper {
         }
         // Another machine may have that room next.
         try await storage.awaitEndOfCopies(of: disks, id)
-        guard let tidy = try await sharedRoom.change(.tidy(machine: name)).machine else { return }
+        guard let tidy = try await allocator.change(.tidy(machine: name)).machine else { return }
         try update { $0.machine = tidy }
         local?.noteFollowed(tidy)
     }

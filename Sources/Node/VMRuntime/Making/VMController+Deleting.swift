@@ -9,12 +9,12 @@ import NodeContext
 import NodeStorage
 
 /// Machines that go. Their disks are kept until somebody needs the room.
-extension MachineKeeper {
+extension VMController {
     /// So many are kept: each node and the witness have a copy of the configuration that lists them.
     private static let deletedLimit = 64
 
     func delete() async throws(APIError) {
-        try await withTurn(for: .delete) { () async throws(APIError) in
+        try await withOperationLock(for: .delete) { () async throws(APIError) in
             guard local == nil, !isMigrating else {
                 throw error(.refused, "\(name) is not stopped. Stop it first with: apus vm stop \(name)")
             }
@@ -39,7 +39,7 @@ extension MachineKeeper {
             inLog.machine.definition.id == id
         else { return false }
         if let oldest = state.deletedMachines?.first, (state.deletedMachines ?? []).count >= Self.deletedLimit {
-            try await sharedRoom.change(.discard(machine: oldest.machine.definition.id))
+            try await allocator.change(.discard(machine: oldest.machine.definition.id))
         }
         if inLog.desired == .running { try await registry.want(.stopped, of: name, requestedBy: requester) }
         try await registry.settle(.shelveMachine(machine: name, epoch: inLog.epoch), requestedBy: requester) {
@@ -53,7 +53,7 @@ extension MachineKeeper {
     func takeApart() async throws {
         try await registry.retire(stored.machine, requestedBy: requester)
         try update { $0.machine.isIncomplete = true }
-        try await sharedRoom.release(stored.machine)
+        try await allocator.release(stored.machine)
         try await registry.remove(stored.machine, requestedBy: requester)
         try await forget()
     }
@@ -65,7 +65,7 @@ extension MachineKeeper {
             let name = name
             do {
                 try await takeApart()
-                tell(name, "The incomplete VM \(name) was removed because its creation or deletion was interrupted.")
+                recordEvent(name, "The incomplete VM \(name) was removed because its creation or deletion was interrupted.")
                 logger.notice("removed an incomplete VM", metadata: ["vm": "\(name)"])
             } catch { rest.note = "The creation or deletion of the VM was interrupted, and the VM cannot be removed yet: \(error)" }
         }
@@ -77,12 +77,12 @@ extension MachineKeeper {
         // Not beside a copy: that is what it would clear away.
         await ifFree(for: .discard) {
             if inLog.machine.moves != nil { return await clearAwayMoves() }
-            await sharedRoom.finish("unused extents", inLog.name.rawValue, .tidy(machine: inLog.name))
+            await allocator.finish("unused extents", inLog.name.rawValue, .tidy(machine: inLog.name))
         }
     }
 }
 
-extension SharedRoom {
+extension VolumeAllocator {
     /// Gives back what broke off. It is tried again until that succeeds.
     func finish(_ what: String, _ name: String, _ order: RoomOrder) async {
         do {
