@@ -294,7 +294,7 @@ let package = Package(
         tests("NodeIdentityTests", ["NodeIdentity", subprocess]),
         tests("OpenIDConnectTests", ["ClusterModel", "OpenIDConnect", crypto, cryptoExtras]),
         tests("PAMTests", ["PAM"]),
-        tests("CoordinatorTests", ["ClusterAPI", "ClusterModel", "ClusterRules", "Executors", "Failover", "Membership", "NodeContext", "NodeStorage", "VMBackup", logging]),
+        tests("ControllerTests", ["ClusterAPI", "ClusterModel", "ClusterRules", "Executors", "Failover", "MachineRules", "Membership", "NodeContext", "NodeHost", "NodeStorage", "QEMU", "SharedDisks", "UnixSockets", "VMBackup", "VMRuntime", logging]),
         tests(
             "NodeServiceTests",
             [

@@ -9,7 +9,8 @@ import Testing
 /// A plan backs up the VMs `db` and `web` at 01:30 every day. Both run on n2.
 @Suite("Backup coordinator", .timeLimit(.minutes(2)))
 struct BackupCoordinatorTests {
-    private let (db, web) = (VMName(unchecked: "db"), VMName(unchecked: "web"))
+    private let db = VMName(unchecked: "db")
+    private let web = VMName(unchecked: "web")
     private let plan = BackupPlanName(unchecked: "nightly")
     private let clock = TestClock()
     private let log: MemoryLog

@@ -1,0 +1,97 @@
+import ClusterModel
+import Foundation
+import Glibc
+import Synchronization
+import UnixSockets
+
+@testable import QEMU
+
+/// A QEMU without a guest: a shell stands in for the process, and a thread serves its monitor.
+final class MemoryQEMU: Sendable {
+    struct Failure: Error { var reason: String }
+
+    private struct State {
+        var runState = "prelaunch"
+        var resumeCount = 0
+    }
+
+    let process: MachineProcess
+    /// The shell exits when this pipe closes, so it cannot outlive the tests.
+    private let input = Pipe()
+    private let listener: Int32
+    private let state = Mutex(State())
+
+    /// The run state that the monitor reports.
+    var runState: String {
+        get { state.withLock { $0.runState } }
+        set { state.withLock { $0.runState = newValue } }
+    }
+    /// How often the guest was told to run.
+    var resumeCount: Int { state.withLock { $0.resumeCount } }
+    var isRunning: Bool { runState == "running" && !process.hasEnded }
+
+    init(machine: UUID, in folder: MachineFolder) async throws {
+        try FileManager.default.createDirectory(atPath: folder.path, withIntermediateDirectories: true)
+        let shell = Process()
+        shell.executableURL = URL(filePath: "/bin/sh")
+        shell.arguments = ["-c", "read line", "qemu", "-uuid", machine.uuidString]
+        shell.standardInput = input
+        try shell.run()
+        guard let identity = ProcessIdentity.current(shell.processIdentifier) else { throw Failure(reason: "The shell has exited.") }
+        try "\(identity.processID) \(identity.startTicks)\n".write(toFile: folder.processRecord, atomically: true, encoding: .utf8)
+        // The arguments of a new process appear in /proc a moment after it has started.
+        for _ in 0..<1_000 where MachineProcess.adopt(folder: folder) == nil { try await Task.sleep(for: .milliseconds(10)) }
+        guard let found = MachineProcess.adopt(folder: folder) else { throw Failure(reason: "The shell was not found.") }
+        process = found
+        unlink(folder.controlSocket)
+        listener = socket(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
+        guard UnixSocket.bind(listener, to: folder.controlSocket), listen(listener, 4) == 0 else {
+            throw Failure(reason: "Cannot listen at \(folder.controlSocket): error \(errno).")
+        }
+        Thread.detachNewThread { [self] in
+            while case let connection = accept(listener, nil, nil), connection >= 0 {
+                serve(connection)
+                close(connection)
+            }
+            close(listener)
+        }
+    }
+
+    /// Ends the process and the thread.
+    func destroy() async throws {
+        shutdown(listener, Int32(SHUT_RDWR))
+        try await process.kill()
+    }
+
+    private func serve(_ connection: Int32) {
+        func write(_ line: String) { _ = send(connection, line + "\r\n", line.utf8.count + 2, Int32(MSG_NOSIGNAL)) }
+        write(#"{"QMP": {"version": {"qemu": {"micro": 0, "minor": 2, "major": 7}, "package": ""}, "capabilities": ["oob"]}}"#)
+        var line: [UInt8] = []
+        var byte: UInt8 = 0
+        while recv(connection, &byte, 1, 0) == 1, !process.hasEnded {
+            line.append(byte)
+            guard byte == UInt8(ascii: "\n") else { continue }
+            struct Request: Decodable { var execute, id: String }
+            guard let request = try? JSONDecoder().decode(Request.self, from: Data(line)) else { return }
+            line = []
+            write(#"{\#(reply(to: request.execute)), "id": "\#(request.id)"}"#)
+            if request.execute == "quit" {
+                Glibc.kill(process.processID, SIGKILL)
+                return
+            }
+        }
+    }
+
+    private func reply(to command: String) -> String {
+        switch command {
+        case "cont": state.withLock { ($0.runState, $0.resumeCount) = ("running", $0.resumeCount + 1) }
+        case "stop": runState = "paused"
+        case "system_powerdown": runState = "shutdown"
+        case "query-status": return #""return": {"status": "\#(runState)", "running": \#(runState == "running")}"#
+        case "query-chardev", "query-jobs", "query-named-block-nodes", "query-block": return #""return": []"#
+        case "qmp_capabilities", "query-migrate", "quit": break
+        default: return #""error": {"class": "CommandNotFound", "desc": "\#(command) is not simulated"}"#
+        }
+        return #""return": {}"#
+    }
+}

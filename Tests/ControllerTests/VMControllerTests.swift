@@ -1,0 +1,240 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import Foundation
+import MachineRules
+import NodeContext
+import QEMU
+import Testing
+
+@testable import VMRuntime
+
+/// The real controller of the VM `web`, which n1 owns and should run.
+@Suite("VM controller", .timeLimit(.minutes(2)))
+struct VMControllerTests {
+    @Test("a VM that should run is started once, and only after the node has compared its VMs with the log")
+    func start() async throws {
+        try await withController { rig in
+            await rig.open(epoch: 2, isCompared: false)
+            await rig.reconcile()
+            #expect(await rig.node.launched.isEmpty)
+            await rig.open(epoch: 2)
+            await rig.reconcile()
+            #expect(await rig.node.launched.map(\.isRunning) == [true])
+            #expect(await rig.controller.status.state == .running)
+            await #expect { try await rig.controller.start() } throws: { "\($0)".contains("already running") }
+        }
+    }
+
+    @Test("stop and start requests change the desired state, and a stopped VM stays stopped", arguments: [false, true])
+    func requests(force: Bool) async throws {
+        try await withController { rig in
+            let first = try await rig.boot()
+            try await rig.controller.stop(force: force)
+            await rig.reconcile()
+            #expect(first.process.hasEnded)
+            #expect(await rig.node.cleanUpCount == 1)
+            #expect(try await rig.inLog.desired == .stopped)
+            #expect(await rig.node.launched.count == 1)
+            #expect(try await rig.controller.start())
+            #expect(try await rig.inLog.desired == .running)
+            #expect(await rig.node.launched.map(\.isRunning) == [false, true])
+        }
+    }
+
+    @Test("a guest that shuts itself down is not restarted, and the log is told so")
+    func guestShutdown() async throws {
+        try await withController { rig in
+            let qemu = try await rig.boot()
+            qemu.runState = "shutdown"
+            await rig.reconcile()
+            #expect(qemu.process.hasEnded)
+            #expect(await rig.node.launched.count == 1)
+            #expect(await rig.controller.report(try rig.inLog, overlap: nil).order == .stopMachine(machine: Rig.web))
+        }
+    }
+
+    @Test("a VM that keeps crashing stays stopped, but one that crashes rarely is always restarted", arguments: [(10, 3), (100, 7)])
+    func crashes(secondsApart: Int, launches: Int) async throws {
+        try await withController { rig in
+            _ = try await rig.boot()
+            for _ in 0..<6 {
+                rig.clock.advance(by: .seconds(secondsApart))
+                try await rig.node.launched.last?.process.kill()
+                await rig.reconcile()
+            }
+            #expect(await rig.node.launched.count == launches)
+            #expect(await rig.node.launched.last?.isRunning == (launches == 7))
+        }
+    }
+
+    @Test("a failed start is retried after a pause")
+    func failedStart() async throws {
+        try await withController { rig in
+            await rig.node.setDuringLaunch { throw MemoryQEMU.Failure(reason: "The bridge is missing.") }
+            await rig.controller.reconcile()
+            #expect(await rig.controller.status.note?.contains("The bridge is missing.") == true)
+            #expect(await rig.controller.due == nil)
+            await rig.node.setDuringLaunch {}
+            rig.clock.advance(by: StartAttempts.longestPause)
+            #expect(await rig.controller.due == .atRest)
+            _ = try await rig.boot()
+        }
+    }
+
+    @Test("a new node service adopts the running QEMU")
+    func serviceRestart() async throws {
+        try await withController { rig in
+            let qemu = try await rig.boot()
+            let restarted = try await rig.restartService()
+            await restarted.reconcile()
+            #expect(await rig.node.launched.count == 1)
+            #expect(qemu.isRunning)
+            #expect(await restarted.controller.status.processID == qemu.process.processID)
+            await restarted.controller.close()
+        }
+    }
+
+    // MARK: One owner
+
+    @Test("a guest does not run if the VM was reassigned while its QEMU was starting")
+    func reassignedDuringStart() async throws {
+        try await withController { rig in
+            await rig.node.setDuringLaunch { try await rig.assign(to: n2) }
+            await rig.reconcile()
+            let qemu = try #require(await rig.node.launched.first)
+            #expect(qemu.resumeCount == 0 && qemu.process.hasEnded)
+        }
+    }
+
+    @Test("a VM is not started while the shared disk names another owner with a newer epoch")
+    func disputedOwnership() async throws {
+        try await withController { rig in
+            await rig.node.setDiskRecord(OwnershipRecord(vmID: try rig.inLog.machine.definition.id, owner: n2.name, epoch: 2))
+            await rig.reconcile()
+            #expect(await rig.node.launched.isEmpty)
+            #expect(await rig.controller.status.note?.contains("assigns it to another node") == true)
+        }
+    }
+
+    @Test("an isolated node keeps its guest running")
+    func isolation() async throws {
+        try await withController { rig in
+            let qemu = try await rig.boot()
+            await rig.loseQuorum(.isolated)
+            await rig.reconcile()
+            #expect(qemu.isRunning && qemu.resumeCount == 1)
+        }
+    }
+
+    @Test("a guest is paused without quorum, and resumes only if no other node has owned it since", arguments: [0, 1, 2])
+    func quorumLoss(reassignments: Int) async throws {
+        try await withController { rig in
+            let qemu = try await rig.boot()
+            await rig.loseQuorum(.lost(since: .zero))
+            await rig.reconcile()
+            #expect(qemu.runState == "paused")
+            for owner in [n2, n1].prefix(reassignments) { try await rig.assign(to: owner) }
+            await rig.open(epoch: 2)
+            await rig.controller.follow(.open)
+            #expect(qemu.resumeCount == (reassignments == 0 ? 2 : 1))
+            #expect(qemu.process.hasEnded == (reassignments > 0))
+        }
+    }
+
+    @Test("a start request resumes a paused guest, but boots anew if its memory is older than its disks", arguments: [false, true])
+    func startWhilePaused(isOutdated: Bool) async throws {
+        try await withController { rig in
+            let qemu = try await rig.boot()
+            qemu.runState = "paused"
+            if isOutdated { for owner in [n2, n1] { try await rig.assign(to: owner) } }
+            #expect(try await rig.controller.start())
+            #expect(await rig.node.launched.map(\.isRunning) == (isOutdated ? [false, true] : [true]))
+        }
+    }
+
+    @Test("a returning node kills the QEMU of a VM that has failed over, and forgets the VM")
+    func failedOver() async throws {
+        try await withController { rig in
+            let qemu = try await rig.boot()
+            try await rig.assign(to: n2)
+            let inLog = try await rig.inLog
+            _ = try await rig.controller.endIfForeign([inLog.machine.definition.id: inLog], in: rig.log.state, on: n1.id)
+            #expect(qemu.process.hasEnded)
+            await rig.open(epoch: 2)
+            await rig.reconcile()
+            #expect(await rig.controller.isForgotten)
+            #expect(await rig.node.launched.count == 1)
+        }
+    }
+
+    private func withController(_ body: (Rig) async throws -> Void) async throws {
+        let directory = "/tmp/apus-controller-\(UUID().uuidString.prefix(8))"
+        let clock = TestClock()
+        let log = try await MemoryLog(clock: clock)
+        try await log.addMachine(Rig.web, on: n1)
+        let node = MemoryNode(log: log)
+        let stored = StoredMachine(machine: try #require(await log.state.machines[Rig.web]).machine, shouldRun: true)
+        let rig = try await Rig(stored, log: log, node: node, clock: clock, directory: directory)
+        do { try await body(rig) } catch { Issue.record(error) }
+        await rig.controller.close()
+        for qemu in await node.launched { try await qemu.destroy() }
+        try FileManager.default.removeItem(atPath: directory)
+    }
+}
+
+/// A controller, and the part of `ClusterFollower` that tells it about quorum.
+private struct Rig {
+    static let web = VMName(unchecked: "web")
+
+    let log: MemoryLog
+    let node: MemoryNode
+    let clock: TestClock
+    let controller: VMController
+    private let directory: String
+
+    init(_ stored: StoredMachine, log: MemoryLog, node: MemoryNode, clock: TestClock, directory: String) async throws {
+        (self.log, self.node, self.clock, self.directory) = (log, node, clock, directory)
+        let tools = try node.tools(in: directory, clock: clock)
+        controller = VMController(stored, tools: tools)
+        #expect(tools.roster.add(controller, as: Self.web))
+        await open(epoch: 1)
+    }
+
+    var inLog: ClusterMachine { get async throws { try #require(await log.state.machines[Self.web]) } }
+
+    /// Runs several rounds, so that a wrong second step shows too.
+    func reconcile() async { for _ in 0..<3 { await controller.reconcile() } }
+
+    func boot() async throws -> MemoryQEMU {
+        await reconcile()
+        let qemu = try #require(await node.launched.last)
+        try #require(qemu.isRunning)
+        return qemu
+    }
+
+    func open(epoch: UInt64, isCompared: Bool = true) async {
+        await node.setEpoch(epoch)
+        _ = controller.gate.open(epoch)
+        if isCompared { controller.gate.noteCompared(in: epoch) }
+    }
+
+    func loseQuorum(_ phase: NodeStanding.Phase) async {
+        await node.setEpoch(nil)
+        _ = controller.gate.open(nil)
+        await controller.follow(phase)
+    }
+
+    func assign(to owner: TestNode) async throws {
+        let machine = try await inLog
+        let change = OwnerChange(machine: Self.web, from: machine.owner, to: owner.id, epoch: machine.epoch + 1, cause: .migration)
+        try await log.commit(.changeOwner(change: change))
+    }
+
+    /// Ends the controller, and creates a new one from the state directory.
+    func restartService() async throws -> Rig {
+        await controller.close()
+        let stored = try #require(try controller.tools.store.load().machines.first)
+        return try await Rig(stored, log: log, node: node, clock: clock, directory: directory)
+    }
+}
