@@ -160,7 +160,7 @@ struct CallTests {
         try await RunningServer.with { server in
             let client = NodeClient(socketPath: server.socketPath)
             try await client.warmUp()
-            #expect(try await client.openAPI() == OpenAPIDocument(version: "0.0.0-test"))
+            #expect(try await client.openAPI() == OpenAPIDocument(version: "0.0.0-test", endpoints: Endpoints.all))
             #expect(try await client.nodes() == Samples.nodeStatuses)
             #expect(try await client.machines() == [Samples.vmStatus])
             #expect(try await client.machine(Samples.web) == Samples.vmStatus)

@@ -1,23 +1,38 @@
 import ClusterAPI
 import ClusterModel
 import Foundation
+import HTTPTypes
+import Hummingbird
 import NodeClient
 import Testing
 
 @testable import NodeServer
 
+extension Routes {
+    fileprivate static var withFakeNode: Routes {
+        Routes(
+            node: NodeParts(FakeNode()), validation: FakeNode(), version: "", limits: ServerLimits(),
+            callers: CallerRegister(identity: nil, refusal: { _ in nil }), roster: nil)
+    }
+}
+
+extension Endpoints {
+    /// All endpoints that the server has a route for.
+    static let all: [EndpointDescription] = {
+        let routes = Routes.withFakeNode
+        _ = routes.router()
+        return routes.served.all
+    }()
+}
+
 @Suite("The endpoint table")
 struct EndpointTableTests {
-    let document = OpenAPIDocument(version: "1.2.3").json
+    let document = OpenAPIDocument(version: "1.2.3", endpoints: Endpoints.all).json
 
-    @Test("Every endpoint has a route, and every route an endpoint")
+    @Test("Every route belongs to one endpoint")
     func routesMatchTable() {
-        let routes = Routes(
-            node: NodeParts(FakeNode()), validation: FakeNode(), version: "", limits: ServerLimits(),
-            callers: CallerRegister(identity: nil, refusal: { _ in nil }), roster: nil
-        ).registered
-        #expect(Set(routes) == Set(Endpoints.all.map(\.description)))
-        #expect(routes.count == Endpoints.all.count)
+        let routes = Routes.withFakeNode.router().routes.map { "\($0.method.rawValue) \($0.path.description)" }
+        #expect(routes.sorted() == Endpoints.all.map(\.description).sorted())
     }
 
     @Test("Every endpoint is described, and nothing else")

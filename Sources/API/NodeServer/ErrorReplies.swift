@@ -6,6 +6,8 @@ import NIOHTTP1
 
 /// Turns every error into ``APIError`` JSON with its HTTP status.
 struct ErrorReplies: RouterMiddleware {
+    let served: ServedEndpoints
+
     func handle(
         _ request: Request, context: APIContext, next: (Request, APIContext) async throws -> Response
     ) async throws -> Response {
@@ -16,7 +18,7 @@ struct ErrorReplies: RouterMiddleware {
         } catch let refused as RefusedRequest {
             return refused.closes ? .closing(refused.error, status: refused.status) : .error(refused.error, status: refused.status)
         } catch let error as HTTPError where error.status == .notFound {
-            return Self.unknown(request)
+            return unknown(request)
         } catch let error as HTTPParserError {
             // Hummingbird answers with 400 and closes: after broken framing nothing on the connection can be trusted.
             throw error
@@ -29,9 +31,9 @@ struct ErrorReplies: RouterMiddleware {
     }
 
     /// No route: either the path is wrong, or only the method.
-    private static func unknown(_ request: Request) -> Response {
+    private func unknown(_ request: Request) -> Response {
         let path = request.uri.path
-        let endpoints = Endpoints.all.filter { $0.matches(path: path) }
+        let endpoints = served.all.filter { $0.matches(path: path) }
         // Also `/v1/validations/{id}` has the shape of `/v1/validations/offer`; the router takes the one that names it.
         let fewest = endpoints.map(\.parameters.count).min()
         let methods = endpoints.filter { $0.parameters.count == fewest }.map(\.method.rawValue)

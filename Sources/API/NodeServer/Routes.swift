@@ -24,6 +24,7 @@ struct Routes {
     let deadlines: RequestDeadlines
     let trail: AccessTrail
     let joiners = KnownJoiners()
+    let served = ServedEndpoints()
 
     init(
         node: NodeParts, validation: any ValidationOperations, version: String, limits: ServerLimits,
@@ -48,7 +49,7 @@ struct Routes {
         router.add(middleware: HeadReplies())
         router.add(middleware: RefusedUpgrades())
         if let pages { router.add(middleware: pages) }
-        router.add(middleware: ErrorReplies())
+        router.add(middleware: ErrorReplies(served: served))
         addOperatorRoutes(to: router)
         addOrderRoutes(to: router)
         addUploadRoutes(to: router)
@@ -71,17 +72,14 @@ struct Routes {
         return router
     }
 
-    /// `GET /v1/nodes` and so on, as registered: what the table is checked against.
-    var registered: [String] { router().routes.map { "\($0.method.rawValue) \($0.path.description)" } }
-
     private func addOperatorRoutes(to router: Router<APIContext>) {
         let operations = node.machines
-        let version = version
+        let (version, served) = (version, served)
         // Written once, and only when somebody asks: it takes a while.
         let document = Mutex<OpenAPIDocument?>(nil)
         on(Endpoints.openAPI, router) { _, _ in
             document.withLock { written in
-                let document = written ?? OpenAPIDocument(version: version)
+                let document = written ?? OpenAPIDocument(version: version, endpoints: served.all)
                 written = document
                 return document
             }
@@ -215,6 +213,7 @@ struct Routes {
         _ endpoint: EndpointDescription, _ router: Router<APIContext>, logged success: Logger.Level? = nil,
         answer: @escaping @Sendable (Request, PathValues) async throws -> Response
     ) {
+        served.add(endpoint)
         let method = HTTPRequest.Method(endpoint.method)
         // What changes something is worth a line in the log, and who asked for it.
         let level: Logger.Level = endpoint.method == .get ? .debug : .info

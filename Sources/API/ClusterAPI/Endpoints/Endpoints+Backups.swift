@@ -70,12 +70,4 @@ extension Endpoints {
     public static let probeRepository = Endpoint<RepositoryAccess, RepositoryProbe>(
         .post, "/v1/peer/repositories/probe", "Report which repository this node finds at a location", for: .peers,
         deadline: .seconds(90), isRepeatable: true)
-
-    static let ofBackups: [EndpointDescription] = [
-        backupPlans.description, setBackupPlan.description, removeBackupPlan.description, runBackupPlan.description, backupKey.description,
-        keptBackups.description, restoreBackup.description, restoreFiles.description, verifyBackup.description,
-        lastVerification.description, backUpByPlan.description, previewBackupPlan.description, selectBackup.description,
-        repositories.description, addRepository.description, removeRepository.description, checkRepository.description,
-        recoverCluster.description, probeRepository.description,
-    ]
 }

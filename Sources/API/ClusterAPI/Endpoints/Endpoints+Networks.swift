@@ -13,8 +13,4 @@ extension Endpoints {
     public static let changeHostNetwork = Endpoint<HostNetworkRequest, HostNetworkReport>(
         .post, "/v1/node/network", "Configure this host for the VM networks, or preview the changes", for: .operators,
         role: .administrator, deadline: .seconds(120))
-
-    static let ofNetworks: [EndpointDescription] = [
-        networks.description, setNetwork.description, removeNetwork.description, changeHostNetwork.description,
-    ]
 }

@@ -21,8 +21,4 @@ extension Endpoints {
     /// See ``VolumeOperations/performVolumeStep(_:)``.
     public static let performVolumeStep = Endpoint<VolumeStepRequest, NoContent>(
         .post, "/v1/peer/volume", "Perform this node's part of a volume operation", for: .peers, deadline: .seconds(7 * 86_400))
-
-    static let ofVolumes: [EndpointDescription] = [
-        growVolume.description, drainVolume.description, resumeVolume.description, removeVolume.description, performVolumeStep.description,
-    ]
 }

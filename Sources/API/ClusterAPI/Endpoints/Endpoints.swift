@@ -1,11 +1,10 @@
 import ClusterModel
 import Validation
 
-/// The table of everything that can be asked of a node over HTTP.
+/// The endpoints of a node's HTTP API.
 ///
-/// A new call is a line here, also in ``all``; its function in one of the protocols of ``NodeOperations``, which `NodeService` answers and
-/// `NodeClient` passes on; and a line in `Routes`, which joins the two. The types that it takes and returns conform to `Described`. The table is
-/// checked against the routes, and each type's description against what it is decoded from.
+/// To add one, declare it here, add its function to one of the protocols of ``NodeOperations`` and to `NodeClient`, and give it a route in
+/// `Routes`. Its request and reply types conform to `Described`. The OpenAPI document is generated from the routes.
 public enum Endpoints {
     public static let openAPI = Endpoint<NoContent, OpenAPIDocument>(
         .get, "/openapi.json", "Get this OpenAPI description", for: .operators, deadline: .seconds(5))
@@ -431,56 +430,6 @@ public enum Endpoints {
     public static let abortJoin = Endpoint<JoinOrder, NoContent>(
         .post, "/v1/join/abort", "Cancel the join and return this node to its previous state", for: .joiners, deadline: .seconds(60),
         maxRequestBytes: 64 << 10)
-
-    public static let all: [EndpointDescription] =
-        [
-            openAPI.description, ping.description,
-            nodes.description, machines.description, createMachine.description, machine.description, deleteMachine.description,
-            changeMachine.description, backUpMachine.description, cancelBackup.description, moveDisks.description, snapshots.description,
-            takeSnapshot.description,
-            deleteSnapshot.description, revertMachine.description, deletedMachines.description, restoreMachine.description,
-            discardMachine.description,
-            images.description, addImage.description, removeImage.description, beginUpload.description, addToUpload.description,
-            endUpload.description,
-            startMachine.description, stopMachine.description, setPolicy.description, planMigration.description, planMigrations.description,
-            startMigration.description, cancelMigration.description, migrations.description, followMigration.description, disks.description,
-            screen.description, serial.description,
-            initializeDisk.description,
-            facts.description, ownMachines.description, ownMigrations.description, load.description, allocate.description,
-            release.description,
-            changeRoom.description,
-            checkIncoming.description, prepareIncoming.description, incomingState.description, resumeIncoming.description,
-            deliverFrames.description,
-            recoverIncoming.description, discardIncoming.description, fence.description, openLinkTest.description,
-            membership.description, makeToken.description, createCluster.description, addNode.description, evictNode.description,
-            stopNode.description, startNode.description, pauseNode.description, resumeNode.description, confirmNodeOff.description,
-            fenceNode.description,
-            balance.description,
-            shutDownCluster.description, updateCluster.description, updateStatus.description, cancelUpdate.description,
-            hostUpdate.description, workOnHost.description,
-            destroyCluster.description, followChange.description, changeMembership.description,
-            corosyncFiles.description,
-            clusterStatus.description, setQuorum.description, setMemory.description, setWitness.description, forceQuorum.description,
-            events.description,
-            followEvents.description, earlierEvents.description, noteEvent.description,
-            backUpCluster.description, restoreCluster.description,
-            followCluster.description, tasks.description, ownTasks.description,
-            users.description, setUser.description, removeUser.description, setSecondFactor.description,
-            removeSecondFactor.description, makeAccessToken.description, removeAccessToken.description,
-            signOn.description, setSignOn.description, signInWays.description, beginSignOn.description, endSignOn.description,
-            session.description, signIn.description, signOut.description, sessionPasses.description, continueSession.description,
-            changePassword.description, setOwnSecondFactor.description, doors.description,
-            metrics.description, loads.description, loadHistory.description, ownLoadHistory.description,
-            capacity.description, evidence.description, ownEvidence.description,
-            fencing.description, setFencingOrder.description, setFenceDevice.description, testFenceDevice.description,
-            fenceAgent.description,
-            askFenceDevice.description,
-            receivers.description, setReceiver.description, removeReceiver.description, testReceiver.description, tryReceiver.description,
-            validationOffer.description, startValidation.description, followValidation.description, cancelValidation.description,
-            validationReport.description, keptReports.description, fetchReports.description, probe.description, probeFree.description,
-            prepareJoin.description, deliverMembership.description, activateMembership.description, joinState.description,
-            abortJoin.description,
-        ] + ofBackups + ofNetworks + ofVolumes
 }
 
 /// The body of ``Endpoints/stopMachine``.

@@ -5,11 +5,11 @@ public struct OpenAPIDocument: Hashable, Sendable, Codable, Described {
     public var json: JSONValue
 
     /// - Parameter version: Of Apus; the API's own version is in its paths.
-    public init(version: String) {
+    public init(version: String, endpoints: [EndpointDescription]) {
         var paths: [String: JSONValue] = [:]
         var types = ["APIError": APIError.schema]
         APIError.schema.collectNamedTypes(into: &types)
-        for endpoint in Endpoints.all {
+        for endpoint in endpoints {
             guard case .object(var operations) = paths[endpoint.path] ?? .object([:]) else { continue }
             operations[endpoint.method.rawValue.lowercased()] = Self.operation(endpoint)
             paths[endpoint.path] = .object(operations)

@@ -9,6 +9,7 @@ import Logging
 extension Routes {
     func addChannelRoutes(to router: Router<APIContext>) {
         for kind in MachineChannelKind.allCases {
+            served.add(kind.endpoint)
             router.on(RouterPath(kind.endpoint.path), method: .get) { request, context in try await open(kind, request, context) }
         }
     }
