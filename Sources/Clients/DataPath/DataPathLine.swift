@@ -35,12 +35,8 @@ final class DataPathLine: Sendable {
     }
 
     private static func connect(_ path: String) throws(DataPathError) -> Int32 {
-        let descriptor = socket(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
-        guard descriptor >= 0, UnixSocket.connect(descriptor, to: path) else {
-            let problem = String(cString: strerror(errno))
-            if descriptor >= 0 { Foundation.close(descriptor) }
-            throw .socket(path: path, problem: problem)
-        }
+        let descriptor: Int32
+        do { descriptor = try UnixSocket.open(path) } catch { throw .socket(path: path, problem: "\(error)") }
         // A data path that takes nothing for so long hangs.
         var limit = timeval(tv_sec: 5, tv_usec: 0)
         setsockopt(descriptor, SOL_SOCKET, SO_SNDTIMEO, &limit, socklen_t(MemoryLayout<timeval>.size))

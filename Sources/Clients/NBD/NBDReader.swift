@@ -153,15 +153,8 @@ public final class NBDReader: Sendable {
     // MARK: Beginning
 
     private static func connect(to path: String, _ user: uid_t) throws(NBDReaderError) -> Int32 {
-        let socket = socket(AF_UNIX, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
-        guard socket >= 0 else { throw .ofSystem(path) }
-        var limit = timeval(tv_sec: patience, tv_usec: 0)
-        for option in [SO_RCVTIMEO, SO_SNDTIMEO] { setsockopt(socket, SOL_SOCKET, option, &limit, socklen_t(MemoryLayout<timeval>.size)) }
-        guard UnixSocket.connect(socket, to: path) else {
-            let error = NBDReaderError.ofSystem(path)
-            close(socket)
-            throw error
-        }
+        let socket: Int32
+        do { socket = try UnixSocket.open(path, timeoutSeconds: patience) } catch { throw NBDReaderError("\(path): \(error)") }
         guard UnixSocket.peer(of: socket)?.user == user else {
             close(socket)
             throw NBDReaderError("a process of another user is listening on \(path)")
@@ -267,7 +260,6 @@ public struct NBDReaderError: Error, Hashable, CustomStringConvertible {
     }
     /// - Parameter errno: As the protocol has it: Linux's numbers.
     init(errno: UInt32) { self.init("the disk cannot be read: \(String(cString: strerror(Int32(clamping: errno))))", isAnswer: true) }
-    static func ofSystem(_ path: String) -> NBDReaderError { NBDReaderError("\(path): \(String(cString: strerror(errno)))") }
     static let silence = NBDReaderError("the NBD server of the disk exited or does not respond")
     static let disorder = NBDReaderError("the NBD server of the disk violated the protocol")
 }

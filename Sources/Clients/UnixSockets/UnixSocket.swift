@@ -2,6 +2,29 @@ import Glibc
 
 /// What `connect` and `bind` need to know of a socket in the file system, and who is at its other end (unix(7)).
 public enum UnixSocket {
+    /// The error of a system call.
+    public struct Failure: Error, CustomStringConvertible {
+        /// The value of `errno`.
+        public let code: Int32
+        public var description: String { String(cString: strerror(code)) }
+    }
+
+    /// Connects a stream socket that child processes do not inherit. The caller owns the descriptor.
+    ///
+    /// - Parameter timeoutSeconds: Limits `connect` and each later `send` and `recv` of a blocking socket; 0 for no limit.
+    public static func open(_ path: String, isBlocking: Bool = true, timeoutSeconds: Int = 0) throws(Failure) -> Int32 {
+        let descriptor = socket(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue | (isBlocking ? 0 : SOCK_NONBLOCK.rawValue)), 0)
+        guard descriptor >= 0 else { throw Failure(code: errno) }
+        var limit = timeval(tv_sec: timeoutSeconds, tv_usec: 0)
+        for option in [SO_RCVTIMEO, SO_SNDTIMEO] {
+            setsockopt(descriptor, SOL_SOCKET, option, &limit, socklen_t(MemoryLayout<timeval>.size))
+        }
+        if connect(descriptor, to: path) { return descriptor }
+        let failure = Failure(code: errno)
+        close(descriptor)
+        throw failure
+    }
+
     /// - Returns: false when it failed; `errno` says why. A path has at most 107 bytes (ENAMETOOLONG).
     public static func connect(_ descriptor: Int32, to path: String) -> Bool {
         withAddress(of: path) { Glibc.connect(descriptor, $0, $1) }

@@ -70,12 +70,8 @@ func connect(to address: String, port: UInt16, until end: ContinuousClock.Instan
 
 /// Connects to a Unix socket.
 func connect(to path: String) throws(RelayError) -> Int32 {
-    let socket = socket(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
-    guard socket >= 0, UnixSocket.connect(socket, to: path) else {
-        let problem = errno
-        close(socket)
-        throw .system("connecting to \(path)", problem)
-    }
+    let socket: Int32
+    do { socket = try UnixSocket.open(path) } catch { throw .system("connecting to \(path)", error.code) }
     setNonBlocking(socket)
     return socket
 }

@@ -12,16 +12,10 @@ enum ServiceProbe {
     }
 
     private static func ask(_ path: String) -> Bool {
-        let descriptor = Glibc.socket(AF_UNIX, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
-        guard descriptor >= 0 else { return false }
+        guard let descriptor = try? UnixSocket.open(path, timeoutSeconds: 1) else { return false }
         defer { close(descriptor) }
-        var limit = timeval(tv_sec: 1, tv_usec: 0)
-        for option in [SO_RCVTIMEO, SO_SNDTIMEO] {
-            setsockopt(descriptor, SOL_SOCKET, option, &limit, socklen_t(MemoryLayout<timeval>.size))
-        }
         let question = Array("HEAD / HTTP/1.1\r\nHost: lab\r\nConnection: close\r\n\r\n".utf8)
-        guard UnixSocket.connect(descriptor, to: path), send(descriptor, question, question.count, Int32(MSG_NOSIGNAL)) == question.count
-        else { return false }
+        guard send(descriptor, question, question.count, Int32(MSG_NOSIGNAL)) == question.count else { return false }
         var answer = [UInt8](repeating: 0, count: 5)
         // Any status will do: it is the service that answers.
         return recv(descriptor, &answer, answer.count, Int32(MSG_WAITALL)) == 5 && answer == Array("HTTP/".utf8)

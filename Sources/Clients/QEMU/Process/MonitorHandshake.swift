@@ -12,12 +12,7 @@ struct MonitorHandshake: ~Copyable {
 
     /// - Returns: nil while nobody listens at that path.
     init?(socket path: String) {
-        let descriptor = Glibc.socket(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue), 0)
-        guard descriptor >= 0 else { return nil }
-        guard UnixSocket.connect(descriptor, to: path) else {
-            close(descriptor)
-            return nil
-        }
+        guard let descriptor = try? UnixSocket.open(path, isBlocking: false) else { return nil }
         self.descriptor = descriptor
     }
 

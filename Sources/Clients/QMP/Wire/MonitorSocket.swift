@@ -18,15 +18,8 @@ enum MonitorSocket {
     ///
     /// - Returns: A connected, non-blocking file descriptor that the caller owns.
     static func open(_ path: String) throws(Failure) -> CInt {
-        let kind = CInt(SOCK_STREAM.rawValue) | CInt(SOCK_CLOEXEC.rawValue) | CInt(SOCK_NONBLOCK.rawValue)
-        let descriptor = socket(AF_UNIX, kind, 0)
-        guard descriptor >= 0 else { throw .final(errno: errno) }
-        if UnixSocket.connect(descriptor, to: path) { return descriptor }
-        let code = errno
-        Glibc.close(descriptor)
-        switch code {
-        case ENOENT, ECONNREFUSED, EAGAIN, EINTR: throw .notYet(errno: code)
-        default: throw .final(errno: code)
+        do { return try UnixSocket.open(path, isBlocking: false) } catch {
+            throw [ENOENT, ECONNREFUSED, EAGAIN, EINTR].contains(error.code) ? .notYet(errno: error.code) : .final(errno: error.code)
         }
     }
 }

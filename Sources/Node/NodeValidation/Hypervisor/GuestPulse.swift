@@ -39,14 +39,9 @@ final class GuestPulse: Sendable {
     }
 
     private static func connect(_ path: String) throws(ProbeProblem) -> Int32 {
-        let descriptor = socket(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
-        guard descriptor >= 0 else { throw ProbeProblem("Failed to create a socket: \(String(cString: strerror(errno))).") }
-        guard UnixSocket.connect(descriptor, to: path) else {
-            let reason = String(cString: strerror(errno))
-            close(descriptor)
-            throw ProbeProblem("Failed to connect to the serial port of the test VM: \(reason).")
+        do { return try UnixSocket.open(path) } catch {
+            throw ProbeProblem("Failed to connect to the serial port of the test VM: \(error).")
         }
-        return descriptor
     }
 
     /// - Returns: false when nothing more will come.
