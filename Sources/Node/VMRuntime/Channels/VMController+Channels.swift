@@ -9,7 +9,7 @@ import QEMU
 extension VMController {
     func openChannel(_ kind: MachineChannelKind) async throws(APIError) -> any MachineChannel {
         // A service that has just begun may not have found it yet.
-        if local == nil { await look() }
+        if local == nil { await reconcile() }
         let notRunning = error(.refused, "\(name) is not running. Start it with: apus vm start \(name)")
         guard let local, !local.process.hasEnded else { throw notRunning }
         guard kind != .screen || stored.machine.definition.vnc else {
