@@ -37,11 +37,11 @@ extension MachineService {
 
     /// Moves the disks of a local VM off a volume.
     package func evacuate(_ id: UUID, from disk: DiskID, to destination: String) async throws(APIError) {
-        try await controller(of: id).evacuate(disk, to: destination)
+        try await DiskMove.evacuate(controller(of: id), disk, to: destination)
     }
 
     /// Makes a local VM open its images again after they were moved to another volume.
-    package func reopenImages(of id: UUID) async throws(APIError) { try await controller(of: id).reopenImages() }
+    package func reopenImages(of id: UUID) async throws(APIError) { try await DiskMove.reopenImages(controller(of: id)) }
 
     private func controller(of id: UUID) async throws(APIError) -> VMController {
         guard let name = await registry.state?.machines.values.first(where: { $0.machine.definition.id == id })?.name,

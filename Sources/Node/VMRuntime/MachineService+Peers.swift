@@ -49,7 +49,7 @@ extension MachineService: PeerOperations {
 
     public func backUp(_ machine: VMName, by plan: BackupPlanName) async throws(APIError) {
         if let owner = try await remoteOwner(of: machine) { return try await owner.backUp(machine, by: plan) }
-        try await controller(of: machine).backUp(by: plan, to: try await catalog.repository(of: plan))
+        try await RepositoryBackup.backUp(controller(of: machine), by: plan, to: try await catalog.repository(of: plan))
     }
 
     // MARK: Machines that come

@@ -58,7 +58,7 @@ package struct MachineService: MachinePart, NodeComponent {
         await withTaskGroup(of: Void.self) { group in
             group.addTask { await follower.run() }
             group.addTask { await heartbeat?.run() }
-            group.addTask { _ = await roster.askAll { await $0.endInterruptedBackup() } }
+            group.addTask { _ = await roster.askAll { await FileBackup.endInterruptedBackup($0) } }
             await group.waitForAll()
         }
     }
@@ -161,42 +161,42 @@ extension MachineService: OperatorOperations {
     public func moveDisks(of name: VMName, _ request: MoveDisksRequest) async throws(APIError) -> VMStatus {
         try await requireQuorum(to: "move disks")
         if let owner = try await remoteOwner(of: name) { return try await owner.moveDisks(of: name, request) }
-        try await controller(of: name).moveDisks(request)
+        try await DiskMove.moveDisks(controller(of: name), request)
         return try await machine(name)
     }
 
     public func backUpMachine(_ name: VMName, _ request: BackupRequest) async throws(APIError) -> MachineBackup {
         guard request.folder.hasPrefix("/") else { throw error(.invalid, "Specify the directory as an absolute path.") }
         if let owner = try await remoteOwner(of: name) { return try await owner.backUpMachine(name, request) }
-        return try await controller(of: name).backUp(request)
+        return try await FileBackup.backUp(controller(of: name), request)
     }
 
     public func cancelBackup(of name: VMName) async throws(APIError) {
         if let owner = try await remoteOwner(of: name) { return try await owner.cancelBackup(of: name) }
-        try await controller(of: name).cancelBackup()
+        try await FileBackup.cancelBackup(controller(of: name))
     }
 
     public func snapshots(of name: VMName) async throws(APIError) -> [MachineSnapshot] {
         if let owner = try await remoteOwner(of: name) { return try await owner.snapshots(of: name) }
-        return try await controller(of: name).snapshots()
+        return try await Snapshots.all(controller(of: name))
     }
 
     public func takeSnapshot(of name: VMName, _ request: SnapshotRequest) async throws(APIError) -> MachineSnapshot {
         try await requireQuorum(to: "take a snapshot")
         if let owner = try await remoteOwner(of: name) { return try await owner.takeSnapshot(of: name, request) }
-        return try await controller(of: name).takeSnapshot(request)
+        return try await Snapshots.create(controller(of: name), request)
     }
 
     public func deleteSnapshot(_ snapshot: SnapshotName, of name: VMName) async throws(APIError) {
         try await requireQuorum(to: "delete a snapshot")
         if let owner = try await remoteOwner(of: name) { return try await owner.deleteSnapshot(snapshot, of: name) }
-        try await controller(of: name).deleteSnapshot(snapshot)
+        try await Snapshots.delete(controller(of: name), snapshot)
     }
 
     public func revertMachine(_ name: VMName, to snapshot: SnapshotName) async throws(APIError) -> VMStatus {
         try await requireQuorum(to: "revert a VM")
         if let owner = try await remoteOwner(of: name) { return try await owner.revertMachine(name, to: snapshot) }
-        try await controller(of: name).revert(to: snapshot)
+        try await Snapshots.revert(controller(of: name), to: snapshot)
         return try await machine(name)
     }
 

@@ -22,7 +22,7 @@ extension VMController {
             guard !isMigrating else { throw error(.refused, "\(name) is being migrated. Change it after the migration.") }
             do {
                 // With some disks reverted and some not, none may come or go.
-                _ = try await finishReverting()
+                _ = try await Snapshots.finishReverting(self)
                 try await carryOut(request)
             } catch { throw translate(error, while: "Changing \(name)") }
         }
@@ -67,7 +67,7 @@ extension VMController {
                 // As it was before, as far as that is possible; the first error says more.
                 var before = machine
                 (before.definition, before.detached) = (current, inLog.machine.detached)
-                try? await settle(before)
+                try? await commit(before)
                 try? await followDefinition()
                 throw error
             }
@@ -153,10 +153,10 @@ extension VMController {
         }
         machine.detached = detached.isEmpty ? nil : detached
         machine.definition = definition
-        try await settle(machine)
+        try await commit(machine)
     }
 
-    func settle(_ machine: VirtualMachine) async throws {
+    func commit(_ machine: VirtualMachine) async throws {
         try await registry.settle(.changeMachine(machine: machine), requestedBy: requester) {
             $0.machines[machine.name]?.machine == machine
         }

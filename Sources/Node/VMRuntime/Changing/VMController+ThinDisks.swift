@@ -19,7 +19,7 @@ extension VMController {
             if stored.machine.moves != nil {
                 // Where a disk goes there is only as much room as it had when that began.
                 queue.lock.endCopy()
-                try await endMoves()
+                try await DiskMove.endMoves(self)
                 recordEvent(
                     name,
                     "The disk move of \(name) was canceled because its thin disks had to grow on the source volume. Move the disks again.",

@@ -26,13 +26,19 @@ extension VMController {
     /// - Parameter patience: How long to wait for the lock.
     /// - Throws: The error of `body`, or an error if the wait times out or the VM has left this node.
     func withOperationLock<Result>(
-        for purpose: OperationLock.Purpose, within patience: Duration = VMController.patience,
+        for purpose: OperationLock.Purpose, within patience: Duration,
         _ body: nonisolated(nonsending) () async throws(APIError) -> Result
     ) async throws(APIError) -> Result {
         let turn = try await take(purpose, within: patience)
         defer { end(turn) }
         try await prepare(for: purpose)
         return try await body()
+    }
+
+    func withOperationLock<Result>(
+        for purpose: OperationLock.Purpose, _ body: nonisolated(nonsending) () async throws(APIError) -> Result
+    ) async throws(APIError) -> Result {
+        try await withOperationLock(for: purpose, within: Self.patience, body)
     }
 
     /// Joins the roster, and has the first turn: nobody else does anything to the machine before `body` is done.
@@ -195,7 +201,7 @@ extension VMController {
         guard stored.incoming == nil, isHere else {
             throw error(.refused, "\(name) is being transferred to another node. Try again in a moment.")
         }
-        if [.move, .change, .copy].contains(purpose), let restoringRefusal { throw error(.refused, restoringRefusal) }
+        if [.move, .change, .copy].contains(purpose), let refusal = LiveRestore.restoringRefusal(self) { throw error(.refused, refusal) }
         if !purpose.overtakes, let local {
             do { try await local.clearAwayCopies() } catch { throw translate(error, while: "Cleaning up a disk copy of \(name)") }
         }

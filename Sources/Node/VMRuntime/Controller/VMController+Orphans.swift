@@ -133,7 +133,7 @@ extension VMController {
 
     func runReceived() async throws {
         guard let expected = stored.incoming, let machine = arrival ?? adoptedArrival(expected.migration) else { return }
-        await settleTPM(machine.local)
+        await TPMTransfer.settleTPM(self, machine.local)
         _ = try await machine.run(frames: [])
         becomeOwner()
         logger.notice("resumed an incoming VM that this node owns", metadata: ["vm": "\(name)"])

@@ -14,7 +14,7 @@ extension VMController {
     /// Boots the machine, whose record names this node.
     func launch(_ machine: VirtualMachine) async throws {
         var machine = try await takingUpPlans(of: machine)
-        if machine.reverting != nil { machine = try await finishReverting() }
+        if machine.reverting != nil { machine = try await Snapshots.finishReverting(self) }
         let started: LocalMachine
         do {
             let before = rest.state
@@ -50,7 +50,7 @@ extension VMController {
         let launch = Launch(machine: machine, folder: folder, layout: layout, acceleration: acceleration, isIncoming: incoming)
         var started: MachineProcess?
         do {
-            let process = try await tools.launcher.start(launch) { try await self.showOrigin(of: machine, to: $0) }
+            let process = try await tools.launcher.start(launch) { try await LiveRestore.showOrigin(self, of: machine, to: $0) }
             started = process
             let local = try await LocalMachine.attach(to: process, machine: machine, state: incoming ? .incoming : .starting, logger: logger)
             local.noteFollowed(machine)
@@ -59,7 +59,7 @@ extension VMController {
             return local
         } catch {
             let killed = await Result { [started] () async throws in try await started?.kill(within: .seconds(5)) }
-            await endShowing()
+            await LiveRestore.endShowing(self)
             if started != nil { await tools.launcher.cleanUp(after: machine, in: folder) }
             try killed.get()
             throw error
@@ -87,10 +87,6 @@ extension VMController {
         local == nil ? MachineProcess.adopt(folder: folder, machine: stored.machine.definition.id) : nil
     }
     var process: MachineProcess? { local?.process ?? unreachableProcess }
-
-    func silence(of process: MachineProcess) -> String {
-        "The QEMU process of \(name) (PID \(process.processID)) does not respond. Power it off with: " + "apus vm stop \(name) --force"
-    }
 
     /// Ends what runs here of the machine, without asking the guest, and returns when its process is gone.
     ///
@@ -123,7 +119,7 @@ extension VMController {
 
     private func clearAwayHost(of machine: VirtualMachine) async {
         await tools.launcher.cleanUp(after: machine, in: folder)
-        await endShowing()
+        await LiveRestore.endShowing(self)
         copies.restoring = Restoring()
         storage.detached(machine.definition.id)
         do { try folder.giveBack() } catch { log("failed to reset the owner of the runtime files of a VM", error) }

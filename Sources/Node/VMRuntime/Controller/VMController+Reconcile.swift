@@ -30,7 +30,7 @@ extension VMController {
 
     private func reconcileLocked() async {
         await adopt()
-        keepShowingOrigin()
+        LiveRestore.keepShowingOrigin(self)
         var action = triage(.pending)
         if action == .observe { action = triage(await observeQEMU()) }
         switch action {
@@ -239,15 +239,15 @@ extension VMController {
         if let note = rest.note, note.hasPrefix(Self.ownerUnknown) || note == Self.withoutQuorum { rest.note = nil }
         if await local.state != .running, await local.state != .ioError { await local.set(.running) }
         await watchPostCopy(local)
-        await settleTPM(local)
+        await TPMTransfer.settleTPM(self, local)
         await finishChange(local)
         await tools.launcher.filterSenders(of: local.machine)
         await followNetworks(local)
         if arrival == nil { await local.steerFrames(.byFlow) }
         await tools.launcher.applyScope(to: local.process, of: local.machine)
         _ = await giveRoom(local)
-        await bringOverOrigin(local)
-        await endRestoring()
+        await LiveRestore.bringOverOrigin(self, local)
+        await LiveRestore.endRestoring(self)
         saveAgain()
         await closeOutgoing()
     }

@@ -10,7 +10,7 @@ import QEMU
 /// The controller of one VM on this node. It gathers facts, asks ``ReconcileTriage`` and ``MachineLife``, and performs the step.
 ///
 /// ``OperationLock`` serializes all operations on the VM. Controllers do not wait for each other.
-actor VMController: MachinePart {
+actor VMController: VMHandle {
     nonisolated let tools: MachineTools
     var notes: Notes
     /// Who may run it, as read last; that is asked again before anything depends on it.
@@ -26,7 +26,7 @@ actor VMController: MachinePart {
     var departure: SourceRunner?
     /// The migration that brings it here, or brought it a moment ago.
     var arrival: IncomingMachine?
-    var copies = Copies()
+    var copies = DiskCopies()
 
     /// What the node remembers of it, also over restarts of its service.
     struct Notes {
@@ -64,18 +64,6 @@ actor VMController: MachinePart {
         var nextRound = Duration.zero
     }
 
-    /// Copies of its disks that are made.
-    struct Copies {
-        var progress: DiskProgress?
-        /// The machine itself is still being made.
-        var making: DiskProgress?
-        /// Into files: those under way, and that ended a short while ago, the oldest first.
-        var backups: [Backup] = []
-        var restoring = Restoring()
-        /// Copies the detached disks of a running VM to another volume.
-        var detachedDisks: Task<Void, any Error>?
-    }
-
     /// - Parameters:
     ///   - record: If it was just read.
     ///   - making: How far it is, if it is still being made.
@@ -87,7 +75,6 @@ actor VMController: MachinePart {
     }
 
     var stored: StoredMachine { notes.stored }
-    var name: VMName { notes.stored.machine.name }
 
     /// Another one, or none, has its name now.
     var isForgotten: Bool { roster[name] !== self }
@@ -111,7 +98,7 @@ actor VMController: MachinePart {
                 if state == .stopped, !local.process.hasEnded { state = .paused }
                 note = await local.note ?? note
             }
-            if note == nil || copies.restoring.problem != nil { note = restoringNote ?? note }
+            if note == nil || copies.restoring.problem != nil { note = LiveRestore.restoringNote(self) ?? note }
             if let copying = copies.progress?.fraction { note = "Copying disks: \(Int(copying * 100))%." }
             if let making = copies.making { note = making.note }
             if stored.incoming != nil { state = .incoming }
@@ -135,16 +122,6 @@ actor VMController: MachinePart {
         change(&stored)
         try tools.store.save(stored)
         notes.stored = stored
-    }
-
-    /// The same where a full disk must not keep the node from what has happened already.
-    func note(_ change: (inout StoredMachine) -> Void) {
-        do { try update(change) } catch { log("failed to save the VM state", error, .error) }
-    }
-
-    /// Says why something did not succeed that is tried again, or can be done without.
-    func log(_ what: Logger.Message, _ error: any Error, _ level: Logger.Level = .warning) {
-        logger.log(level: level, what, metadata: ["vm": "\(name)", "error": "\(error)"])
     }
 
     /// A machine that was received, or is run again, belongs here without reservation.
@@ -186,7 +163,7 @@ actor VMController: MachinePart {
     func close() async {
         for backup in copies.backups { backup.task.cancel() }
         for backup in copies.backups { _ = await backup.task.value }
-        await endShowing()
+        await LiveRestore.endShowing(self)
         await local?.detach()
     }
 
@@ -209,7 +186,7 @@ actor VMController: MachinePart {
         await followLog()
         if stored.machine.isIncomplete == true { return await finishIncomplete() }
         guard let inLog, inLog.owner == registry.nodeID else { return }
-        await finishInterrupted()
+        if queue.lock.isFree { await Snapshots.finishInterrupted(self) }
         await tidyRoom(inLog)
     }
 }

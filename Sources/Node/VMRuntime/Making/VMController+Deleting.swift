@@ -76,7 +76,7 @@ extension VMController {
         guard inLog.machine.isIncomplete != true, inLog.withoutLooseRoom != inLog.machine else { return }
         // Not beside a copy: that is what it would clear away.
         await ifFree(for: .discard) {
-            if inLog.machine.moves != nil { return await clearAwayMoves() }
+            if inLog.machine.moves != nil { return await DiskMove.clearAwayMoves(self) }
             await allocator.finish("unused extents", inLog.name.rawValue, .tidy(machine: inLog.name))
         }
     }

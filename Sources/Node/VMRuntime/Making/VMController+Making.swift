@@ -41,7 +41,7 @@ extension VMController {
                     .refused, "\(name) is running, so its disks would change during the copy. Stop it first with: apus vm stop \(name)")
             }
             let machine: VirtualMachine
-            do { machine = try await finishSnapshots() } catch { throw translate(error, while: "Copying \(name)") }
+            do { machine = try await Snapshots.finishSnapshots(self) } catch { throw translate(error, while: "Copying \(name)") }
             return try await copy(machine)
         }
     }

@@ -85,7 +85,7 @@ extension VMController {
             guard let arrived = arrival ?? adoptedArrival(request.migration) else {
                 throw error(.failed, "\(name) was received, but its QEMU process has exited.")
             }
-            await settleTPM(arrived.local)
+            await TPMTransfer.settleTPM(self, arrived.local)
             let took = try await arrived.run(frames: request.frames)
             record = OwnershipRecord(vmID: machine.definition.id, owner: node, epoch: request.epoch)
             becomeOwner()

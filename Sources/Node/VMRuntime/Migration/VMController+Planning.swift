@@ -69,7 +69,7 @@ extension VMController {
     /// Asks this node, the destination, the shared disk and the network between them, in the order of what each costs.
     func refusals(of order: MigrationOrder) async throws(APIError) -> [String] {
         if order.destination == node { return ["\(order.vm) is already on \(node). Specify another node with --to."] }
-        if let restoringRefusal { return [restoringRefusal] }
+        if let refusal = LiveRestore.restoringRefusal(self) { return [refusal] }
         guard peers.address(of: order.destination) != nil, let peer = peers.client(of: order.destination) else {
             let known = peers.nodes.map(\.name.rawValue).joined(separator: ", ")
             throw error(.notFound, "There is no node \(order.destination). Available nodes: \(known).")

@@ -18,7 +18,7 @@ extension ClusterFollower {
             return
         }
         let goesOff = own.isRestarting == true
-        _ = await roster.askAll { await $0.endBackups(ofPlansAlone: !goesOff) }
+        _ = await roster.askAll { await FileBackup.endBackups($0, ofPlansAlone: !goesOff) }
         let since = drainedSince ?? .now
         drainedSince = since
         let canLeave = state.nodes.values.contains { $0.id != id && $0.takesMachines }

@@ -7,36 +7,36 @@ import NodeStorage
 import QEMU
 import QMP
 
-/// TPMs of machines that came from another node.
-extension VMController {
+/// Moves the TPM state of a VM that was migrated to this node onto its volume.
+enum TPMTransfer {
     /// Brings what a machine's TPM has kept on this node so far to its volume, where it keeps everything from then on. Safe to repeat.
     ///
     /// Only once the machine is this node's. A machine runs also when that fails: its TPM works, and this is done at the next look.
-    func settleTPM(_ local: LocalMachine) async {
+    static func settleTPM(_ vm: isolated some VMHandle, _ local: LocalMachine) async {
         guard local.machine.definition.isTrusted, await local.mayNeed(.settledTPM) else { return }
         do {
-            try await bringTPMState(of: local)
+            try await bringTPMState(vm, of: local)
             await local.note(.settledTPM, isMet: true)
         } catch {
-            logger.error("failed to save the TPM state to the volume", metadata: ["vm": "\(name)", "reason": "\(error)"])
+            vm.logger.error("failed to save the TPM state to the volume", metadata: ["vm": "\(vm.name)", "reason": "\(error)"])
         }
     }
 
-    private func bringTPMState(of local: LocalMachine) async throws {
+    private static func bringTPMState(_ vm: isolated some VMHandle, of local: LocalMachine) async throws {
         let (machine, folder) = (local.machine, local.process.folder)
         let arrived = MachineTPM.arrivedState(in: folder)
         guard let variables = machine.firmwareVariables, FileManager.default.fileExists(atPath: arrived) else { return }
-        let attachments = try await storage.attachments(
-            of: machine, for: local.process.user, images: registry.state?.images ?? [:])
+        let attachments = try await vm.storage.attachments(
+            of: machine, for: local.process.user, images: vm.registry.state?.images ?? [:])
         guard let attachment = attachments.firmwareVariables else { return }
         let nodes = MachineTPM(beside: attachment, isIncoming: true).nodesOnVolume
-        let monitor = try await QMPClient.connect(to: MachineTPM.storageSocket(in: folder), within: .seconds(2), logger: logger)
+        let monitor = try await QMPClient.connect(to: MachineTPM.storageSocket(in: folder), within: .seconds(2), logger: vm.logger)
         do {
             let known = try await monitor.execute(.queryNamedBlockNodes)
             // Done already, by a service that ended then: what is on the volume is newer.
             if known.contains(where: { $0.file.contains(arrived) }) {
                 let state = try Data(contentsOf: URL(filePath: arrived)).dropFirst(Int(MachineTPM.stateOffset))
-                let bytes = try await storage.bytes(of: [variables])
+                let bytes = try await vm.storage.bytes(of: [variables])
                 try await bytes.write([UInt8](state), at: MachineTPM.stateOffset)
                 try await bytes.synchronize()
                 for options in try nodes.opened.map(LocalMachine.members) {

@@ -21,60 +21,59 @@ struct Restoring {
     var nextTry = ContinuousClock.now
 }
 
-/// A machine that was started from a backup reads there what its disks do not have yet, and QEMU brings that over meanwhile.
+/// Restores the disks of a VM while it runs. QEMU reads missing blocks from the backup and copies the rest in the background.
 ///
-/// Which blocks a disk has its image says, and which backup has the others the configuration. So any node goes on where another one has died
-/// (Docs/decisions/0038-a-machine-starts-from-its-backup.md).
-extension VMController {
+/// The image records which blocks it has, and the configuration names the backup, so any node can continue the restore (decision 0038).
+enum LiveRestore {
     /// Why nothing else can be done to its disks; nil when they are whole.
-    var restoringRefusal: String? {
-        guard stored.machine.origin != nil else { return nil }
+    static func restoringRefusal(_ vm: isolated some VMHandle) -> String? {
+        guard vm.stored.machine.origin != nil else { return nil }
         let cure =
-            local == nil
-            ? "The restore continues only while the VM is running. Start it with: apus vm start \(name)"
-            : "Check the progress with: apus vm show \(name)"
-        return "\(name) cannot be migrated, changed or copied until its disks are fully restored from the backup. \(cure)"
+            vm.local == nil
+            ? "The restore continues only while the VM is running. Start it with: apus vm start \(vm.name)"
+            : "Check the progress with: apus vm show \(vm.name)"
+        return "\(vm.name) cannot be migrated, changed or copied until its disks are fully restored from the backup. \(cure)"
     }
 
-    var restoringNote: String? {
-        guard stored.machine.origin != nil else { return nil }
-        guard local != nil else { return "The disk restore continues when the VM starts." }
-        let restoring = copies.restoring
+    static func restoringNote(_ vm: isolated some VMHandle) -> String? {
+        guard vm.stored.machine.origin != nil else { return nil }
+        guard vm.local != nil else { return "The disk restore continues when the VM starts." }
+        let restoring = vm.copies.restoring
         return "Restoring disks from the backup: \(Int((restoring.fraction ?? 0) * 100))%." + (restoring.problem.map { " \($0)" } ?? "")
     }
 
     /// Before its QEMU is started.
     ///
     /// - Returns: As ``MachineHostSettings/origins``.
-    func showOrigin(of machine: VirtualMachine, to user: MachineUser) async throws -> [String: String] {
-        await endShowing()
+    static func showOrigin(_ vm: isolated some VMHandle, of machine: VirtualMachine, to user: MachineUser) async throws -> [String: String] {
+        await endShowing(vm)
         guard let origin = machine.origin else { return [:] }
-        for await outcome in beginShowing(origin, of: machine.definition, to: user) { return try outcome.get() }
+        for await outcome in beginShowing(vm, origin, of: machine.definition, to: user) { return try outcome.get() }
         throw CancellationError()
     }
 
     /// For a QEMU that this service has found, or whose repository was away. Its guest waits meanwhile.
-    func keepShowingOrigin() {
-        guard let origin = stored.machine.origin, let local, copies.restoring.showing == nil, copies.restoring.nextTry <= .now else {
+    static func keepShowingOrigin(_ vm: isolated some VMHandle) {
+        guard let origin = vm.stored.machine.origin, let local = vm.local, vm.copies.restoring.showing == nil, vm.copies.restoring.nextTry <= .now else {
             return
         }
-        _ = beginShowing(origin, of: stored.machine.definition, to: local.process.user)
+        _ = beginShowing(vm, origin, of: vm.stored.machine.definition, to: local.process.user)
     }
 
     /// - Returns: Is told the sockets once they are there, or why not.
-    private func beginShowing(
-        _ origin: BackupOrigin, of definition: VMDefinition, to user: MachineUser
+    private static func beginShowing(
+        _ vm: isolated some VMHandle, _ origin: BackupOrigin, of definition: VMDefinition, to user: MachineUser
     ) -> Inbox<Result<[String: String], any Error>> {
         let told = Inbox<Result<[String: String], any Error>>()
-        copies.restoring.showing = Task {
+        vm.copies.restoring.showing = Task {
             do {
-                let repository = try await catalog.repository(at: origin.repository)
+                let repository = try await vm.catalog.repository(at: origin.repository)
                 guard let backup = try await repository.backups().first(where: { $0.id == origin.id }) else {
-                    throw error(.notFound, "\(origin.repository) no longer contains the backup \(origin.id.prefix(8)).")
+                    throw vm.error(.notFound, "\(origin.repository) no longer contains the backup \(origin.id.prefix(8)).")
                 }
-                try await repository.reading(backup, at: configuration.restoringPlace(of: definition.id)) { open in
+                try await repository.reading(backup, at: vm.configuration.restoringPlace(of: definition.id)) { open in
                     try await ImageSocket.serve(
-                        open.disks(of: definition), at: self.configuration.socketPrefix("\(definition.id)"), for: user.userID
+                        open.disks(of: definition), at: vm.configuration.socketPrefix("\(definition.id)"), for: user.userID
                     ) {
                         told.put(.success($0))
                         await waitForCancellation()
@@ -82,55 +81,55 @@ extension VMController {
                 }
             } catch {
                 told.put(.failure(error))
-                if !Task.isCancelled { noteRestoring(error) }
+                if !Task.isCancelled { noteRestoring(vm, error) }
             }
             told.finish()
-            copies.restoring.showing = nil
+            vm.copies.restoring.showing = nil
         }
         return told
     }
 
-    func endShowing() async {
-        guard let showing = copies.restoring.showing else { return }
+    static func endShowing(_ vm: isolated some VMHandle) async {
+        guard let showing = vm.copies.restoring.showing else { return }
         showing.cancel()
         await showing.value
     }
 
-    private func noteRestoring(_ error: any Error) {
+    private static func noteRestoring(_ vm: isolated some VMHandle, _ error: any Error) {
         let problem = "\(error)"
-        if copies.restoring.problem == nil, local != nil {
-            recordEvent(
-                name,
-                "The disk restore of \(name) has stalled. The guest waits whenever it needs data that is not restored yet. \(problem)",
+        if vm.copies.restoring.problem == nil, vm.local != nil {
+            vm.recordEvent(
+                vm.name,
+                "The disk restore of \(vm.name) has stalled. The guest waits whenever it needs data that is not restored yet. \(problem)",
                 .warning)
         }
-        (copies.restoring.problem, copies.restoring.nextTry) = (problem, .now + .seconds(5))
+        (vm.copies.restoring.problem, vm.copies.restoring.nextTry) = (problem, .now + .seconds(5))
     }
 
     /// While it runs: has QEMU bring the disks over, and tells the cluster when they are whole.
-    func bringOverOrigin(_ local: LocalMachine) async {
-        guard let origin = stored.machine.origin, copies.restoring.nextTry <= .now else { return }
+    static func bringOverOrigin(_ vm: isolated some VMHandle, _ local: LocalMachine) async {
+        guard let origin = vm.stored.machine.origin, vm.copies.restoring.nextTry <= .now else { return }
         do {
             if let fraction = try await local.streamOrigins() {
-                if fraction > copies.restoring.fraction ?? 0 { copies.restoring.problem = nil }
-                copies.restoring.fraction = fraction
+                if fraction > vm.copies.restoring.fraction ?? 0 { vm.copies.restoring.problem = nil }
+                vm.copies.restoring.fraction = fraction
                 return
             }
             // What says that they have it must be on the volume before nobody reads the backup any more.
             try await local.writeMaps()
-            let name = name
-            try await registry.settle(.changeBackups(change: .endRestore(machine: name, origin: origin)), requestedBy: nil) {
-                $0.machines[name]?.machine.origin == nil
+            let name = vm.name
+            try await vm.registry.settle(.changeBackups(change: .endRestore(machine: vm.name, origin: origin)), requestedBy: nil) {
+                $0.machines[vm.name]?.machine.origin == nil
             }
-            try update { $0.machine.origin = nil }
-        } catch { noteRestoring(error) }
+            try vm.update { $0.machine.origin = nil }
+        } catch { noteRestoring(vm, error) }
     }
 
     /// When the cluster knows that its disks are whole, whoever has told it.
-    func endRestoring() async {
-        guard stored.machine.origin == nil, copies.restoring.showing != nil else { return }
-        await endShowing()
-        copies.restoring = Restoring()
+    static func endRestoring(_ vm: isolated some VMHandle) async {
+        guard vm.stored.machine.origin == nil, vm.copies.restoring.showing != nil else { return }
+        await endShowing(vm)
+        vm.copies.restoring = Restoring()
     }
 }
 

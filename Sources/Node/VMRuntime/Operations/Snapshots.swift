@@ -1,0 +1,263 @@
+import ClusterAPI
+import ClusterModel
+import DiskImages
+import Foundation
+import Logging
+import MachineRules
+import NodeContext
+import NodeStorage
+import QEMU
+import QMP
+
+/// Creates, lists, deletes and reverts the snapshots of a VM. They are stored in its thin disks.
+enum Snapshots {
+    static func all(_ vm: isolated some VMHandle) async throws(APIError) -> [MachineSnapshot] {
+        try await vm.withOperationLock(for: .copy) { () async throws(APIError) in
+            do { return try await list(vm) } catch { throw vm.translate(error, while: "Listing the snapshots of \(vm.name)") }
+        }
+    }
+
+    static func create(_ vm: isolated some VMHandle, _ request: SnapshotRequest) async throws(APIError) -> MachineSnapshot {
+        try await vm.withOperationLock(for: .change) { () async throws(APIError) in
+            guard !vm.isMigrating else { throw vm.error(.refused, "\(vm.name) is being migrated. Take the snapshot after the migration.") }
+            do {
+                let machine = try await finishSnapshots(vm)
+                try requireThin(vm, machine)
+                if let known = try await list(vm).first(where: { $0.name == request.name }) {
+                    let disks = (known.disks ?? []).joined(separator: ", ")
+                    throw vm.error(
+                        .refused,
+                        "\(vm.name) already has a snapshot \(known.name) of \(disks). Choose another name, or delete that snapshot: "
+                            + "apus vm snapshot delete \(vm.name) \(known.name)")
+                }
+                try await makeRoomForSnapshot(vm, machine)
+                try await mark(vm, request.name)
+                do { try await take(vm, request.name) } catch {
+                    // What fails again here is done by ``finishSnapshots()``.
+                    do {
+                        try await remove(vm, request.name)
+                        try await mark(vm, nil)
+                    } catch {
+                        vm.logger.info(
+                            "failed to remove an incomplete snapshot, will retry later", metadata: ["vm": "\(vm.name)", "reason": "\(error)"])
+                    }
+                    throw error
+                }
+                try await mark(vm, nil)
+                guard let snapshot = try await list(vm).first(where: { $0.name == request.name }) else {
+                    throw vm.error(.failed, "The snapshot was taken but cannot be found.")
+                }
+                return snapshot
+            } catch { throw vm.translate(error, while: "Taking a snapshot of \(vm.name)") }
+        }
+    }
+
+    private static func take(_ vm: isolated some VMHandle, _ snapshot: SnapshotName) async throws {
+        if let local = vm.local { return try await local.takeSnapshot(snapshot.rawValue) }
+        let machine = vm.stored.machine
+        for disk in machine.definition.disks { try await image(vm, of: disk.name, machine).takeSnapshot(snapshot.rawValue) }
+    }
+
+    static func delete(_ vm: isolated some VMHandle, _ snapshot: SnapshotName) async throws(APIError) {
+        try await vm.withOperationLock(for: .change) { () async throws(APIError) in
+            guard !vm.isMigrating else { throw vm.error(.refused, "\(vm.name) is being migrated. Delete the snapshot after the migration.") }
+            do {
+                // Of one that was half made nothing is left then, which is what is wanted.
+                let isPartial = vm.stored.machine.partialSnapshot == snapshot
+                _ = try await finishSnapshots(vm)
+                guard try await pieces(vm).contains(where: { $0.snapshot == snapshot }) else {
+                    if isPartial { return }
+                    throw unknown(vm, snapshot)
+                }
+                try await mark(vm, snapshot)
+                try await remove(vm, snapshot)
+                try await mark(vm, nil)
+            } catch { throw vm.translate(error, while: "Deleting a snapshot of \(vm.name)") }
+        }
+    }
+
+    static func revert(_ vm: isolated some VMHandle, to snapshot: SnapshotName) async throws(APIError) {
+        try await vm.withOperationLock(for: .change) { () async throws(APIError) in
+            guard vm.local == nil else { throw vm.error(.refused, "\(vm.name) is not stopped. Stop it first with: apus vm stop \(vm.name)") }
+            do {
+                var machine = try await finishSnapshots(vm)
+                guard let kept = try await list(vm).first(where: { $0.name == snapshot }) else { throw unknown(vm, snapshot) }
+                guard machine.definition.disks.contains(where: { kept.disks?.contains($0.name) == true }) else {
+                    throw vm.error(
+                        .refused,
+                        "\(vm.name) no longer has any disk of snapshot \(snapshot). First add one of the disks again with its original "
+                            + "size: apus vm set \(vm.name) disk.\(kept.disks?.first ?? "root")=SIZE,thin")
+                }
+                // The configuration has it first: with some disks reverted and some not, no node may start the machine.
+                machine.reverting = snapshot
+                try await vm.commit(machine)
+                _ = try await finishReverting(vm)
+                vm.recordEvent(
+                    vm.name,
+                    (["\(vm.name) was reverted to snapshot \(snapshot)."] + [kept.remark(for: machine)].compactMap(\.self))
+                        .joined(separator: " "))
+            } catch { throw vm.translate(error, while: "Reverting \(vm.name)") }
+        }
+    }
+
+    // MARK: What was interrupted
+
+    /// Removes what broke off, also of a machine that nobody gives orders for.
+    static func finishInterrupted(_ vm: isolated some VMHandle) async {
+        guard vm.stored.machine.partialSnapshot != nil, vm.stored.machine.isIncomplete != true, !vm.isMigrating else { return }
+        do throws(APIError) {
+            try await vm.withOperationLock(for: .change) { () async throws(APIError) in
+                do { _ = try await finishSnapshots(vm) } catch { throw vm.translate(error, while: "Removing an incomplete snapshot") }
+            }
+        } catch { vm.logger.info("cannot remove an incomplete snapshot yet", metadata: ["vm": "\(vm.name)", "reason": "\(error)"]) }
+    }
+
+    /// Removes a snapshot that some disks have and others do not, and ends a revert. Safe to repeat.
+    ///
+    /// - Returns: The machine as it is then.
+    static func finishSnapshots(_ vm: isolated some VMHandle) async throws -> VirtualMachine {
+        if let partial = vm.stored.machine.partialSnapshot {
+            try await remove(vm, partial)
+            try await mark(vm, nil)
+        }
+        return try await finishReverting(vm)
+    }
+
+    /// Ends a revert that was interrupted. Safe to repeat.
+    ///
+    /// - Returns: The machine as it is then.
+    static func finishReverting(_ vm: isolated some VMHandle) async throws -> VirtualMachine {
+        var machine = vm.stored.machine
+        guard let snapshot = machine.reverting, vm.local == nil else { return machine }
+        guard let kept = try await list(vm).first(where: { $0.name == snapshot }) else {
+            throw vm.error(.failed, "\(machine.name) is being reverted to snapshot \(snapshot), but none of its disks contains that snapshot.")
+        }
+        // Others came later, or were taken out: nothing of them is lost.
+        for disk in machine.definition.disks where kept.disks?.contains(disk.name) == true {
+            try await image(vm, of: disk.name, machine).revert(to: snapshot.rawValue)
+        }
+        machine.reverting = nil
+        try await vm.commit(machine)
+        return machine
+    }
+
+    /// Says in the configuration that a snapshot is on some disks only, so that whoever owns the machine next removes it; nil when there is none.
+    ///
+    /// While a node of an older version is there, nobody can say it. What breaks off then is listed with the disks that have it.
+    private static func mark(_ vm: isolated some VMHandle, _ snapshot: SnapshotName?) async throws {
+        var machine = vm.stored.machine
+        guard machine.partialSnapshot != snapshot, await vm.registry.state?.hasLevel(6) == true else { return }
+        machine.partialSnapshot = snapshot
+        try await vm.commit(machine)
+    }
+
+    // MARK: On the disks
+
+    private static func list(_ vm: isolated some VMHandle) async throws -> [MachineSnapshot] {
+        let partial = vm.stored.machine.partialSnapshot
+        return MachineSnapshot.all(of: try await pieces(vm).filter { $0.snapshot != partial })
+    }
+
+    private static func pieces(_ vm: isolated some VMHandle) async throws -> [SnapshotPiece] {
+        var found = try await vm.local?.snapshots() ?? [:]
+        let machine = vm.stored.machine
+        for disk in try await restingDisks(vm, of: machine, vm.local) { found[disk] = try await image(vm, of: disk, machine).snapshots() }
+        return found.flatMap { disk, snapshots in
+            snapshots.compactMap { snapshot in
+                (try? SnapshotName(snapshot.name)).map { SnapshotPiece(disk: disk, snapshot: $0, takenAt: snapshot.takenAt) }
+            }
+        }
+    }
+
+    private static func remove(_ vm: isolated some VMHandle, _ snapshot: SnapshotName) async throws {
+        try await vm.local?.deleteSnapshot(snapshot.rawValue)
+        let machine = vm.stored.machine
+        for disk in try await restingDisks(vm, of: machine, vm.local) { try await image(vm, of: disk, machine).deleteSnapshot(snapshot.rawValue) }
+    }
+
+    /// The thin disks that no QEMU has open, also those that were taken out of the machine.
+    private static func restingDisks(_ vm: isolated some VMHandle, of machine: VirtualMachine, _ local: LocalMachine?) async throws -> [String] {
+        let open = await local?.thinDisks.map(\.disk.name) ?? []
+        let others = (machine.definition.disks + (machine.detached ?? [])).filter { $0.isThin == true && !open.contains($0.name) }
+        // An image that somebody writes is touched by nobody else.
+        if !others.isEmpty, let local, try await local.hasStrangeDisks() {
+            throw vm.error(
+                .refused,
+                "The guest of \(machine.name) still uses a disk that was removed. "
+                    + "Unmount the disk in the guest and try again, or stop the VM first."
+            )
+        }
+        return others.map(\.name)
+    }
+
+    private static func image(_ vm: isolated some VMHandle, of disk: String, _ machine: VirtualMachine) async throws -> ThinImage {
+        ThinImage(in: try await vm.storage.bytes(of: machine.extents(of: disk)))
+    }
+
+    /// A disk that has all it could need without snapshots gets more: what its guest changes is written beside what the snapshot keeps.
+    private static func makeRoomForSnapshot(_ vm: isolated some VMHandle, _ machine: VirtualMachine) async throws {
+        var more: [String: UInt64] = [:]
+        for disk in machine.definition.disks {
+            let room = machine.room(of: disk.name)
+            if room == ThinRoom.most(for: disk.byteCount) { more[disk.name] = ThinRoom.next(after: room, for: disk.byteCount) }
+        }
+        guard !more.isEmpty, let larger = try await vm.allocator.change(.extend(machine: machine.name, disks: more)).machine else { return }
+        try vm.update { $0.machine = larger }
+        try await vm.followDefinition()
+    }
+
+    private static func requireThin(_ vm: isolated some VMHandle, _ machine: VirtualMachine) throws(APIError) {
+        let thick = machine.definition.disks.filter { $0.isThin != true }.map(\.name)
+        guard thick.isEmpty, !machine.definition.disks.isEmpty else {
+            throw vm.error(
+                .refused,
+                thick.isEmpty
+                    ? "\(machine.name) has no disk."
+                    : "\(machine.name) has thick disks, which do not support snapshots: \(thick.joined(separator: ", ")). "
+                        + "Back it up instead: apus vm backup \(machine.name) DIRECTORY")
+        }
+    }
+
+    private static func unknown(_ vm: isolated some VMHandle, _ snapshot: SnapshotName) -> APIError {
+        vm.error(.notFound, "\(vm.name) has no snapshot \(snapshot). See: apus vm snapshot list \(vm.name)")
+    }
+}
+
+extension LocalMachine {
+    /// Of each thin disk, by its name.
+    func snapshots() async throws -> [String: [ThinImage.Snapshot]] {
+        let nodes = try await monitor.execute(.queryNamedBlockNodes)
+        let found = thinDisks.map { thin in
+            let snapshots = nodes.first { $0.nodeName == thin.node }?.image.snapshots ?? []
+            return (
+                thin.disk.name,
+                snapshots.map { ThinImage.Snapshot(name: $0.name, takenAt: Date(timeIntervalSince1970: Double($0.seconds))) }
+            )
+        }
+        return Dictionary(found) { $1 }
+    }
+
+    /// Whether QEMU has disks open that are not the machine's: its guest did not let go of them.
+    func hasStrangeDisks() async throws -> Bool {
+        let known = machine.definition.diskPorts.map(MachineDevice.diskID)
+        let nodes = try await monitor.execute(.queryNamedBlockNodes).compactMap(\.nodeName)
+        return nodes.contains { $0.wholeMatch(of: /disk[0-9]+/) != nil && !known.contains($0) }
+    }
+
+    /// Of all disks at one moment.
+    func takeSnapshot(_ name: String) async throws {
+        try await monitor.execute(.takeSnapshot(name, of: thinDisks.map(\.node)))
+        // From now on a disk may need more than it holds.
+        note(.room, isMet: false)
+    }
+
+    /// Deletes all of that name. Safe to repeat.
+    func deleteSnapshot(_ name: String) async throws {
+        let known = try await snapshots()
+        for thin in thinDisks {
+            for _ in known[thin.disk.name]?.filter({ $0.name == name }) ?? [] {
+                try await monitor.execute(.deleteSnapshot(name, of: thin.node))
+            }
+        }
+    }
+}

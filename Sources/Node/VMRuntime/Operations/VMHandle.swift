@@ -1,0 +1,65 @@
+import ClusterAPI
+import ClusterModel
+import Logging
+import MachineRules
+import NodeContext
+import QEMU
+
+/// What an operation borrows from the controller of a VM: its lock, its QEMU and its stored state.
+///
+/// An operation is a static function with an `isolated` handle. It runs on the controller's actor, and cannot reach the state that
+/// reconciliation depends on.
+protocol VMHandle: Actor, MachinePart {
+    var stored: StoredMachine { get }
+    /// The QEMU of the VM, if this node is connected to one.
+    var local: LocalMachine? { get }
+    /// A QEMU that exists, but has no monitor connection. It may still write to the disks.
+    var unreachableProcess: MachineProcess? { get }
+    var isMigrating: Bool { get }
+    var copies: DiskCopies { get set }
+
+    /// Runs `body` while no other operation works on the VM.
+    func withOperationLock<Result>(
+        for purpose: OperationLock.Purpose, _ body: nonisolated(nonsending) () async throws(APIError) -> Result
+    ) async throws(APIError) -> Result
+    /// Lets a power-off preempt the holder of the lock while it waits. Returns nil if that happened.
+    func yielding<Result, Failure: Error>(
+        _ wait: nonisolated(nonsending) () async throws(Failure) -> Result
+    ) async throws(Failure) -> Result?
+    /// Changes the state that this node stores for the VM.
+    func update(_ change: (inout StoredMachine) -> Void) throws
+    /// Writes the VM to the cluster configuration, and then to the stored state.
+    func commit(_ machine: VirtualMachine) async throws
+    /// Applies the stored definition to the running QEMU.
+    func followDefinition() async throws
+}
+
+extension VMHandle {
+    var name: VMName { stored.machine.name }
+
+    /// Like ``update(_:)``, for a change that has already happened. A failure is only logged.
+    func note(_ change: (inout StoredMachine) -> Void) {
+        do { try update(change) } catch { log("failed to save the VM state", error, .error) }
+    }
+
+    /// Logs the failure of a step that is optional or will be retried.
+    func log(_ what: Logger.Message, _ error: any Error, _ level: Logger.Level = .warning) {
+        logger.log(level: level, what, metadata: ["vm": "\(name)", "error": "\(error)"])
+    }
+
+    func silence(of process: MachineProcess) -> String {
+        "The QEMU process of \(name) (PID \(process.processID)) does not respond. Power it off with: " + "apus vm stop \(name) --force"
+    }
+}
+
+/// The copies of a VM's disks that are in progress.
+struct DiskCopies {
+    var progress: DiskProgress?
+    /// Set while the VM itself is being created.
+    var making: DiskProgress?
+    /// The current and recent backup jobs, oldest first.
+    var backups: [Backup] = []
+    var restoring = Restoring()
+    /// Copies the detached disks of a running VM to another volume.
+    var detachedDisks: Task<Void, any Error>?
+}
