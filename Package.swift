@@ -107,7 +107,11 @@ let package = Package(
         library("Clients/FenceAgents", ["ClusterModel", "Processes"]),
         // What is told outside of the cluster: webhooks and mail.
         library(
-            "Clients/Notifications", ["ClusterModel", "Processes", crypto, nioCore, nioHTTP1, nioPosix, nioSSL, .product(name: "AsyncHTTPClient", package: "async-http-client")]),
+            "Clients/Notifications",
+            [
+                "ClusterModel", "Processes", crypto, nioCore, nioHTTP1, nioPosix, nioSSL,
+                .product(name: "AsyncHTTPClient", package: "async-http-client"),
+            ]),
         // People who have signed in at somebody else's.
         library(
             "Clients/OpenIDConnect",
@@ -188,9 +192,17 @@ let package = Package(
 
         // The components of apusd. Each depends only on those above it.
         library(
-            "Node/NodeContext", ["ClusterAPI", "ClusterModel", "ClusterRules", "DurableFiles", "Executors", "ISCSI", "MachineRules", "Membership", "NodeClient", "NodeIdentity", "SCSI", "SharedDisks", "VMDefinitions", "ValidationReport", "Watchdog", logging, yams]),
+            "Node/NodeContext",
+            [
+                "ClusterAPI", "ClusterModel", "ClusterRules", "DurableFiles", "Executors", "ISCSI", "MachineRules", "Membership",
+                "NodeClient", "NodeIdentity", "SCSI", "SharedDisks", "VMDefinitions", "ValidationReport", "Watchdog", logging, yams,
+            ]),
         library(
-            "Node/NodeHost", ["ClusterAPI", "ClusterModel", "ClusterRules", "DurableFiles", "Executors", "Heartbeat", "KernelDisks", "Membership", "NodeClient", "NodeContext", "Processes", "QEMU", "Watchdog", logging, nioCore, nioPosix]),
+            "Node/NodeHost",
+            [
+                "ClusterAPI", "ClusterModel", "ClusterRules", "DurableFiles", "Executors", "Heartbeat", "KernelDisks", "Membership",
+                "NodeClient", "NodeContext", "Processes", "QEMU", "Watchdog", logging, nioCore, nioPosix,
+            ]),
         library(
             "Node/NodeStorage",
             [
@@ -225,7 +237,12 @@ let package = Package(
                 "NodeHost", "NodeStorage", "SCSI", "SharedDisks", "Watchdog", logging,
             ]),
         library(
-            "Node/ClusterAdmin", ["ClusterAPI", "ClusterModel", "ClusterRules", "Corosync", "DiskImages", "Executors", "FenceAgents", "Membership", "NodeClient", "NodeContext", "NodeHost", "NodeIdentity", "NodeStorage", "Notifications", "PAM", "Processes", "QEMU", "SharedDisks", "VMBackup", "VMRuntime", "Validation", "ValidationReport", logging, nioSSL]),
+            "Node/ClusterAdmin",
+            [
+                "ClusterAPI", "ClusterModel", "ClusterRules", "Corosync", "DiskImages", "Executors", "FenceAgents", "Membership",
+                "NodeClient", "NodeContext", "NodeHost", "NodeIdentity", "NodeStorage", "Notifications", "PAM", "Processes", "QEMU",
+                "SharedDisks", "VMBackup", "VMRuntime", "Validation", "ValidationReport", logging, nioSSL,
+            ]),
         library(
             "Node/NodeMonitoring",
             [
@@ -233,7 +250,13 @@ let package = Package(
                 "NodeHost", "NodeStorage", "QEMU", "VMRuntime", logging,
             ]),
         library(
-            "Node/NodeValidation", ["ClusterAPI", "ClusterModel", "ClusterRules", "Corosync", "DurableFiles", "Executors", "ISCSI", "KernelDisks", "Membership", "MigrationRules", "NodeClient", "NodeContext", "NodeHost", "NodeIdentity", "NodeStorage", "Processes", "QEMU", "SCSI", "SharedDisks", "SwitchoverFrames", "UnixSockets", "VMRuntime", "Validation", "ValidationReport", lifecycle, logging, nioCore, nioPosix, nioSSL]),
+            "Node/NodeValidation",
+            [
+                "ClusterAPI", "ClusterModel", "ClusterRules", "Corosync", "DurableFiles", "Executors", "ISCSI", "KernelDisks", "Membership",
+                "MigrationRules", "NodeClient", "NodeContext", "NodeHost", "NodeIdentity", "NodeStorage", "Processes", "QEMU", "SCSI",
+                "SharedDisks", "SwitchoverFrames", "UnixSockets", "VMRuntime", "Validation", "ValidationReport", lifecycle, logging,
+                nioCore, nioPosix, nioSSL,
+            ]),
         library(
             "Node/NodeService",
             [
@@ -244,7 +267,11 @@ let package = Package(
 
         // What users run.
         program(
-            "Sources/Programs/apus", ["ByteStreams", "ClusterAPI", "ClusterModel", "DurableFiles", "Executors", "Lab", "NodeClient", "Processes", "VMDefinitions", "VMImport", "Validation", "ValidationReport", argumentParser, subprocess]),
+            "Sources/Programs/apus",
+            [
+                "ByteStreams", "ClusterAPI", "ClusterModel", "DurableFiles", "Executors", "Lab", "NodeClient", "Processes", "VMDefinitions",
+                "VMImport", "Validation", "ValidationReport", argumentParser, subprocess,
+            ]),
         program(
             "Sources/Programs/apusd",
             [
@@ -266,7 +293,8 @@ let package = Package(
         library("Testing/Simulation", ["ClusterModel", "ClusterRules", "MachineRules", "SeededRandom"]),
         program("Sources/Testing/Simulate", ["Simulation", argumentParser]),
         program(
-            "Sources/Testing/Bench", ["ClusterAPI", "ClusterModel", "Lab", "NodeClient", "NodeIdentity", "Processes", "QEMU", "QMP", argumentParser, logging]),
+            "Sources/Testing/Bench",
+            ["ClusterAPI", "ClusterModel", "Lab", "NodeClient", "NodeIdentity", "Processes", "QEMU", "QMP", argumentParser, logging]),
 
         // Pure, or with parts that need no lab.
         tests("ClusterModelTests", ["ClusterModel"]),
@@ -294,7 +322,12 @@ let package = Package(
         tests("NodeIdentityTests", ["NodeIdentity", subprocess]),
         tests("OpenIDConnectTests", ["ClusterModel", "OpenIDConnect", crypto, cryptoExtras]),
         tests("PAMTests", ["PAM"]),
-        tests("ControllerTests", ["ClusterAPI", "ClusterModel", "ClusterRules", "Executors", "Failover", "MachineRules", "Membership", "NodeContext", "NodeHost", "NodeStorage", "QEMU", "SharedDisks", "UnixSockets", "VMBackup", "VMRuntime", logging]),
+        tests(
+            "ControllerTests",
+            [
+                "ClusterAPI", "ClusterModel", "ClusterRules", "Executors", "Failover", "MachineRules", "Membership", "NodeContext",
+                "NodeHost", "NodeStorage", "QEMU", "SharedDisks", "UnixSockets", "VMBackup", "VMRuntime", logging,
+            ]),
         tests(
             "NodeServiceTests",
             [

@@ -32,7 +32,7 @@ struct BackupCoordinatorTests {
 
     private func schedule(rounds: Int, by coordinator: BackupCoordinator? = nil) async {
         for _ in 0..<rounds {
-            await withDiscardingTaskGroup { await (coordinator ?? self.coordinator).startDueJobs(in: &$0) }
+            await (coordinator ?? self.coordinator).runOneRound()
             clock.advance(by: .seconds(1))
         }
     }
@@ -112,4 +112,9 @@ private actor MemoryJobs: BackupJobs {
 
     func backUpConfiguration(by plan: BackupPlan, _ state: ClusterState) async throws { try await perform(.configuration) }
     func checkAndPrune(after plan: BackupPlan, _ state: ClusterState) async throws { try await perform(.prune) }
+}
+
+extension BackupCoordinator {
+    /// Starts the jobs that are due, and waits for them.
+    fileprivate func runOneRound() async { await withDiscardingTaskGroup { await startDueJobs(in: &$0) } }
 }

@@ -30,7 +30,7 @@ struct FailoverCoordinatorTests {
     /// Runs the failover loop, with one second between the rounds.
     private func failOver(rounds: Int = 2) async {
         for _ in 0..<rounds {
-            await withDiscardingTaskGroup { await coordinator.failOver(in: &$0) }
+            await coordinator.runOneRound()
             clock.advance(by: .seconds(1))
         }
     }
@@ -180,4 +180,9 @@ struct FailoverCoordinatorTests {
         await maintain(rounds: 6)
         #expect(await hosts.actions == [.migrate(web, to: n2.name, .live)])
     }
+}
+
+extension FailoverCoordinator {
+    /// Performs one round of failover, and waits for its fences.
+    fileprivate func runOneRound() async { await withDiscardingTaskGroup { await failOver(in: &$0) } }
 }

@@ -71,7 +71,6 @@ public actor ClusterMember {
     private var hasNews = false
     private var beats = 0
 
-
     let map = ConfigurationMap()
     let control = CorosyncControl()
     var currentRing: RingID?

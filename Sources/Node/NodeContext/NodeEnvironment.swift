@@ -36,7 +36,9 @@ extension NodeComponent {
     package nonisolated var gate: QuorumGate { environment.gate }
 
     /// Queues an event for the cluster's log. It is written when the node has quorum.
-    package nonisolated func recordEvent(_ machine: VMName, _ sentence: String, problem: String? = nil, _ severity: ClusterEvent.Severity? = nil) {
+    package nonisolated func recordEvent(
+        _ machine: VMName, _ sentence: String, problem: String? = nil, _ severity: ClusterEvent.Severity? = nil
+    ) {
         guard registry.needsQuorum else { return }
         environment.pendingEvents.add(ReconciliationFinding(machine: machine, problem: problem, sentence: sentence, severity: severity))
     }

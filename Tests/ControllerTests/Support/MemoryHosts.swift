@@ -52,7 +52,9 @@ actor MemoryHosts: ClusterNodes, FencingDevices, StorageHeartbeats {
     }
 
     func migratingMachines(on node: NodeName) -> Set<VMName> { faults.migrating }
-    func startMigration(_ order: MigrationOrder, on node: NodeName) { actions.append(.migrate(order.vm, to: order.destination, order.kind)) }
+    func startMigration(_ order: MigrationOrder, on node: NodeName) {
+        actions.append(.migrate(order.vm, to: order.destination, order.kind))
+    }
 
     func fence(_ order: FenceOrder, through node: NodeName) throws(APIError) -> String {
         guard !faults.withoutStorage.contains(node), !faults.arrayRefusesToFence else { throw APIError(.failed, "PREEMPT failed.") }

@@ -7,7 +7,9 @@ import VMRuntime
 /// What the loss of a node would cost, as it was some seconds ago.
 struct LossOutlook: Sendable {
     let machines: MachineService
-    private let outlook = RefreshingCache<(shortages: [NodeShortage], obstacles: [FailoverObstacle], warnings: [String], takers: Set<NodeID>)>()
+    private let outlook = RefreshingCache<
+        (shortages: [NodeShortage], obstacles: [FailoverObstacle], warnings: [String], takers: Set<NodeID>)
+    >()
 
     init(machines: MachineService) { self.machines = machines }
 

@@ -26,7 +26,8 @@ package enum IPRoute {
     /// Ignores cancellation, because a partial network change is worse than a complete one.
     @discardableResult
     static func output(of words: [String], given input: String = "") async throws(APIError) -> String {
-        let tool = Program(words, timeout: .seconds(timeout), termination: .immediate, environment: Program.systemEnvironment, outputLimit: 64 << 20)
+        let tool = Program(
+            words, timeout: .seconds(timeout), termination: .immediate, environment: Program.systemEnvironment, outputLimit: 64 << 20)
         let result: ProgramResult
         do { result = try await Task { try await tool.run(input: input) }.value } catch {
             throw APIError(.failed, "\(words[0]) cannot be run: \(error)")

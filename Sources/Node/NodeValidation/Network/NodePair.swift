@@ -32,7 +32,6 @@ struct NodePair: Sendable {
         /// That of Corosync's link on this network. Beside a Corosync that runs it is taken; nil then.
         var corosyncPort: Int? { context.subject.cluster == nil ? (role.role == "cluster2" ? 5_406 : 5_405) : nil }
 
-
         func datagrams(_ count: Int, ports: [Int] = [0], payloadBytes: Int = 64, isWhole: Bool = false) async throws -> EchoEvidence {
             let listener = try await context.ask(EchoListenQuestion(transport: .udp, address: target.address, ports: ports), of: to.node)
             let sending = try await context.ask(

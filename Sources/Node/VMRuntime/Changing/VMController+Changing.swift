@@ -205,7 +205,8 @@ extension VMController {
         guard registry.needsQuorum, !local.follows(machine) else { return }
         do { try await followDefinition() } catch {
             logger.error("failed to apply the definition to a running VM", metadata: ["vm": "\(name)", "reason": "\(error)"])
-            recordEvent(name, "The devices of \(name) do not match its definition: \(error) The change takes effect at the next start.", .warning)
+            recordEvent(
+                name, "The devices of \(name) do not match its definition: \(error) The change takes effect at the next start.", .warning)
             local.noteFollowed(machine)
         }
     }

@@ -52,7 +52,8 @@ extension VMController {
         do {
             let process = try await tools.launcher.start(launch) { try await LiveRestore.showOrigin(self, of: machine, to: $0) }
             started = process
-            let local = try await LocalMachine.attach(to: process, machine: machine, state: incoming ? .incoming : .starting, logger: logger)
+            let local = try await LocalMachine.attach(
+                to: process, machine: machine, state: incoming ? .incoming : .starting, logger: logger)
             local.noteFollowed(machine)
             // Now, because memory stays charged to the cgroup in which it was first touched.
             await tools.launcher.applyScope(to: process, of: machine)

@@ -202,7 +202,9 @@ extension VMController {
     /// - Returns: Whether that is so. What is in dispute is told, and looked at again within a second.
     private func settle(_ life: MachineLife) async -> Bool {
         if let dispute = life.dispute {
-            if quorum.dispute == nil { recordEvent(name, "The ownership information of \(name) is inconsistent. \(dispute)", problem: dispute) }
+            if quorum.dispute == nil {
+                recordEvent(name, "The ownership information of \(name) is inconsistent. \(dispute)", problem: dispute)
+            }
             if rest.note != dispute {
                 logger.warning(
                     "the configuration log and the ownership record disagree",

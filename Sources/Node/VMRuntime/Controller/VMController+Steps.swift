@@ -58,7 +58,9 @@ extension VMController {
             recordEvent(name, "\(name) was powered off on \(node). \(reason)", .warning)
         case .discard(let reason):
             try await endQEMU()
-            if [.running, .paused, .ioError].contains(life.qemu) { recordEvent(name, "\(name) was powered off on \(node). \(reason)", .warning) }
+            if [.running, .paused, .ioError].contains(life.qemu) {
+                recordEvent(name, "\(name) was powered off on \(node). \(reason)", .warning)
+            }
             try await forget()
         case .forget: try await forget()
         case .claim: try await claim()
@@ -75,7 +77,8 @@ extension VMController {
         // Only its QEMU can bring a copy of its disks to an end.
         if local != nil, queue.lock.copy != nil { return }
         if life.qemu == .running {
-            recordEvent(name, "\(name) was powered off on \(node) because its desired state in the cluster configuration is stopped.", .warning)
+            recordEvent(
+                name, "\(name) was powered off on \(node) because its desired state in the cluster configuration is stopped.", .warning)
         }
         try await endQEMU()
         rest.state = .stopped

@@ -20,7 +20,8 @@ enum DiskMove {
             let known = vm.stored.machine.definition.disks.map(\.name)
             if let unknown = request.disks?.first(where: { !known.contains($0) }) {
                 throw vm.error(
-                    .notFound, "\(vm.name) has no disk \(unknown). Available disks: \(known.isEmpty ? "none" : known.joined(separator: ", "))."
+                    .notFound,
+                    "\(vm.name) has no disk \(unknown). Available disks: \(known.isEmpty ? "none" : known.joined(separator: ", "))."
                 )
             }
             try await moveDisks(vm, request, progress)
@@ -38,7 +39,8 @@ enum DiskMove {
                 try await endMoves(vm)
             }
             guard vm.stored.machine.ownershipSlot.disk == volume,
-                let moved = try await vm.allocator.change(.moveOwnership(machine: vm.stored.machine.definition.id, volume: destination)).machine
+                let moved = try await vm.allocator.change(.moveOwnership(machine: vm.stored.machine.definition.id, volume: destination))
+                    .machine
             else { return }
             try vm.update { $0.machine.ownershipSlot = moved.ownershipSlot }
         }
@@ -76,7 +78,8 @@ enum DiskMove {
         let before = vm.stored.machine
         let known = before.definition.disks.map(\.name)
         let sizes = request.isCompacted == true ? try await neededRoom(vm, of: request.disks ?? known) : [:]
-        let order = RoomOrder.move(machine: vm.name, disks: request.disks ?? known, volume: request.volume, sizes: sizes.isEmpty ? nil : sizes)
+        let order = RoomOrder.move(
+            machine: vm.name, disks: request.disks ?? known, volume: request.volume, sizes: sizes.isEmpty ? nil : sizes)
         guard let machine = try await vm.allocator.change(order).machine, let moves = machine.moves else {
             let already = request.isCompacted == true ? " and cannot be compacted further" : ""
             throw vm.error(.refused, "These disks of \(vm.name) are already on \(request.volume)\(already).")
@@ -105,7 +108,8 @@ enum DiskMove {
                 }
                 isOvertaken = isCopied == nil
                 if isOvertaken {
-                    throw vm.error(.refused, "\(vm.name) was powered off or a thin disk had to grow during the copy. The disks were not moved.")
+                    throw vm.error(
+                        .refused, "\(vm.name) was powered off or a thin disk had to grow during the copy. The disks were not moved.")
                 }
             } else {
                 try await copyStopped(vm, disks, of: machine, compacting: Set(sizes.keys), progress)
@@ -206,7 +210,9 @@ enum DiskMove {
     }
 
     /// Has a machine that runs use its disks as the configuration says they lie.
-    private static func open(_ vm: isolated some VMHandle, _ disks: Set<String>, of machine: VirtualMachine, _ local: LocalMachine, areCopied: Bool) async throws {
+    private static func open(
+        _ vm: isolated some VMHandle, _ disks: Set<String>, of machine: VirtualMachine, _ local: LocalMachine, areCopied: Bool
+    ) async throws {
         let images = await vm.registry.state?.images ?? [:]
         let attachments = try await vm.storage.attachments(of: machine, for: local.process.user, images: images, areCopied: areCopied)
         try await local.reopen(disks, of: machine, attachments.disks)

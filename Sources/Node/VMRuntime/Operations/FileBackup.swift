@@ -43,7 +43,8 @@ enum FileBackup {
         if let outcome = await task.value(until: nil) { return try outcome.get() }
         throw vm.error(
             .timeout,
-            "The backup of \(vm.name) is still in progress and continues in the background. Check the progress with: " + "apus vm show \(vm.name)"
+            "The backup of \(vm.name) is still in progress and continues in the background. Check the progress with: "
+                + "apus vm show \(vm.name)"
         )
     }
 
@@ -88,7 +89,8 @@ enum FileBackup {
         for backup in vm.copies.backups where backup.endedAt == nil && backup.plan != nil { backup.task.cancel() }
         if ofPlansAlone { return }
         for index in vm.copies.backups.indices
-        where vm.copies.backups[index].endedAt == nil && vm.copies.backups[index].cancelledBy == nil && vm.copies.backups[index].plan == nil {
+        where vm.copies.backups[index].endedAt == nil && vm.copies.backups[index].cancelledBy == nil && vm.copies.backups[index].plan == nil
+        {
             vm.copies.backups[index].cancelledBy = "the shutdown of \(vm.node)"
             vm.copies.backups[index].task.cancel()
         }
@@ -105,10 +107,13 @@ enum FileBackup {
         // The next one may be under way.
         if vm.copies.backups.isEmpty { vm.note { $0.backup = nil } }
         guard let rest else { return }
-        vm.recordEvent(vm.name, "The backup of \(vm.name) to \(folder) failed because the node service on \(vm.node) stopped. \(rest)", .warning)
+        vm.recordEvent(
+            vm.name, "The backup of \(vm.name) to \(folder) failed because the node service on \(vm.node) stopped. \(rest)", .warning)
     }
 
-    private static func backUp(_ vm: isolated some VMHandle, to folder: String, _ progress: DiskProgress) async throws(APIError) -> MachineBackup {
+    private static func backUp(
+        _ vm: isolated some VMHandle, to folder: String, _ progress: DiskProgress
+    ) async throws(APIError) -> MachineBackup {
         let date = Date()
         let files = try await vm.withOperationLock(for: .copy) { () async throws(APIError) in
             guard !vm.isMigrating else { throw vm.error(.refused, "\(vm.name) is being migrated. Back it up after the migration.") }
@@ -147,7 +152,9 @@ enum FileBackup {
     }
 
     /// One that is stopped.
-    private static func copy(_ vm: isolated some VMHandle, _ machine: VirtualMachine, to files: [String: NewImageFile], _ progress: DiskProgress) async throws {
+    private static func copy(
+        _ vm: isolated some VMHandle, _ machine: VirtualMachine, to files: [String: NewImageFile], _ progress: DiskProgress
+    ) async throws {
         for disk in machine.definition.disks {
             guard let file = files[disk.name] else { continue }
             let extents = machine.extents(of: disk.name)

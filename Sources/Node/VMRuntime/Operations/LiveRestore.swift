@@ -45,7 +45,8 @@ enum LiveRestore {
     /// Before its QEMU is started.
     ///
     /// - Returns: As ``MachineHostSettings/origins``.
-    static func showOrigin(_ vm: isolated some VMHandle, of machine: VirtualMachine, to user: MachineUser) async throws -> [String: String] {
+    static func showOrigin(_ vm: isolated some VMHandle, of machine: VirtualMachine, to user: MachineUser) async throws -> [String: String]
+    {
         await endShowing(vm)
         guard let origin = machine.origin else { return [:] }
         for await outcome in beginShowing(vm, origin, of: machine.definition, to: user) { return try outcome.get() }
@@ -54,7 +55,9 @@ enum LiveRestore {
 
     /// For a QEMU that this service has found, or whose repository was away. Its guest waits meanwhile.
     static func keepShowingOrigin(_ vm: isolated some VMHandle) {
-        guard let origin = vm.stored.machine.origin, let local = vm.local, vm.copies.restoring.showing == nil, vm.copies.restoring.nextTry <= .now else {
+        guard let origin = vm.stored.machine.origin, let local = vm.local, vm.copies.restoring.showing == nil,
+            vm.copies.restoring.nextTry <= .now
+        else {
             return
         }
         _ = beginShowing(vm, origin, of: vm.stored.machine.definition, to: local.process.user)

@@ -59,7 +59,9 @@ enum RepositoryBackup {
         }
     }
 
-    private static func add(_ vm: isolated some VMHandle, to repository: ResticRepository, by plan: BackupPlanName, _ progress: DiskProgress) async throws(APIError) -> Made {
+    private static func add(
+        _ vm: isolated some VMHandle, to repository: ResticRepository, by plan: BackupPlanName, _ progress: DiskProgress
+    ) async throws(APIError) -> Made {
         try await vm.withOperationLock(for: .copy) { () async throws(APIError) in
             guard !vm.isMigrating else { throw vm.error(.refused, "\(vm.name) is being migrated. Back it up after the migration.") }
             vm.copies.progress = progress
@@ -92,7 +94,9 @@ enum RepositoryBackup {
                         "backup completed", metadata: ["vm": "\(definition.name)", "plan": "\(plan)", "read": "\(count >> 20) MiB"])
                     return Made(date: date, unfrozen: unfrozen)
                 }
-                guard let local = vm.local, !definition.disks.isEmpty else { return try await showing(vm, machine, at: place) { try await add($0, nil) } }
+                guard let local = vm.local, !definition.disks.isEmpty else {
+                    return try await showing(vm, machine, at: place) { try await add($0, nil) }
+                }
                 let made = try await vm.yielding { () async throws in try await showing(vm, local, notes, add) }
                 guard let made else { throw vm.error(.refused, "\(vm.name) was powered off while its disks were being copied.") }
                 return made
@@ -103,7 +107,9 @@ enum RepositoryBackup {
     /// The backup that the next one is compared with; nil if the disks must be read and stored completely.
     ///
     /// Truncated backups are declared void here, so that only the newest backup of a VM is ever unproven.
-    private static func parentBackup(_ vm: isolated some VMHandle, of id: UUID, in repository: ResticRepository, at place: String) async throws -> ResticRepository.Backup? {
+    private static func parentBackup(
+        _ vm: isolated some VMHandle, of id: UUID, in repository: ResticRepository, at place: String
+    ) async throws -> ResticRepository.Backup? {
         let now = WallTime(Date())
         let backups = try await repository.backups(of: id).filter { !WallTime($0.date).isAhead(of: now) }
         let truncated = await vm.catalog.truncatedBackups(among: backups, in: repository)
@@ -114,7 +120,8 @@ enum RepositoryBackup {
 
     /// The disks of a machine that is stopped.
     private static func showing<Result: Sendable>(
-        _ vm: isolated some VMHandle, _ machine: VirtualMachine, at place: String, _ body: @escaping @Sendable ([String: NBDReader]) async throws -> Result
+        _ vm: isolated some VMHandle, _ machine: VirtualMachine, at place: String,
+        _ body: @escaping @Sendable ([String: NBDReader]) async throws -> Result
     ) async throws -> Result {
         @Sendable func show(_ left: ArraySlice<VMDisk>, _ readers: [String: NBDReader]) async throws -> Result {
             guard let disk = left.first else { return try await body(readers) }

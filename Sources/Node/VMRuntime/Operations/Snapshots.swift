@@ -39,7 +39,8 @@ enum Snapshots {
                         try await mark(vm, nil)
                     } catch {
                         vm.logger.info(
-                            "failed to remove an incomplete snapshot, will retry later", metadata: ["vm": "\(vm.name)", "reason": "\(error)"])
+                            "failed to remove an incomplete snapshot, will retry later",
+                            metadata: ["vm": "\(vm.name)", "reason": "\(error)"])
                     }
                     throw error
                 }
@@ -60,7 +61,9 @@ enum Snapshots {
 
     static func delete(_ vm: isolated some VMHandle, _ snapshot: SnapshotName) async throws(APIError) {
         try await vm.withOperationLock(for: .change) { () async throws(APIError) in
-            guard !vm.isMigrating else { throw vm.error(.refused, "\(vm.name) is being migrated. Delete the snapshot after the migration.") }
+            guard !vm.isMigrating else {
+                throw vm.error(.refused, "\(vm.name) is being migrated. Delete the snapshot after the migration.")
+            }
             do {
                 // Of one that was half made nothing is left then, which is what is wanted.
                 let isPartial = vm.stored.machine.partialSnapshot == snapshot
@@ -78,7 +81,9 @@ enum Snapshots {
 
     static func revert(_ vm: isolated some VMHandle, to snapshot: SnapshotName) async throws(APIError) {
         try await vm.withOperationLock(for: .change) { () async throws(APIError) in
-            guard vm.local == nil else { throw vm.error(.refused, "\(vm.name) is not stopped. Stop it first with: apus vm stop \(vm.name)") }
+            guard vm.local == nil else {
+                throw vm.error(.refused, "\(vm.name) is not stopped. Stop it first with: apus vm stop \(vm.name)")
+            }
             do {
                 var machine = try await finishSnapshots(vm)
                 guard let kept = try await list(vm).first(where: { $0.name == snapshot }) else { throw unknown(vm, snapshot) }
@@ -130,7 +135,8 @@ enum Snapshots {
         var machine = vm.stored.machine
         guard let snapshot = machine.reverting, vm.local == nil else { return machine }
         guard let kept = try await list(vm).first(where: { $0.name == snapshot }) else {
-            throw vm.error(.failed, "\(machine.name) is being reverted to snapshot \(snapshot), but none of its disks contains that snapshot.")
+            throw vm.error(
+                .failed, "\(machine.name) is being reverted to snapshot \(snapshot), but none of its disks contains that snapshot.")
         }
         // Others came later, or were taken out: nothing of them is lost.
         for disk in machine.definition.disks where kept.disks?.contains(disk.name) == true {
@@ -172,11 +178,15 @@ enum Snapshots {
     private static func remove(_ vm: isolated some VMHandle, _ snapshot: SnapshotName) async throws {
         try await vm.local?.deleteSnapshot(snapshot.rawValue)
         let machine = vm.stored.machine
-        for disk in try await restingDisks(vm, of: machine, vm.local) { try await image(vm, of: disk, machine).deleteSnapshot(snapshot.rawValue) }
+        for disk in try await restingDisks(vm, of: machine, vm.local) {
+            try await image(vm, of: disk, machine).deleteSnapshot(snapshot.rawValue)
+        }
     }
 
     /// The thin disks that no QEMU has open, also those that were taken out of the machine.
-    private static func restingDisks(_ vm: isolated some VMHandle, of machine: VirtualMachine, _ local: LocalMachine?) async throws -> [String] {
+    private static func restingDisks(
+        _ vm: isolated some VMHandle, of machine: VirtualMachine, _ local: LocalMachine?
+    ) async throws -> [String] {
         let open = await local?.thinDisks.map(\.disk.name) ?? []
         let others = (machine.definition.disks + (machine.detached ?? [])).filter { $0.isThin == true && !open.contains($0.name) }
         // An image that somebody writes is touched by nobody else.
