@@ -34,8 +34,10 @@ struct AppendTests {
     @Test("the leader commits an entry with the witness only after Corosync has delivered it")
     func notAlone() throws {
         var leader = try One.leader()
-        _ = leader.log.handle(.witnessHeld(id: 77), at: Self.start)
-        let read = try #require(leader.log.nextTokenForTests)
+        let reads = leader.log.handle(.witnessHeld(id: 77), at: Self.start).compactMap { effect -> UInt64? in
+            if case .readWitness(let token) = effect { token } else { nil }
+        }
+        let read = try #require(reads.first)
         var effects = leader.log.handle(.witnessRead(token: read, nil), at: Self.start)
         for message in One.sent(by: effects) { effects += leader.hear(message.body, from: One.m1) }
         effects += leader.log.handle(.propose(Self.proposal(1)), at: Self.start)

@@ -121,8 +121,8 @@ enum LiveRestore {
             // What says that they have it must be on the volume before nobody reads the backup any more.
             try await local.writeMaps()
             let name = vm.name
-            try await vm.registry.settle(.changeBackups(change: .endRestore(machine: vm.name, origin: origin)), requestedBy: nil) {
-                $0.machines[vm.name]?.machine.origin == nil
+            try await vm.registry.settle(.changeBackups(change: .endRestore(machine: name, origin: origin)), requestedBy: nil) {
+                $0.machines[name]?.machine.origin == nil
             }
             try vm.update { $0.machine.origin = nil }
         } catch { noteRestoring(vm, error) }
