@@ -11,8 +11,6 @@ import SharedDisks
 package protocol OwnershipLog: Sendable {
     /// Who may run it. A node that runs a machine has read its own name here.
     func read(_ machine: VirtualMachine) async throws -> OwnershipRecord
-    /// The record on the shared disk as it is, without a comparison with the log; nil if the slot has none for this VM.
-    func findRecord(of machine: VirtualMachine) async throws -> OwnershipRecord?
     /// Like ``read(_:)``, for a machine that waits for its disk and is to leave the node: that disk cannot be read.
     func readToLeave(_ machine: VirtualMachine) async throws -> OwnershipRecord
     /// The same, for a destination that its source ordered to run a machine under this epoch.
@@ -48,6 +46,8 @@ package protocol MachineRegistry: OwnershipLog {
     /// - Throws: ``APIError``; with ``APIError/Code/timeout`` it may still be made.
     func settle(_ command: ClusterCommand, requestedBy: String?, isDone: @Sendable (ClusterState) -> Bool) async throws
 
+    /// The record on the shared disk as it is, without a comparison with the log; nil if the slot has none for this VM.
+    func findRecord(of machine: VirtualMachine) async throws -> OwnershipRecord?
     /// Who may run a machine that stayed here when its migration ended; nil when that cannot be read now.
     ///
     /// - Parameter epoch: Under which the source kept it, if it did.
