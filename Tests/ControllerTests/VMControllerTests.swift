@@ -157,7 +157,11 @@ struct VMControllerTests {
     func failedOver() async throws {
         try await withController { rig in
             let qemu = try await rig.boot()
-            try await rig.assign(to: n2)
+            for presence in [NodePresence.lost, .fenced] {
+                try await rig.log.commit(.nodeDown(node: n1.id, presence: presence, reason: ""))
+            }
+            try await rig.assign(to: n2, cause: .failover)
+            try await rig.log.commit(.nodeUp(node: n1.id))
             let inLog = try await rig.inLog
             _ = try await rig.controller.endIfForeign([inLog.machine.definition.id: inLog], in: rig.log.state, on: n1.id)
             #expect(qemu.process.hasEnded)
@@ -225,9 +229,9 @@ private struct Rig {
         await controller.follow(phase)
     }
 
-    func assign(to owner: TestNode) async throws {
+    func assign(to owner: TestNode, cause: OwnerChangeCause = .migration) async throws {
         let machine = try await inLog
-        let change = OwnerChange(machine: Self.web, from: machine.owner, to: owner.id, epoch: machine.epoch + 1, cause: .migration)
+        let change = OwnerChange(machine: Self.web, from: machine.owner, to: owner.id, epoch: machine.epoch + 1, cause: cause)
         try await log.commit(.changeOwner(change: change))
     }
 

@@ -41,31 +41,35 @@ struct AppendTests {
         var effects = leader.log.handle(.witnessRead(token: read, nil), at: Self.start)
         for message in One.sent(by: effects) { effects += leader.hear(message.body, from: One.m1) }
         effects += leader.log.handle(.propose(Self.proposal(1)), at: Self.start)
-        // The witness is written as it comes, the entry among the rest.
+        // Everything is performed, except that Corosync holds back the entry.
         var now = Self.start
         var rounds: [Append] = []
-        for _ in 0..<40 {
-            now += .milliseconds(100)
-            var next: [ReplicationOutput] = []
-            for effect in effects {
-                switch effect {
-                case .persist(_, let token): next += leader.log.handle(.persisted(token: token), at: now)
-                case .writeWitness(_, let token): next += leader.log.handle(.witnessWritten(token: token), at: now)
-                case .send(let message):
-                    if case .append(let append) = message.body {
-                        rounds.append(append)
-                    } else {
-                        next += leader.hear(message.body, from: One.m1)
+        func run() {
+            for _ in 0..<40 {
+                now += .milliseconds(100)
+                var next: [ReplicationOutput] = []
+                for effect in effects {
+                    switch effect {
+                    case .persist(_, let token): next += leader.log.handle(.persisted(token: token), at: now)
+                    case .writeWitness(_, let token): next += leader.log.handle(.witnessWritten(token: token), at: now)
+                    case .send(let message):
+                        if case .append(let append) = message.body {
+                            rounds.append(append)
+                        } else {
+                            next += leader.hear(message.body, from: One.m1)
+                        }
+                    default: break
                     }
-                default: break
                 }
+                effects = next + leader.log.handle(.tick, at: now)
             }
-            effects = next + leader.log.handle(.tick, at: now)
         }
+        run()
         #expect(leader.log.committed == 1, "alone with the witness")
         let append = try #require(rounds.first)
         #expect(append.firstIndex == 2)
-        _ = leader.hear(.append(append), from: One.m1)
+        effects += leader.hear(.append(append), from: One.m1)
+        run()
         #expect(leader.log.committed == 2)
     }
 
