@@ -95,6 +95,21 @@ struct VMControllerTests {
         }
     }
 
+    @Test("a start is not disturbed by a loss of quorum that ends before the guest runs")
+    func quorumFlapsDuringStart() async throws {
+        try await withController { rig in
+            await rig.node.setAfterLaunch {
+                await rig.node.setAfterLaunch {}
+                await rig.loseQuorum(.lost(since: .zero))
+                await rig.open(epoch: 2)
+                await rig.controller.follow(.open)
+            }
+            await rig.reconcile()
+            #expect(await rig.node.launched.map(\.isRunning) == [true])
+            #expect(await rig.node.launched.map(\.resumeCount) == [1])
+        }
+    }
+
     // MARK: One owner
 
     @Test("a guest does not run if the VM was reassigned while its QEMU was starting")

@@ -19,6 +19,7 @@ actor MemoryNode: MachineRegistry, VMLauncher {
     /// The record on the shared disk, if it differs from the log.
     private var diskRecord: OwnershipRecord?
     private var duringLaunch: @Sendable () async throws -> Void = {}
+    private var afterLaunch: @Sendable () async -> Void = {}
     /// Every QEMU that was started, oldest first.
     private(set) var launched: [MemoryQEMU] = []
     private(set) var cleanUpCount = 0
@@ -28,6 +29,8 @@ actor MemoryNode: MachineRegistry, VMLauncher {
     func setEpoch(_ epoch: UInt64?) { self.epoch = epoch }
     func setDiskRecord(_ record: OwnershipRecord?) { diskRecord = record }
     func setDuringLaunch(_ body: @escaping @Sendable () async throws -> Void) { duringLaunch = body }
+    /// Runs `body` when the process exists, and before the controller has connected to it.
+    func setAfterLaunch(_ body: @escaping @Sendable () async -> Void) { afterLaunch = body }
 
     /// The tools of a new node service, with its files in `directory`.
     nonisolated func tools(in directory: String, clock: TestClock) throws -> MachineTools {
@@ -59,6 +62,7 @@ actor MemoryNode: MachineRegistry, VMLauncher {
         try await duringLaunch()
         let qemu = try await MemoryQEMU(machine: launch.machine.definition.id, in: launch.folder)
         launched.append(qemu)
+        await afterLaunch()
         return qemu.process
     }
 

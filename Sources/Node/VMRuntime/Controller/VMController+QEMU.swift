@@ -49,6 +49,8 @@ extension VMController {
     {
         let launch = Launch(machine: machine, folder: folder, layout: layout, acceleration: acceleration, isIncoming: incoming)
         var started: MachineProcess?
+        isLaunching = true
+        defer { isLaunching = false }
         do {
             let process = try await tools.launcher.start(launch) { try await LiveRestore.showOrigin(self, of: machine, to: $0) }
             started = process
@@ -67,9 +69,11 @@ extension VMController {
         }
     }
 
-    /// Finds a QEMU that is here since before this service.
+    /// Connects to a QEMU process that an earlier node service started.
+    ///
+    /// A process that is being launched is skipped. Its monitor accepts one client, so connecting here would block the launch.
     func adopt() async {
-        guard local == nil, let process = unreachableProcess else { return }
+        guard local == nil, !isLaunching, let process = unreachableProcess else { return }
         do {
             let found = try await LocalMachine.attach(to: process, machine: stored.machine, state: .unknown, logger: logger)
             // Somebody else was quicker.

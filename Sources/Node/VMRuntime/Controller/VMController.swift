@@ -17,6 +17,8 @@ actor VMController: VMHandle {
     var record: OwnershipRecord?
     /// The QEMU of it that is here.
     var local: LocalMachine?
+    /// Whether a new QEMU process is being started and is not in ``local`` yet.
+    var isLaunching = false
     var rest = Rest()
     var attempts = StartAttempts()
     var queue = LockQueue()
