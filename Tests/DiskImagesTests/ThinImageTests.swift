@@ -31,6 +31,37 @@ import Testing
         #expect(try await Self.content(of: image) == disk.bytes)
     }
 
+    /// A source whose reads do not return before a given time.
+    private struct StalledDisk: ImageBytes {
+        let disk: MemoryDisk
+        let stalledUntil: ContinuousClock.Instant
+        let readTimeout: Duration
+        var byteCount: UInt64 { disk.byteCount }
+        var blockByteCount: Int { disk.blockByteCount }
+
+        func read(at offset: UInt64, count: Int) async throws -> [UInt8] {
+            try await Task.sleep(until: stalledUntil)
+            return try await disk.read(at: offset, count: count)
+        }
+        func write(_ bytes: [UInt8], at offset: UInt64) async throws { Issue.record("The source was written.") }
+        func zero(at offset: UInt64, count: UInt64) async throws { Issue.record("The source was written.") }
+        func synchronize() async throws {}
+    }
+
+    @Test("a conversion waits for a source that stalls for longer than a minute, as a backup does during a prune")
+    func stalledSource() async throws {
+        let (image, disk) = (try await Self.image(), Self.disk)
+        try await image.fill(from: StalledDisk(disk: disk, stalledUntil: .now + .seconds(65), readTimeout: .seconds(120))) { _ in }
+        #expect(try await Self.content(of: image) == disk.bytes)
+    }
+
+    @Test("a conversion fails when its source exceeds its read timeout")
+    func sourceTimesOut() async throws {
+        let source = StalledDisk(disk: Self.disk, stalledUntil: .now + .seconds(5), readTimeout: .seconds(1))
+        let image = try await Self.image()
+        await #expect(throws: (any Error).self) { try await image.fill(from: source) { _ in } }
+    }
+
     @Test func snapshots() async throws {
         let image = try await Self.image()
         try await image.takeSnapshot("empty")

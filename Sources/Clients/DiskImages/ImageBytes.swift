@@ -6,6 +6,8 @@ public protocol ImageBytes: Sendable {
     var blockByteCount: Int { get }
     /// The most efficient size of a sequential read; a multiple of 1 MiB.
     var sequentialReadSize: Int { get }
+    /// How long one read may take before a conversion of this disk counts as stalled.
+    var readTimeout: Duration { get }
 
     func read(at offset: UInt64, count: Int) async throws -> [UInt8]
     func write(_ bytes: [UInt8], at offset: UInt64) async throws
@@ -30,6 +32,8 @@ public struct ImageRun: Hashable, Sendable {
 extension ImageBytes {
     /// 1 MiB.
     public var sequentialReadSize: Int { 1 << 20 }
+    /// 60 seconds.
+    public var readTimeout: Duration { ImageTool.silence }
     public func run(at offset: UInt64) async -> ImageRun { ImageRun(isZero: false, end: byteCount) }
 
     /// Writes all of another disk to the beginning of this one, durably.

@@ -117,8 +117,9 @@ enum ImageTool {
             "convert", "-n", "--target-is-zero", "-W", "-m", "8", "-t", "writeback", "-O", otherDriver, name(.input, driver),
             name(.output, otherDriver),
         ]
-        try await serving(image, progress: progress) { input in
-            try await serving(other) { output in
+        // qemu-img writes nothing while it waits for a read, so the source's limit applies to both images.
+        try await serving(image, silence: image.readTimeout, progress: progress) { input in
+            try await serving(other, silence: image.readTimeout) { output in
                 let result = try await Subprocess.run(
                     Confinement.configuration("qemu-img", arguments), input: .fileDescriptor(input, closeAfterSpawningProcess: true),
                     output: .fileDescriptor(output, closeAfterSpawningProcess: true), error: .string(limit: 64 << 10))

@@ -33,6 +33,8 @@ actor SnapshotMount {
     private static let readLimit = Duration.seconds(120)
     /// restic loads the index of the whole repository before it mounts.
     private static let mountLimit = Duration.seconds(600)
+    /// The longest time that ``read(_:)`` takes: a failed read, a new mount, and a second read.
+    static let longestRead = readLimit + mountLimit + readLimit
 
     init(_ id: String, of restic: ResticProgram, at path: String) {
         self.id = id

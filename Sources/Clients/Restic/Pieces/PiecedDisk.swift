@@ -7,6 +7,8 @@ public final class PiecedDisk: ImageBytes {
     public let blockByteCount = 512
     /// Whole pieces: restic decrypts a blob once for each reader that needs a part of it at the same time.
     public let sequentialReadSize = PieceLayout.pieceByteCount
+    /// Long enough for a read to be repeated after a prune has moved its data.
+    public let readTimeout = SnapshotMount.longestRead
     private let name: String
     private let mount: SnapshotMount
     /// By the number of the piece: those of nothing but zeros are known by their time.
