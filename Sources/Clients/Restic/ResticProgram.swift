@@ -63,8 +63,12 @@ struct ResticProgram: Sendable {
     ///   - arguments: The command and its options.
     ///   - place: The working directory.
     ///   - count: A number that changes while restic works; nil for the amount of data that the process has read.
+    ///   - report: Receives that number whenever it has changed.
     @discardableResult
-    func runWhileProgressing(_ arguments: [String], in place: String = "/", count: (@Sendable () -> Int)? = nil) async throws -> String {
+    func runWhileProgressing(
+        _ arguments: [String], in place: String = "/", count: (@Sendable () -> Int)? = nil,
+        report: @escaping @Sendable (Int) async -> Void = { _ in }
+    ) async throws -> String {
         let process = ProcessProgress()
         let count = count ?? { process.readMiB }
         return try await withThrowingTaskGroup(of: String?.self) { group in
@@ -73,7 +77,9 @@ struct ResticProgram: Sendable {
                 var (last, since) = (count(), ContinuousClock.now)
                 while ContinuousClock.now - since < Self.silence {
                     try await Task.sleep(for: .seconds(1))
-                    if count() != last { (last, since) = (count(), .now) }
+                    guard count() != last else { continue }
+                    (last, since) = (count(), .now)
+                    await report(last)
                 }
                 throw ResticError(
                     "restic made no progress for \(Self.silence.components.seconds / 60) minutes. Check the server that hosts \(location).")

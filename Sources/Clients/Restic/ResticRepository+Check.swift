@@ -9,7 +9,7 @@ import Foundation
 /// restic deduplicates against its index, so new backups reuse damaged data. The repair removes that data from the index. The next backup
 /// of the same content then stores it again, which also heals the older backups.
 extension ResticRepository {
-    /// The result of ``check(part:of:knownDamage:repairs:scratch:)``.
+    /// The result of ``check(part:of:knownDamage:repairs:scratch:progress:)``.
     public struct Damage: Hashable, Sendable {
         /// IDs of the snapshots that cannot be restored completely.
         public var snapshots: Set<String> = []
@@ -33,11 +33,13 @@ extension ResticRepository {
     ///   - knownDamage: ``Damage/packs`` of the previous check, which may have read another part.
     ///   - repairs: Whether damaged data is removed from the index.
     ///   - scratch: A private local directory.
+    ///   - progress: Receives the number of MiB read so far, at most once a second.
     /// - Throws: If the check could not run, or if restic reports errors that no backup can be named for.
     public func check(
-        part: Int, of partCount: Int, knownDamage: Set<String> = [], repairs: Bool = true, scratch: String
+        part: Int, of partCount: Int, knownDamage: Set<String> = [], repairs: Bool = true, scratch: String,
+        progress: @escaping @Sendable (Int) async -> Void = { _ in }
     ) async throws -> Damage {
-        var report = try await checkReport(["--read-data-subset", "\(part)/\(partCount)"])
+        var report = try await checkReport(["--read-data-subset", "\(part)/\(partCount)"], progress: progress)
         if !knownDamage.isEmpty { report.corruptPacks.formUnion(knownDamage.intersection(try await restic.list("packs"))) }
         if report == CheckReport() { return Damage() }
         var damage = Damage()
@@ -57,9 +59,11 @@ extension ResticRepository {
         return damage
     }
 
-    private func checkReport(_ options: [String]) async throws -> CheckReport {
+    private func checkReport(
+        _ options: [String], progress: @escaping @Sendable (Int) async -> Void = { _ in }
+    ) async throws -> CheckReport {
         do {
-            try await restic.runWhileProgressing(["check", "--no-lock"] + options)
+            try await restic.runWhileProgressing(["check", "--no-lock"] + options, report: progress)
             return CheckReport()
         } catch let error as ResticError {
             let report = CheckReport(error.errors)

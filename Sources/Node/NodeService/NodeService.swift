@@ -90,6 +90,7 @@ public struct NodeService: Service {
         if let context, let access {
             let backups = BackupService(
                 environment: environment, context: context, machines: machines, host: host, storage: storage, volumes: access)
+            otherWork.add { await backups.tasks() }
             let membership = MembershipService(
                 environment: environment, context: context, machines: machines, storage: storage, backups: backups,
                 volumeMonitor: volumeMonitor, watchdog: watchdog, machineGroup: host.machineUser.groupID)

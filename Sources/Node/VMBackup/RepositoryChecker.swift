@@ -9,16 +9,22 @@ import Restic
 /// Checks repositories and records the results in the configuration.
 actor RepositoryChecker: NodeComponent {
     nonisolated let environment: NodeEnvironment
-    /// The locations that are being checked.
-    private var active: Set<String> = []
+    /// The running checks, by location.
+    private var active: [String: ClusterTask] = [:]
 
     init(environment: NodeEnvironment) { self.environment = environment }
+
+    /// The running checks, for the task list.
+    var tasks: [ClusterTask] { Array(active.values) }
 
     /// - Throws: If the result could not be recorded. A check that could not run is recorded as failed.
     func check(_ request: CheckRepositoryRequest) async throws(APIError) {
         let location = request.location
-        guard active.insert(location).inserted else { throw error(.busy, "\(node) is already checking \(location).") }
-        defer { active.remove(location) }
+        guard active[location] == nil else { throw error(.busy, "\(node) is already checking \(location).") }
+        active[location] = ClusterTask(
+            id: UUID(), kind: .change, subject: location, node: node, title: "Checking the repository \(location)", startedAt: Date(),
+            requestedBy: Requester.name)
+        defer { active[location] = nil }
         let last = await registry.state?.backups?.repositories?[location]?.check
         var check: RepositoryCheck
         do { check = try await run(request, after: last) } catch {
@@ -35,6 +41,8 @@ actor RepositoryChecker: NodeComponent {
         } catch { throw translate(error, while: "Recording the check of \(location)") }
     }
 
+    private func noteProgress(of location: String, readMiB: Int) { active[location]?.step = "\(readMiB) MiB read" }
+
     private func run(_ request: CheckRepositoryRequest, after last: RepositoryCheck?) async throws -> RepositoryCheck {
         let repository = try await BackupCatalog(environment: environment).identifiedRepository(at: request.location)
         if let ids = request.forget {
@@ -45,7 +53,8 @@ actor RepositoryChecker: NodeComponent {
         let damage = try await repository.check(
             part: part ?? 1, of: part == nil ? 1 : RepositoryCheck.partCount, knownDamage: part == nil ? [] : Set(last?.damagedPacks ?? []),
             repairs: await registry.state?.isRead(request.location) != true,
-            scratch: configuration.directories.state + "/repair-\(UUID().uuidString)")
+            scratch: configuration.directories.state + "/repair-\(UUID().uuidString)"
+        ) { await self.noteProgress(of: request.location, readMiB: $0) }
         var check = RepositoryCheck(at: WallTime(Date()), part: part, problem: damage.repairProblem)
         check.damagedPacks = Array(damage.packs.sorted().prefix(RepositoryCheck.mostDamaged))
         guard !damage.snapshots.isEmpty else { return check }
