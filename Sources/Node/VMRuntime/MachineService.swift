@@ -129,7 +129,7 @@ extension MachineService: OperatorOperations {
         // Nobody wants it any more.
         if await maker.cancel(name), roster[name] == nil { return }
         if let owner = try await remoteOwner(of: name) { return try await owner.deleteMachine(name) }
-        try await controller(of: name).delete()
+        try await Deletion.delete(controller(of: name))
     }
 
     public func startMachine(_ name: VMName) async throws(APIError) -> VMStatus {
@@ -154,7 +154,7 @@ extension MachineService: OperatorOperations {
     public func changeMachine(_ name: VMName, _ request: ChangeMachineRequest) async throws(APIError) -> VMStatus {
         try await requireQuorum(to: "change a VM")
         if let owner = try await remoteOwner(of: name) { return try await owner.changeMachine(name, request) }
-        try await controller(of: name).change(request)
+        try await Reconfiguration.apply(controller(of: name), request)
         return try await machine(request.definition.name)
     }
 
@@ -205,13 +205,13 @@ extension MachineService: OperatorOperations {
     public func planMigration(_ order: MigrationOrder) async throws(APIError) -> MigrationPlan {
         try await requireQuorum(to: "migrate a VM")
         if let owner = try await remoteOwner(of: order.vm) { return try await owner.planMigration(order) }
-        return try await controller(of: order.vm).planMigration(order)
+        return try await MigrationPreflight.plan(controller(of: order.vm), order)
     }
 
     public func planMigrations(of name: VMName, _ request: PlanMigrationsRequest) async throws(APIError) -> [DestinationPlan] {
         try await requireQuorum(to: "migrate a VM")
         if let owner = try await remoteOwner(of: name) { return try await owner.planMigrations(of: name, request) }
-        return try await controller(of: name).planMigrations(request.kind)
+        return try await MigrationPreflight.planAll(controller(of: name), request.kind)
     }
 
     public func startMigration(_ order: MigrationOrder) async throws(APIError) -> MigrationStatus {

@@ -150,8 +150,3 @@ extension VMStatus {
         return status
     }
 }
-
-extension VMController {
-    /// The memory that its QEMU here was promised, in MiB, and its process; nil when there is none.
-    var promise: (mebibytes: Int, process: Int32)? { local.map { (HostMemory.needs(of: stored.machine.definition), $0.process.processID) } }
-}

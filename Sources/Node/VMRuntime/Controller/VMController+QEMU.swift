@@ -13,7 +13,7 @@ import QMP
 extension VMController {
     /// Boots the machine, whose record names this node.
     func launch(_ machine: VirtualMachine) async throws {
-        var machine = try await takingUpPlans(of: machine)
+        var machine = try await Reconfiguration.applyPending(self, to: machine)
         if machine.reverting != nil { machine = try await Snapshots.finishReverting(self) }
         let started: LocalMachine
         do {
@@ -91,7 +91,6 @@ extension VMController {
     var unreachableProcess: MachineProcess? {
         local == nil ? MachineProcess.adopt(folder: folder, machine: stored.machine.definition.id) : nil
     }
-    var process: MachineProcess? { local?.process ?? unreachableProcess }
 
     /// Ends what runs here of the machine, without asking the guest, and returns when its process is gone.
     ///

@@ -242,7 +242,7 @@ extension VMController {
         if await local.state != .running, await local.state != .ioError { await local.set(.running) }
         await watchPostCopy(local)
         await TPMTransfer.settleTPM(self, local)
-        await finishChange(local)
+        await Reconfiguration.finishInterrupted(self, local)
         await tools.launcher.filterSenders(of: local.machine)
         await followNetworks(local)
         if arrival == nil { await local.steerFrames(.byFlow) }

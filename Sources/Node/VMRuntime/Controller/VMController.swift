@@ -117,6 +117,9 @@ actor VMController: VMHandle {
         return MeasuredMachine(definition: stored.machine.definition, processID: local.process.processID)
     }
 
+    /// The memory that is committed to the local QEMU, in MiB, and its process ID; nil without a QEMU.
+    var promise: (mebibytes: Int, process: Int32)? { local.map { (HostMemory.needs(of: stored.machine.definition), $0.process.processID) } }
+
     // MARK: What the node keeps of it
 
     func update(_ change: (inout StoredMachine) -> Void) throws {
@@ -152,6 +155,14 @@ actor VMController: VMHandle {
             try tools.store.save(stored)
             notes.isUnsaved = false
         } catch { rest.note = "Failed to record in \(configuration.directories.state) that \(node) owns the VM: \(error)" }
+    }
+
+    func rename(to new: VMName) throws {
+        let old = name
+        try update { $0.machine.definition.name = new }
+        _ = roster.add(self, as: new)
+        roster.remove(self, named: old)
+        try tools.store.remove(old)
     }
 
     /// Nothing of it is here any more.

@@ -77,7 +77,7 @@ actor MachineMaker: MachinePart {
         guard let source = request.copyOf else { return try await make(request, images, nil, progress) }
         guard let original = roster[source] else { throw error(.notFound, "VM \(source) is no longer on \(node).") }
         // Until all of it is copied it stays as it is.
-        return try await original.whileCopied { (machine) async throws(APIError) in
+        return try await CloneSource.whileCopied(original) { (machine) async throws(APIError) in
             try await self.make(request, images, (original, machine), progress)
         }
     }
@@ -228,7 +228,7 @@ actor MachineMaker: MachinePart {
             try await image.make(byteCount: copied ?? disk.byteCount, in: configuration.directories.state)
         }
         var sources = sources
-        if let original, try await original.controller.copyRunning(to: machine, progress) {
+        if let original, try await CloneSource.copyRunning(original.controller, to: machine, progress) {
             for disk in original.machine.definition.disks { sources[disk.name] = nil }
         }
         for (disk, source) in sources.sorted(by: { $0.key < $1.key }) {

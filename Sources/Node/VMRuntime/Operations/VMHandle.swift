@@ -1,8 +1,12 @@
 import ClusterAPI
 import ClusterModel
+import ClusterRules
 import Logging
 import MachineRules
+import Membership
 import NodeContext
+import NodeHost
+import NodeStorage
 import QEMU
 
 /// What an operation borrows from the controller of a VM: its lock, its QEMU and its stored state.
@@ -15,6 +19,9 @@ protocol VMHandle: Actor, MachinePart {
     var local: LocalMachine? { get }
     /// A QEMU that exists, but has no monitor connection. It may still write to the disks.
     var unreachableProcess: MachineProcess? { get }
+    /// The ownership record that was read last.
+    var record: OwnershipRecord? { get }
+    var status: VMStatus { get async }
     var isMigrating: Bool { get }
     var copies: DiskCopies { get set }
 
@@ -28,14 +35,45 @@ protocol VMHandle: Actor, MachinePart {
     ) async throws(Failure) -> Result?
     /// Changes the state that this node stores for the VM.
     func update(_ change: (inout StoredMachine) -> Void) throws
-    /// Writes the VM to the cluster configuration, and then to the stored state.
-    func commit(_ machine: VirtualMachine) async throws
-    /// Applies the stored definition to the running QEMU.
-    func followDefinition() async throws
+    /// Reads the ownership record, and fails unless this node is the owner. `isStuck` is for a VM that waits for its disk.
+    func ownedRecord(isStuck: Bool) async throws(APIError) -> OwnershipRecord
+    /// Changes the name under which this node keeps the VM.
+    func rename(to new: VMName) throws
+    /// Removes the VM from this node.
+    func forget() async throws
 }
 
 extension VMHandle {
     var name: VMName { stored.machine.name }
+    /// The QEMU process of the VM, whether or not its monitor is connected.
+    var process: MachineProcess? { local?.process ?? unreachableProcess }
+
+    /// Writes the VM to the cluster configuration, and then to the stored state.
+    func commit(_ machine: VirtualMachine) async throws {
+        try await registry.settle(.changeMachine(machine: machine), requestedBy: requester) {
+            $0.machines[machine.name]?.machine == machine
+        }
+        try update { $0.machine = machine }
+    }
+
+    /// Hot-plugs and unplugs devices until the running QEMU matches the stored definition. It is idempotent.
+    func followDefinition() async throws {
+        guard let local else { return }
+        let machine = stored.machine
+        guard !local.follows(machine) else { return }
+        let user = local.process.user
+        let attachments = try await storage.attachments(of: machine, for: user, images: registry.state?.images ?? [:])
+        for (index, interface) in machine.definition.interfaces.enumerated() {
+            if local.machine.definition.interfaces.contains(where: { $0.name == interface.name }) {
+                try await tools.networks.plug(index, of: machine.definition)
+            } else {
+                try await tools.networks.makeTap(index, of: machine.definition, for: user, isPlugged: true)
+            }
+        }
+        await tools.launcher.filterSenders(of: machine)
+        try await local.follow(
+            machine, attachments.disks, taps: machine.definition.taps, adapters: host.adapterSettings(for: local.process))
+    }
 
     /// Like ``update(_:)``, for a change that has already happened. A failure is only logged.
     func note(_ change: (inout StoredMachine) -> Void) {

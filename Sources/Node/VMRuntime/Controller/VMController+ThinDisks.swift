@@ -10,6 +10,15 @@ extension VMController {
     /// How often a volume is asked again that had no room.
     private static let pauseWhenFull = Duration.seconds(5)
 
+    /// Grows disks as usual while a migration waits in the queue, which can take an hour.
+    func growDisksWhileQueued() async {
+        guard let departure, departure.local.machine.definition.hasThinDisks else { return }
+        await ifFree(for: .reconcile) {
+            guard await departure.status.progress.phase == .queued, let local, await local.state == .running else { return }
+            _ = await giveRoom(local)
+        }
+    }
+
     /// - Returns: Whether a disk has more room now.
     func giveRoom(_ local: LocalMachine) async -> Bool {
         guard registry.needsQuorum, await local.mayNeed(.room), since.full == nil || since.nextRoom <= clock.now else { return false }

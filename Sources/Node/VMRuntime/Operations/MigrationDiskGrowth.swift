@@ -11,56 +11,47 @@ import QEMU
 import QMP
 
 /// Grows thin disks before a migration. They cannot grow during it, because the destination opens them with the extents of the offer.
-extension VMController {
+enum MigrationDiskGrowth {
     private static let sampleInterval = Duration.milliseconds(400)
     /// A slow link, used only to decide whether the real one is worth measuring: 1 Gbit/s.
     private static let assumedBitsPerSecond: UInt64 = 1_000_000_000
-
-    /// Grows disks as usual while a migration waits in the queue, which can take an hour.
-    func growDisksWhileQueued() async {
-        guard let departure, departure.local.machine.definition.hasThinDisks else { return }
-        await ifFree(for: .reconcile) {
-            guard await departure.status.progress.phase == .queued, let local, await local.state == .running else { return }
-            _ = await giveRoom(local)
-        }
-    }
 
     /// Gives each thin disk the space that the guest is predicted to fill during the migration.
     ///
     /// If the volume has too little space, the migration continues with a warning.
     /// - Throws: If QEMU may have other extents than the offer would name.
-    func growDisks(for order: MigrationOrder, to peer: any PeerOperations) async throws(APIError) {
-        guard stored.machine.definition.hasThinDisks, registry.needsQuorum else { return }
+    static func grow(_ vm: isolated some VMHandle, for order: MigrationOrder, to peer: any PeerOperations) async throws(APIError) {
+        guard vm.stored.machine.definition.hasThinDisks, vm.registry.needsQuorum else { return }
         // The lock also waits for `growDisksWhileQueued()`.
-        try await withOperationLock(for: .move) { () async throws(APIError) in
-            guard let local, await local.state == .running else { return }
+        try await vm.withOperationLock(for: .move) { () async throws(APIError) in
+            guard let local = vm.local, await local.state == .running else { return }
             do {
-                let needed = try await predictedGrowth(of: local, for: order, to: peer)
-                if !needed.isEmpty, let machine = try await allocator.change(.extend(machine: name, disks: needed)).machine {
-                    try update { $0.machine = machine }
-                    logger.info("thin disks grown for a migration", metadata: ["vm": "\(name)", "bytes": "\(needed)"])
+                let needed = try await predictedGrowth(vm, of: local, for: order, to: peer)
+                if !needed.isEmpty, let machine = try await vm.allocator.change(.extend(machine: vm.name, disks: needed)).machine {
+                    try vm.update { $0.machine = machine }
+                    vm.logger.info("thin disks grown for a migration", metadata: ["vm": "\(vm.name)", "bytes": "\(needed)"])
                 }
             } catch  where !Task.isCancelled {
-                recordEvent(
-                    name,
-                    "The thin disks of \(name) could not be grown before its migration: \(error) If one fills up, \(name) pauses until "
+                vm.recordEvent(
+                    vm.name,
+                    "The thin disks of \(vm.name) could not be grown before its migration: \(error) If one fills up, \(vm.name) pauses until "
                         + "the migration ends.", .warning)
-            } catch { throw translate(error, while: "Growing the thin disks of \(name)") }
-            let disks = stored.machine.definition.disks.map(\.name)
-            guard disks.map(local.machine.room(of:)) != disks.map(stored.machine.room(of:)) else { return }
-            do { try await followDefinition() } catch { throw translate(error, while: "Growing the thin disks of \(name)") }
+            } catch { throw vm.translate(error, while: "Growing the thin disks of \(vm.name)") }
+            let disks = vm.stored.machine.definition.disks.map(\.name)
+            guard disks.map(local.machine.room(of:)) != disks.map(vm.stored.machine.room(of:)) else { return }
+            do { try await vm.followDefinition() } catch { throw vm.translate(error, while: "Growing the thin disks of \(vm.name)") }
         }
     }
 
     /// Returns the bytes to add, by disk name.
-    private func predictedGrowth(
-        of local: LocalMachine, for order: MigrationOrder, to peer: any PeerOperations
+    private static func predictedGrowth(
+        _ vm: isolated some VMHandle, of local: LocalMachine, for order: MigrationOrder, to peer: any PeerOperations
     ) async throws -> [String: UInt64] {
         let memoryBytes = local.touchedBytes
         func firstPass(at bitsPerSecond: UInt64) -> Duration {
             .seconds(Double(memoryBytes) * 8 / Double(max(min(bitsPerSecond, order.bandwidthBitsPerSecond ?? .max), 1)))
         }
-        guard order.kind == .live, stored.machine.moves == nil, firstPass(at: Self.assumedBitsPerSecond) > ThinDiskGrowth.shortMigration
+        guard order.kind == .live, vm.stored.machine.moves == nil, firstPass(at: Self.assumedBitsPerSecond) > ThinDiskGrowth.shortMigration
         else { return [:] }
         var samples = [try await local.monitor.execute(.queryBlockStatistics)]
         for _ in 0..<3 {
@@ -69,12 +60,12 @@ extension VMController {
         }
         let linkBytesPerSecond = try await LinkTest.send(to: peer.openLinkTest())
         // Concurrent migrations share the link.
-        let duration = firstPass(at: linkBytesPerSecond * 8) * max(tools.departures.sharers, 1)
+        let duration = firstPass(at: linkBytesPerSecond * 8) * max(vm.tools.departures.sharers, 1)
         let nodes = try await local.monitor.execute(.queryNamedBlockNodes)
         var needed: [String: UInt64] = [:]
         for thin in await local.thinDisks {
             let growth = ThinDiskGrowth(
-                allocatedBytes: stored.machine.room(of: thin.disk.name), diskBytes: thin.disk.byteCount,
+                allocatedBytes: vm.stored.machine.room(of: thin.disk.name), diskBytes: thin.disk.byteCount,
                 hasSnapshots: nodes.first { $0.nodeName == thin.node }?.image.snapshots?.isEmpty == false)
             let ends = samples.compactMap { sample in sample.first { $0.nodeName == thin.file }?.writtenEnd }
             let bytes = growth.bytesToAdd(writtenEnds: ends, every: Self.sampleInterval, firstPass: duration)

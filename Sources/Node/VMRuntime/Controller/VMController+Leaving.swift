@@ -13,7 +13,7 @@ import QEMU
 /// Moving the machine to another node.
 extension VMController {
     func migrate(_ order: MigrationOrder) async throws(APIError) -> MigrationStatus {
-        try checkNumbers(of: order)
+        try MigrationPreflight.checkLimits(self, of: order)
         // Who was told that a migration is over may order the next one at once, while this node still tidies up after it.
         let end = ContinuousClock.now + Self.patience
         while let last = departure, await last.record != nil, ContinuousClock.now < end {
@@ -26,7 +26,7 @@ extension VMController {
     private func begin(_ order: MigrationOrder) async throws(APIError) -> MigrationStatus {
         // It may have moved since whoever ordered this looked.
         if let source = order.source, source != node { throw error(.refused, "\(name) has already migrated from \(source) to \(node).") }
-        let reasons = try await refusals(of: order)
+        let reasons = try await MigrationPreflight.refusals(self, of: order)
         guard reasons.isEmpty else { throw error(.refused, reasons.joined(separator: "\n")) }
         guard let local, let record, let peer = peers.client(of: order.destination) else {
             throw error(.refused, "\(name) is no longer running on \(node).")
@@ -48,7 +48,9 @@ extension VMController {
             streams: streams(of: local), acceleration: local.process.acceleration, qemuVersion: host.qemuVersion, logger: logger)
         let preparing = MigrationTimeouts(memoryBytes: UInt64(local.machine.definition.memoryMiB) << 20).preparing
         sourceTools.peerWithLongTimeout = peers.client(of: order.destination, waiting: MigrationTimeouts.limit(for: preparing)) ?? peer
-        sourceTools.growDisks = { [weak self] in try await self?.growDisks(for: order, to: peer) }
+        sourceTools.growDisks = { [weak self] in
+            if let self { try await MigrationDiskGrowth.grow(self, for: order, to: peer) }
+        }
         let runner = SourceRunner(id: id, order: order, epoch: record.epoch, local: local, tools: sourceTools)
         departure = runner
         tools.departures.begin(runner) { await self.attend(runner) }

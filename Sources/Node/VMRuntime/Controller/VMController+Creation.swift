@@ -1,0 +1,55 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import Foundation
+import Logging
+import MachineRules
+import NodeContext
+import NodeStorage
+
+/// Creation of the VM, and the cleanup after an interrupted creation or deletion.
+extension VMController {
+    /// Fills its disks. From then on it can be started.
+    func make(_ fill: @Sendable () async throws -> Void) async throws(APIError) {
+        try await enter(for: .create) { () async throws(APIError) in
+            defer { copies.making = nil }
+            do {
+                // The node's own notes come before its disks are written: what breaks off is found by them, too.
+                try tools.store.save(stored)
+                record = try await registry.findRecord(of: stored.machine)
+                try await fill()
+                try await registry.complete(stored.machine, requestedBy: requester)
+                try update { $0.machine.isIncomplete = nil }
+            } catch {
+                let cause = translate(error, while: "Creating \(name)")
+                // The cluster may have it as complete, or this service ends: ``finishIncomplete()`` sees to it.
+                guard cause.code != .timeout, !Task.isCancelled else { throw cause }
+                do { try await Deletion.destroy(self) } catch { log("failed to remove an incomplete VM, will retry later", error, .error) }
+                throw cause
+            }
+        }
+    }
+
+    /// Removes what was left of a creation or deletion that broke off.
+    func finishIncomplete() async {
+        guard stored.machine.isIncomplete == true, copies.making == nil else { return }
+        await ifFree(for: .discard) {
+            let name = name
+            do {
+                try await Deletion.destroy(self)
+                recordEvent(name, "The incomplete VM \(name) was removed because its creation or deletion was interrupted.")
+                logger.notice("removed an incomplete VM", metadata: ["vm": "\(name)"])
+            } catch { rest.note = "The creation or deletion of the VM was interrupted, and the VM cannot be removed yet: \(error)" }
+        }
+    }
+
+    /// Gives back room of the machine that nothing counts on.
+    func tidyRoom(_ inLog: ClusterMachine) async {
+        guard inLog.machine.isIncomplete != true, inLog.withoutLooseRoom != inLog.machine else { return }
+        // Not beside a copy: that is what it would clear away.
+        await ifFree(for: .discard) {
+            if inLog.machine.moves != nil { return await DiskMove.clearAwayMoves(self) }
+            await allocator.finish("unused extents", inLog.name.rawValue, .tidy(machine: inLog.name))
+        }
+    }
+}

@@ -1,0 +1,71 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import Foundation
+import Logging
+import MachineRules
+import Membership
+import NodeContext
+import NodeStorage
+
+/// Deletes a VM. Its disks are kept until their space is needed, so that it can be undeleted.
+enum Deletion {
+    /// The number of deleted VMs that are kept. They are part of the configuration, which every node and the witness store.
+    private static let deletedLimit = 64
+
+    static func delete(_ vm: isolated some VMHandle) async throws(APIError) {
+        try await vm.withOperationLock(for: .delete) { () async throws(APIError) in
+            guard vm.local == nil, !vm.isMigrating else {
+                throw vm.error(.refused, "\(vm.name) is not stopped. Stop it first with: apus vm stop \(vm.name)")
+            }
+            do {
+                if try await !shelve(vm) { try await destroy(vm) }
+            } catch {
+                let cause = vm.translate(error, while: "Deleting \(vm.name)")
+                guard vm.stored.machine.isIncomplete == true else { throw cause }
+                throw vm.error(
+                    cause.code,
+                    "\(cause.message) \(vm.name) can no longer be started. The deletion completes automatically as soon as possible.")
+            }
+        }
+    }
+
+    /// Deletes the VM so that it can be undeleted.
+    ///
+    /// - Returns: false if the cluster cannot keep deleted VMs.
+    private static func shelve(_ vm: isolated some VMHandle) async throws -> Bool {
+        let (name, id) = (vm.name, vm.stored.machine.definition.id)
+        guard vm.stored.machine.isIncomplete != true, let state = await vm.registry.state, state.hasLevel(4),
+            let inLog = state.machines[name],
+            inLog.machine.definition.id == id
+        else { return false }
+        if let oldest = state.deletedMachines?.first, (state.deletedMachines ?? []).count >= Self.deletedLimit {
+            try await vm.allocator.change(.discard(machine: oldest.machine.definition.id))
+        }
+        if inLog.desired == .running { try await vm.registry.want(.stopped, of: name, requestedBy: vm.requester) }
+        try await vm.registry.settle(.shelveMachine(machine: name, epoch: inLog.epoch), requestedBy: vm.requester) {
+            $0.machines[name]?.machine.definition.id != id
+        }
+        try await vm.forget()
+        return true
+    }
+
+    /// Deletes the VM and frees its space. Every step is idempotent, and the VM is marked incomplete until the last one.
+    static func destroy(_ vm: isolated some VMHandle) async throws {
+        try await vm.registry.retire(vm.stored.machine, requestedBy: vm.requester)
+        try vm.update { $0.machine.isIncomplete = true }
+        try await vm.allocator.release(vm.stored.machine)
+        try await vm.registry.remove(vm.stored.machine, requestedBy: vm.requester)
+        try await vm.forget()
+    }
+}
+
+extension VolumeAllocator {
+    /// Frees the space of an interrupted operation. The caller retries after a failure.
+    func finish(_ what: String, _ name: String, _ order: RoomOrder) async {
+        do {
+            try await change(order)
+            logger.notice("removed \(what)", metadata: ["name": "\(name)"])
+        } catch { logger.info("cannot remove \(what) yet", metadata: ["name": "\(name)", "reason": "\(error)"]) }
+    }
+}

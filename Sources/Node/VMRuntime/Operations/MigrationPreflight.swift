@@ -1,0 +1,116 @@
+import ClusterAPI
+import ClusterModel
+import Foundation
+import MigrationRules
+import NodeContext
+import NodeHost
+import QEMU
+
+/// Checks whether a VM can migrate, and predicts the duration and the downtime. A plan and a migration run the same checks.
+enum MigrationPreflight {
+    static func plan(_ vm: isolated some VMHandle, _ order: MigrationOrder) async throws(APIError) -> MigrationPlan {
+        try checkLimits(vm, of: order)
+        return try await predict(vm, order)
+    }
+
+    /// Returns a plan for every other node, sorted by name.
+    static func planAll(_ vm: isolated some VMHandle, _ kind: MigrationKind) async throws(APIError) -> [DestinationPlan] {
+        var plans: [DestinationPlan] = []
+        var dirty: UInt64?
+        // Concurrent link tests would distort each other.
+        for destination in vm.peers.nodes.map(\.name).sorted() where destination != vm.node {
+            let order = MigrationOrder(vm: vm.name, destination: destination, kind: kind)
+            do throws(APIError) {
+                let plan = try await predict(vm, order, dirtying: dirty)
+                if plan.refusals.isEmpty { dirty = plan.dirtyBytesPerSecond }
+                plans.append(
+                    DestinationPlan(
+                        node: destination, plan: plan.refusals.isEmpty ? plan : nil,
+                        refusal: plan.refusals.isEmpty ? nil : plan.refusals.joined(separator: " ")))
+            } catch { plans.append(DestinationPlan(node: destination, plan: nil, refusal: error.message)) }
+        }
+        return plans
+    }
+
+    /// - Parameter known: The guest's dirty rate in bytes per second, if it was just measured.
+    private static func predict(
+        _ vm: isolated some VMHandle, _ order: MigrationOrder, dirtying known: UInt64? = nil
+    ) async throws(APIError) -> MigrationPlan {
+        let reasons = try await refusals(vm, of: order)
+        guard reasons.isEmpty, let local = vm.local, let peer = vm.peers.client(of: order.destination) else {
+            return MigrationPlan(
+                order: order, source: vm.node, refusals: reasons, memoryBytes: 0, dirtyBytesPerSecond: 0, linkBytesPerSecond: 0,
+                predictedTotalMilliseconds: nil, predictedBlackoutMilliseconds: nil, predictedPasses: nil, willConverge: false,
+                summary: reasons.joined(separator: "\n"))
+        }
+        do {
+            // Each measurement takes about a second. They run in sequence, because the link test slows the guest.
+            let dirty = if let known { known } else { try await local.dirtyBytesPerSecond() }
+            var link = try await LinkTest.send(to: peer.openLinkTest())
+            if let cap = order.bandwidthBitsPerSecond { link = min(link, cap / 8) }
+            let memory = local.touchedBytes
+            let prediction = predictMigration(memoryBytes: memory, dirtyBytesPerSecond: dirty, linkBytesPerSecond: link, order: order)
+            let notes = planNotes(for: local.machine.definition, movingTo: try await peer.facts())
+            return MigrationPlan(
+                order: order, source: vm.node, refusals: [], memoryBytes: memory, dirtyBytesPerSecond: dirty, linkBytesPerSecond: link,
+                predictedTotalMilliseconds: prediction.total.milliseconds,
+                predictedBlackoutMilliseconds: prediction.blackout.milliseconds, predictedPasses: prediction.passes,
+                willConverge: prediction.willConverge, summary: ([prediction.explanation] + notes).joined(separator: "\n"))
+        } catch { throw vm.translate(error, while: "Planning the migration of \(order.vm)") }
+    }
+
+    static func checkLimits(_ vm: isolated some VMHandle, of order: MigrationOrder) throws(APIError) {
+        guard (1...600_000).contains(order.maxBlackoutMilliseconds) else {
+            throw vm.error(
+                .invalid, "A maximum downtime (blackout) of \(order.maxBlackoutMilliseconds) ms is out of range. Use 1ms to 10min.")
+        }
+        if let cap = order.bandwidthBitsPerSecond, cap < 1_000_000 {
+            throw vm.error(.invalid, "A bandwidth of \(cap) bit/s is too low to migrate a VM. Use 1Mbit or more.")
+        }
+    }
+
+    /// Checks this node, the destination, the shared disk and the migration network, cheapest first.
+    static func refusals(_ vm: isolated some VMHandle, of order: MigrationOrder) async throws(APIError) -> [String] {
+        if order.destination == vm.node { return ["\(order.vm) is already on \(vm.node). Specify another node with --to."] }
+        if let refusal = LiveRestore.restoringRefusal(vm) { return [refusal] }
+        guard vm.peers.address(of: order.destination) != nil, let peer = vm.peers.client(of: order.destination) else {
+            let known = vm.peers.nodes.map(\.name.rawValue).joined(separator: ", ")
+            throw vm.error(.notFound, "There is no node \(order.destination). Available nodes: \(known).")
+        }
+        async let ours = vm.ownFacts()
+        let theirs: NodeFacts
+        let there: [VMStatus]
+        do {
+            async let answer = peer.facts()
+            async let list = peer.ownMachines()
+            (theirs, there) = try await (answer, list)
+        } catch let cause as APIError {
+            throw vm.error(.unreachable, "Cannot migrate \(order.vm) because \(order.destination) does not respond: \(cause.message)")
+        } catch { throw vm.translate(error, while: "Querying \(order.destination)") }
+        let state = await vm.status.state
+        let source: NodeFacts
+        do { source = try await ours } catch { throw vm.translate(error, while: "Reading the status of \(vm.node)") }
+        let reasons = MigrationRules.refusals(
+            of: order,
+            given: PreflightFacts(
+                machine: vm.stored.machine, state: state, owner: vm.record?.owner, source: source, destination: theirs,
+                // The destination discards the remains of an earlier migration.
+                machinesOnDestination: there.filter { $0.state != .incoming }.map(\.machine.name), isMigrating: vm.isMigrating,
+                layout: vm.local?.process.layout, acceleration: vm.local?.process.acceleration))
+        guard reasons.isEmpty else { return reasons }
+        let owned = try await vm.ownedRecord(isStuck: state == .ioError)
+        let offer = IncomingOffer(
+            migration: UUID(), machine: vm.stored.machine, source: vm.node, epoch: owned.epoch,
+            acceleration: vm.local?.process.acceleration ?? vm.host.acceleration,
+            qemuVersion: vm.host.qemuVersion, postCopy: order.postCopy, layout: vm.local?.process.layout.rawValue)
+        do throws(APIError) {
+            let objections = try await peer.checkIncoming(offer).refusals
+            guard objections.isEmpty else { return objections }
+        } catch {
+            // An older version has no such check, and rejects the VM when it is asked to prepare it.
+            guard error.code == .notFound else { throw error }
+        }
+        do { try await LinkTest.reach(peer) } catch { return ["\(error)"] }
+        return []
+    }
+}

@@ -1,0 +1,240 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import DiskImages
+import Foundation
+import Logging
+import MachineRules
+import Membership
+import NodeContext
+import NodeHost
+import NodeStorage
+import QEMU
+import VMDefinitions
+
+/// Changes the definition of a VM. What a running VM cannot apply takes effect at its next start.
+///
+/// Each step is written to the cluster configuration first, and ``VMHandle/followDefinition()`` then applies it to QEMU. Reconciliation
+/// can therefore finish a change that was interrupted.
+enum Reconfiguration {
+    static func apply(_ vm: isolated some VMHandle, _ request: ChangeMachineRequest) async throws(APIError) {
+        try await vm.withOperationLock(for: .change) { () async throws(APIError) in
+            guard !vm.isMigrating else { throw vm.error(.refused, "\(vm.name) is being migrated. Change it after the migration.") }
+            do {
+                // Disks must not be added or removed while a revert is incomplete.
+                _ = try await Snapshots.finishReverting(vm)
+                try await carryOut(vm, request)
+            } catch { throw vm.translate(error, while: "Changing \(vm.name)") }
+        }
+    }
+
+    private static func carryOut(_ vm: isolated some VMHandle, _ request: ChangeMachineRequest) async throws {
+        let name = vm.name
+        guard let inLog = await vm.registry.state?.machines[name] else {
+            throw vm.error(.refused, "A VM cannot be changed with a fixed list of nodes. Delete it and create it again.")
+        }
+        let current = inLog.machine.definition
+        if let basis = request.basis, basis != inLog.planned ?? current {
+            throw vm.error(.refused, "\(name) was changed by another request. Review its settings and try again. See: apus vm show \(name)")
+        }
+        var wanted = try await vm.choosingProcessor(
+            await vm.withKnownFilters(request.definition), current: inLog.planned ?? current)
+        wanted.name = name
+        let earlier = [inLog.planned, current].compactMap { $0 }
+        wanted = wanted.keepingPlaces(of: current, earlier[0])
+        for (index, disk) in wanted.disks.enumerated() where disk.isThin == nil {
+            wanted.disks[index].isThin = inLog.machine.writtenDisk(disk.name)?.isThin
+        }
+        if wanted.isTrusted {
+            // Enrolled keys stay enrolled. Keys that are only pending can be dropped.
+            wanted.secureBootKeys = wanted.secureBootKeys ?? current.secureBootKeys
+            if inLog.machine.firmwareVariables == nil { wanted.secureBootKeys = await vm.newestKeys }
+        }
+        try await check(vm, wanted, named: request.definition.name, inLog.machine, isRunning: vm.local != nil)
+
+        let change = DefinitionChange(from: current, to: wanted, plugs: vm.local?.process.plugs(for: current.machineType))
+        let machine = try await allocateSpace(vm, for: wanted, inLog.machine)
+        if change.later != inLog.planned {
+            try await vm.registry.settle(.planMachine(machine: name, definition: change.later), requestedBy: vm.requester) {
+                $0.machines[name]?.planned == change.later
+            }
+        }
+        if change.now != current {
+            // Unplug first: the destination of a migration creates the devices that the configuration lists.
+            if let local = vm.local { try await unplug(vm, missingIn: change.now, of: current, from: local) }
+            try await store(vm, change.now, of: machine)
+            do { try await vm.followDefinition() } catch {
+                // Roll back as far as possible, and report the original error.
+                var before = machine
+                (before.definition, before.detached) = (current, inLog.machine.detached)
+                try? await vm.commit(before)
+                try? await vm.followDefinition()
+                throw error
+            }
+        }
+        if request.definition.name != name { try await rename(vm, to: request.definition.name) }
+    }
+
+    private static func check(
+        _ vm: isolated some VMHandle, _ wanted: VMDefinition, named new: VMName, _ machine: VirtualMachine, isRunning: Bool
+    ) async throws {
+        let current = machine.definition
+        guard wanted.id == current.id else {
+            throw vm.error(.invalid, "The UUID of \(current.name) is \(current.id) and cannot be changed. Omit uuid, or clone the VM.")
+        }
+        var renamed = wanted
+        renamed.name = new
+        try DefinitionRules.check(renamed)
+        try await vm.checkTrunks(of: wanted, current: current)
+        for disk in wanted.disks {
+            guard let old = machine.writtenDisk(disk.name) else { continue }
+            if (old.isThin == true) != (disk.isThin == true) {
+                throw vm.error(
+                    .invalid,
+                    "Disk \(disk.name) of \(current.name) is \(old.isThin == true ? "thin" : "thick") and cannot be converted. "
+                        + "Add another disk and copy the data inside the guest.")
+            }
+            guard disk.byteCount < old.byteCount else { continue }
+            throw vm.error(
+                .invalid,
+                "Disk \(disk.name) of \(current.name) is \(old.byteCount >> 20) MiB and can only grow, because shrinking could "
+                    + "destroy guest data. Add a smaller disk and copy the data inside the guest.")
+        }
+        if new != current.name, isRunning {
+            throw vm.error(
+                .refused, "\(current.name) cannot be renamed while it is running. Stop it first with: apus vm stop \(current.name)")
+        }
+        let others = await vm.machineStatuses().map(\.machine)
+        if new != current.name, others.contains(where: { $0.name == new }) {
+            throw vm.error(.refused, "A VM named \(new) already exists. Choose another name.")
+        }
+        if let conflict = macConflict(of: wanted, among: others) { throw vm.error(.refused, "\(conflict)") }
+    }
+
+    /// Allocates and zeroes the additional space that the definition needs.
+    private static func allocateSpace(
+        _ vm: isolated some VMHandle, for wanted: VMDefinition, _ machine: VirtualMachine
+    ) async throws -> VirtualMachine {
+        var missing = machine.missingRoom(for: wanted)
+        let needsVariables = wanted.firmware == .uefi && machine.firmwareVariables == nil
+        if needsVariables { missing[VirtualMachine.firmwareVariablesName] = UEFIFirmware().variablesByteCount }
+        let larger = missing.isEmpty ? machine : try await vm.allocator.change(.extend(machine: machine.name, disks: missing)).machine
+        guard let larger else { throw vm.error(.failed, "Failed to allocate space for \(machine.name).") }
+        // Space from an interrupted change is zeroed too, because its content is unknown.
+        for disk in wanted.disks {
+            let old = machine.writtenDisk(disk.name)
+            let start = old?.byteCount ?? 0
+            guard disk.byteCount > start else { continue }
+            let bytes = try await vm.storage.bytes(of: larger.extents(of: disk.name))
+            if disk.isThin == true {
+                // An existing thin disk is resized when QEMU has opened it.
+                if old == nil {
+                    try await ThinImage(in: bytes).make(byteCount: disk.byteCount, in: vm.configuration.directories.state)
+                }
+                continue
+            }
+            try await bytes.zero(at: start, count: bytes.byteCount - start)
+            try await bytes.synchronize()
+        }
+        if needsVariables, let variables = larger.firmwareVariables {
+            let bytes = try await vm.storage.bytes(of: [variables])
+            try await bytes.zero(at: 0, count: bytes.byteCount)
+            try await vm.writeFirmwareVariables(to: variables, of: wanted)
+        }
+        return larger
+    }
+
+    /// Makes a definition current. Disks that it does not list are kept as detached disks.
+    private static func store(_ vm: isolated some VMHandle, _ definition: VMDefinition, of machine: VirtualMachine) async throws {
+        if definition.secureBootKeys != nil, machine.definition.secureBootKeys == nil, let variables = machine.firmwareVariables {
+            // A running QEMU caches the variables and would overwrite the new ones.
+            if let process = vm.process { throw vm.error(.refused, vm.silence(of: process)) }
+            try await vm.trustNewKeys(in: variables)
+        }
+        var machine = machine
+        let names = Set(definition.disks.map(\.name))
+        let detached = machine.writtenDisks.filter { !names.contains($0.name) }.map {
+            VMDisk(name: $0.name, byteCount: $0.byteCount, isThin: $0.isThin)
+        }
+        machine.detached = detached.isEmpty ? nil : detached
+        machine.definition = definition
+        try await vm.commit(machine)
+    }
+
+    private static func rename(_ vm: isolated some VMHandle, to new: VMName) async throws {
+        let name = vm.name
+        try await vm.registry.settle(.renameMachine(machine: name, to: new), requestedBy: vm.requester) {
+            $0.machines[name] == nil && $0.machines[new] != nil
+        }
+        try vm.rename(to: new)
+        do { _ = try await vm.allocator.change(.tidy(machine: new)) } catch {
+            // The extents are renamed when the volume's table is next written.
+            vm.logger.info("failed to rename the extents, will retry later", metadata: ["vm": "\(new)", "reason": "\(error)"])
+        }
+    }
+
+    // MARK: Called by the controller
+
+    /// Applies the pending definition before the VM boots.
+    ///
+    /// - Returns: The VM as the cluster configuration has it.
+    static func applyPending(_ vm: isolated some VMHandle, to machine: VirtualMachine) async throws -> VirtualMachine {
+        guard let inLog = await vm.registry.state?.machines[machine.name], inLog.machine.definition.id == machine.definition.id else {
+            return machine
+        }
+        if var planned = inLog.planned {
+            do { try await store(vm, planned, of: inLog.machine) } catch let problem as FirmwareVariablesError {
+                vm.recordEvent(
+                    vm.name, "Failed to add the newer Microsoft Secure Boot keys to the firmware of \(vm.name): \(problem)", .warning)
+                planned.secureBootKeys = nil
+                try await store(vm, planned, of: inLog.machine)
+            }
+        } else if inLog.machine != machine {
+            try vm.update { $0.machine = inLog.machine }
+        }
+        return vm.stored.machine
+    }
+
+    /// Applies a stored definition that the running QEMU does not match yet.
+    static func finishInterrupted(_ vm: isolated some VMHandle, _ local: LocalMachine) async {
+        let machine = vm.stored.machine
+        guard vm.registry.needsQuorum, !local.follows(machine) else { return }
+        do { try await vm.followDefinition() } catch {
+            vm.logger.error("failed to apply the definition to a running VM", metadata: ["vm": "\(vm.name)", "reason": "\(error)"])
+            vm.recordEvent(
+                vm.name, "The devices of \(vm.name) do not match its definition: \(error) The change takes effect at the next start.",
+                .warning)
+            local.noteFollowed(machine)
+        }
+    }
+
+    private static func unplug(
+        _ vm: isolated some VMHandle, missingIn new: VMDefinition, of old: VMDefinition, from local: LocalMachine
+    ) async throws {
+        do { try await local.unplug(devices(of: old).subtracting(devices(of: new))) } catch let held as DeviceHeld {
+            let disk = zip(old.diskPorts, old.disks).first { MachineDevice.diskID($0.0) == held.device }?.1
+            throw DeviceHeld(device: disk.map { "disk \($0.name)" } ?? held.device)
+        }
+        for (index, interface) in old.interfaces.enumerated() where !new.interfaces.contains(where: { $0.name == interface.name }) {
+            try await old.tap(index).delete()
+        }
+    }
+
+    private static func devices(of definition: VMDefinition) -> Set<String> {
+        Set(definition.diskPorts.map(MachineDevice.diskID) + definition.interfacePorts.map(MachineDevice.interfaceID))
+    }
+}
+
+extension VirtualMachine {
+    /// The disks that contain data, attached or detached.
+    fileprivate var writtenDisks: [VMDisk] { definition.disks + (detached ?? []) }
+    fileprivate func writtenDisk(_ name: String) -> VMDisk? { writtenDisks.first { $0.name == name } }
+}
+
+extension MachineProcess {
+    /// The slots that support hot-plugging.
+    func plugs(for machineType: String) -> PluggablePlaces {
+        MachineDevice.pluggablePlaces(machineType: machineType, layout).map { PluggablePlaces(disks: $0.disks, interfaces: $0.interfaces) }
+            ?? PluggablePlaces(disks: 0..<0, interfaces: 0..<0)
+    }
+}
