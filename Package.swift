@@ -85,6 +85,7 @@ let package = Package(
             name: "CCorosync", path: "Sources/Clients/C/CCorosync",
             providers: [.apt(["libcfg-dev", "libcmap-dev", "libcorosync-common-dev", "libcpg-dev", "libvotequorum-dev"])]),
         .systemLibrary(name: "CISCSI", path: "Sources/Clients/C/CISCSI", providers: [.apt(["libiscsi-dev"])]),
+        .systemLibrary(name: "CNBD", path: "Sources/Clients/C/CNBD", providers: [.apt(["libnbd-dev"])]),
         .systemLibrary(name: "COpenSSL", path: "Sources/Clients/C/COpenSSL", providers: [.apt(["libssl-dev"])]),
         .systemLibrary(name: "CZlib", path: "Sources/Clients/C/CZlib", providers: [.apt(["zlib1g-dev"])]),
         .target(name: "CPAM", path: "Sources/Clients/C/CPAM", linkerSettings: [.linkedLibrary("pam")]),
@@ -119,14 +120,15 @@ let package = Package(
                 "ClusterModel", crypto, cryptoExtras, nioCore, nioFoundation, nioHTTP1,
                 .product(name: "AsyncHTTPClient", package: "async-http-client"),
             ]),
-        library("Clients/NBD", ["UnixSockets"]),
+        library("Clients/NBD"),
+        library("Clients/NBDClient", ["CNBD", "UnixSockets"]),
         // What a cloud image is told at its first start.
         library("Clients/CloudInitSeed", ["ClusterModel"]),
         // By which files are known whole, and what manifests say of them.
         library("Clients/Checksums", [crypto]),
         library("Clients/DiskImages", ["ByteStreams", "Checksums", "NBD", "Processes", "UnixSockets", subprocess, systemPackage]),
         // Backups: repositories of restic, and disks as files that it copies.
-        library("Clients/Restic", ["ClusterModel", "DiskImages", "Executors", "NBD", crypto, subprocess, systemPackage]),
+        library("Clients/Restic", ["ClusterModel", "DiskImages", "Executors", "NBDClient", crypto, subprocess, systemPackage]),
         // Whether the host takes a user's password for right.
         library("Clients/PAM", ["CPAM"]),
         // The host's watchdog, and the quorum and leases by which it is fed.
@@ -220,7 +222,7 @@ let package = Package(
             "Node/VMRuntime",
             [
                 "ByteStreams", "Checksums", "CloudInitSeed", "ClusterAPI", "ClusterModel", "ClusterRules", "DataPath", "DiskImages",
-                "DurableFiles", "Executors", "Heartbeat", "MachineRules", "Membership", "MigrationRules", "NBD", "NodeClient",
+                "DurableFiles", "Executors", "Heartbeat", "MachineRules", "Membership", "MigrationRules", "NBDClient", "NodeClient",
                 "NodeContext", "NodeHost", "NodeIdentity", "NodeStorage", "QEMU", "QMP", "Restic", "SCSI", "SharedDisks",
                 "SwitchoverFrames", "VMDefinitions", "Validation", "Watchdog", crypto, logging, subprocess, systemPackage,
             ]),
@@ -313,11 +315,12 @@ let package = Package(
         tests("FenceAgentsTests", ["ClusterModel", "FenceAgents", subprocess]),
         tests("NotificationsTests", ["ClusterModel", "Notifications", subprocess]),
         tests("NBDTests", ["NBD"]),
+        tests("NBDClientTests", ["NBDClient", "Processes"]),
         tests("DataPathServerTests", ["ClusterModel", "DataPath", "DataPathServer", "ISCSI", "NBD", "SCSI", "UnixSockets"]),
         tests("MemoryRelayTests", ["MemoryRelay", "NodeIdentity", "SeededRandom", "UnixSockets"]),
         tests("CloudInitSeedTests", ["CloudInitSeed", "ClusterModel", subprocess]),
         tests("DiskImagesTests", ["Checksums", "DiskImages", subprocess]),
-        tests("ResticTests", ["ClusterModel", "DiskImages", "NBD", "Restic", subprocess]),
+        tests("ResticTests", ["ClusterModel", "DiskImages", "NBDClient", "Restic", subprocess]),
         tests("QMPTests", ["QMP", "UnixSockets", nioCore, nioPosix, subprocess]),
         tests("NodeIdentityTests", ["NodeIdentity", subprocess]),
         tests("OpenIDConnectTests", ["ClusterModel", "OpenIDConnect", crypto, cryptoExtras]),

@@ -6,7 +6,7 @@
 set -euo pipefail
 
 building=(
-  gcc g++ libc6-dev libiscsi-dev libsqlite3-dev libpam0g-dev libssl-dev zlib1g-dev
+  gcc g++ libc6-dev libiscsi-dev libnbd-dev libsqlite3-dev libpam0g-dev libssl-dev zlib1g-dev
   libcfg-dev libcmap-dev libcorosync-common-dev libcpg-dev libvotequorum-dev      # the client libraries of Corosync
 )
 packages=(
@@ -36,8 +36,8 @@ case ${1:-} in
   package) packages=("${building[@]}" build-essential debhelper lintian python3 apt-utils gnupg) ;;
   node)
     packages=(
-      corosync gdisk iproute2 iputils-ping kmod libiscsi7 libsqlite3-0 lsscsi nftables ovmf perl procps qemu-system-x86 qemu-utils sg3-utils
-      socat swtpm swtpm-tools udev
+      corosync gdisk iproute2 iputils-ping kmod libiscsi7 libnbd0 libsqlite3-0 lsscsi nftables ovmf perl procps qemu-system-x86 qemu-utils
+      sg3-utils socat swtpm swtpm-tools udev
     )
     ;;
   *) echo "make setup: \"$1\" is not known; the words are bench, browser, files, package and node" >&2; exit 64 ;;

@@ -19,7 +19,7 @@ system=(
 )
 # What Apus needs from Debian. It is marked as installed automatically: a package that forgets one of these as a dependency loses it
 # at the `apt-get autoremove` that ends `hosts.sh install`.
-needed=(qemu-system-x86 qemu-utils corosync restic fuse3 libiscsi7 libsqlite3-0)
+needed=(qemu-system-x86 qemu-utils corosync restic fuse3 libiscsi7 libnbd0 libsqlite3-0)
 # Services of the additional packages. They are masked, because tgt would take the SAN's port and bench.sh starts its own libvirtd.
 masked=()
 if [ "$variant" = kvm ]; then

@@ -1,7 +1,7 @@
 import ClusterModel
 import DiskImages
 import Foundation
-import NBD
+import NBDClient
 import Restic
 import Subprocess
 import Testing

@@ -2,7 +2,7 @@ public import ClusterModel
 import DiskImages
 import Executors
 public import Foundation
-public import NBD
+public import NBDClient
 
 /// A repository of restic in a folder, which may be a share, or at a server: encrypted, and with each piece of data once, whichever machine it is of.
 ///

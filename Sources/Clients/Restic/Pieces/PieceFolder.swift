@@ -1,5 +1,5 @@
 import Foundation
-import NBD
+import NBDClient
 import Synchronization
 
 /// The disks of a machine as files that restic copies, beside its definition: see ``PieceLayout``.

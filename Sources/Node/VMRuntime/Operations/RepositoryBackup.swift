@@ -6,7 +6,7 @@ import Foundation
 import Logging
 import MachineRules
 import Membership
-import NBD
+import NBDClient
 import NodeContext
 import NodeStorage
 import QEMU

@@ -1,0 +1,146 @@
+import CNBD
+import Glibc
+import Synchronization
+import UnixSockets
+
+/// Reads an NBD export at a Unix socket, with libnbd. Calls block and run one at a time. They fail if the server is silent for a minute.
+public final class NBDReader: Sendable {
+    /// The size of the export.
+    public let byteCount: UInt64
+    /// Whether the export has the requested dirty bitmap. See ``changes()``.
+    public let knowsChanges: Bool
+    private let connection: Mutex<Connection>
+
+    /// Connects to an export.
+    ///
+    /// - Parameters:
+    ///   - path: The Unix socket of the server.
+    ///   - export: The name of the export.
+    ///   - user: The user that the server must run as.
+    ///   - bitmap: The name of a QEMU dirty bitmap.
+    ///   - timeoutSeconds: How long the server may be silent.
+    public init(path: String, export: String = "", user: uid_t, bitmap: String? = nil, timeoutSeconds: Int = 60) throws(NBDReaderError) {
+        let context = bitmap.map { "qemu:dirty-bitmap:" + $0 }
+        let connection = try Connection(timeoutSeconds: timeoutSeconds)
+        try connection.open(export, at: path, user: user, context: context)
+        byteCount = UInt64(try connection.call { nbd_get_size($0) })
+        knowsChanges = if let context { try connection.call { nbd_can_meta_context($0, context) } == 1 } else { false }
+        self.connection = Mutex(connection)
+    }
+
+    /// Fills a buffer of at most 32 MiB.
+    public func read(at offset: UInt64, into buffer: UnsafeMutableRawBufferPointer) throws(NBDReaderError) {
+        guard let start = buffer.baseAddress, !buffer.isEmpty else { return }
+        try connection.withLock { (connection) throws(NBDReaderError) in
+            try connection.complete { nbd_aio_pread($0, start, buffer.count, offset, nbd_completion_callback(), 0) }
+        }
+    }
+
+    /// Returns the ranges that the dirty bitmap marks as written, in ascending order.
+    ///
+    /// - Precondition: ``knowsChanges``
+    public func changes() throws(NBDReaderError) -> [Range<UInt64>] {
+        precondition(knowsChanges, "the export has no dirty bitmap")
+        return try connection.withLock { (connection) throws(NBDReaderError) in
+            var (offset, changes): (UInt64, [Range<UInt64>]) = (0, [])
+            while offset < byteCount {
+                let start = offset
+                for extent in try connection.extents(at: offset, count: min(byteCount - offset, 1 << 30)) {
+                    let end = min(offset + UInt64(extent.length), byteCount)
+                    if extent.isDirty, offset < end { changes.append(offset..<end) }
+                    offset = end
+                }
+                guard offset > start else { throw NBDReaderError("the NBD server of the disk reported no block status") }
+            }
+            return changes
+        }
+    }
+}
+
+/// A libnbd handle. It uses the asynchronous calls, because the synchronous ones have no timeout.
+///
+/// ``NBDReader`` serializes access with a mutex.
+private final class Connection: @unchecked Sendable {
+    /// nil after a timeout.
+    private var handle: OpaquePointer?
+    private let timeoutSeconds: Int
+    private var receivedExtents: [(length: UInt32, isDirty: Bool)] = []
+
+    init(timeoutSeconds: Int) throws(NBDReaderError) {
+        self.timeoutSeconds = timeoutSeconds
+        handle = nbd_create()
+        guard handle != nil else { throw .last }
+    }
+
+    deinit { nbd_close(handle) }
+
+    func open(_ export: String, at path: String, user: uid_t, context: String?) throws(NBDReaderError) {
+        try call { nbd_set_export_name($0, export) }
+        // QEMU accepts unaligned reads only from a client that did not ask for its block size.
+        try call { nbd_set_request_block_size($0, false) }
+        if let context { try call { nbd_add_meta_context($0, context) } }
+        let socket: Int32
+        do { socket = try UnixSocket.open(path, timeoutSeconds: timeoutSeconds) } catch { throw NBDReaderError("\(path): \(error)") }
+        guard UnixSocket.peer(of: socket)?.user == user else {
+            close(socket)
+            throw NBDReaderError("a process of another user is listening on \(path)")
+        }
+        // The handle owns the socket from here on.
+        try call { nbd_aio_connect_socket($0, socket) }
+        while try call({ nbd_aio_is_connecting($0) }) == 1 { try poll() }
+    }
+
+    /// Calls a libnbd function that returns -1 on failure.
+    @discardableResult
+    func call<Result: SignedInteger>(_ function: (OpaquePointer) -> Result) throws(NBDReaderError) -> Result {
+        guard let handle else { throw .timeout }
+        let result = function(handle)
+        guard result >= 0 else { throw .last }
+        return result
+    }
+
+    /// Sends a command and waits for its reply.
+    func complete(_ send: (OpaquePointer) -> Int64) throws(NBDReaderError) {
+        let cookie = UInt64(try call(send))
+        while try call({ nbd_aio_command_completed($0, cookie) }) == 0 { try poll() }
+    }
+
+    func extents(at offset: UInt64, count: UInt64) throws(NBDReaderError) -> [(length: UInt32, isDirty: Bool)] {
+        var receiver = nbd_extent_callback()
+        receiver.user_data = Unmanaged.passUnretained(self).toOpaque()
+        receiver.callback = { connection, _, _, entries, entryCount, _ in
+            guard let connection, let entries else { return -1 }
+            // Each extent is a length and a word of flags.
+            Unmanaged<Connection>.fromOpaque(connection).takeUnretainedValue().receivedExtents =
+                (0..<entryCount / 2).map { (entries[2 * $0], entries[2 * $0 + 1] & 1 == 1) }
+            return 0
+        }
+        receivedExtents = []
+        try complete { nbd_aio_block_status($0, count, offset, receiver, nbd_completion_callback(), 0) }
+        return receivedExtents
+    }
+
+    /// Closes the handle after a failure, because a command in flight still points to the caller's buffer.
+    private func poll() throws(NBDReaderError) {
+        do throws(NBDReaderError) {
+            guard try call({ nbd_poll($0, Int32(timeoutSeconds * 1_000)) }) > 0 else { throw .timeout }
+        } catch {
+            nbd_close(handle)
+            handle = nil
+            throw error
+        }
+    }
+}
+
+/// Why a disk cannot be read.
+public struct NBDReaderError: Error, Hashable, CustomStringConvertible {
+    /// The cause, without a final period.
+    public var description: String
+
+    init(_ description: String) { self.description = description }
+    static let timeout = NBDReaderError("the NBD server of the disk exited or does not respond")
+    /// The error of the last libnbd call on this thread.
+    static var last: NBDReaderError {
+        NBDReaderError("the disk cannot be read: \(nbd_get_error().map { String(cString: $0) } ?? "libnbd gave no reason")")
+    }
+}
