@@ -60,14 +60,8 @@ public enum ImageSocket {
     }
 
     static func listen(at path: String, for user: uid_t) throws(ImageProblem) -> FileDescriptorOwner {
-        func refusal() -> ImageProblem { ImageProblem(path, "cannot be served: \(FileBytes.systemMessage()).") }
-        let kind = Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue) | Int32(SOCK_NONBLOCK.rawValue)
-        let listener = FileDescriptorOwner(socket(AF_UNIX, kind, 0))
-        guard listener.number >= 0 else { throw refusal() }
-        unlink(path)
-        guard UnixSocket.bind(listener.number, to: path), chmod(path, 0o600) == 0, chown(path, user, gid_t.max) == 0,
-            Glibc.listen(listener.number, 1) == 0
-        else { throw refusal() }
-        return listener
+        do { return FileDescriptorOwner(try UnixSocket.listen(at: path, mode: 0o600, owner: user)) } catch {
+            throw ImageProblem(path, "cannot be served: \(error).")
+        }
     }
 }

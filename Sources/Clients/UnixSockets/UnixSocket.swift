@@ -25,6 +25,26 @@ public enum UnixSocket {
         throw failure
     }
 
+    /// Listens at `path` without blocking, and replaces an old socket there. The caller owns the descriptor.
+    ///
+    /// - Parameters:
+    ///   - path: The path of the socket.
+    ///   - mode: The permissions, which decide who may connect besides root.
+    ///   - owner: The owner of the socket; nil for the current user.
+    public static func listen(at path: String, mode: mode_t, owner: uid_t? = nil) throws(Failure) -> Int32 {
+        let descriptor = socket(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue), 0)
+        guard descriptor >= 0 else { throw Failure(code: errno) }
+        // No client can connect before `listen`, so the permissions are in place in time.
+        guard unlink(path) == 0 || errno == ENOENT, bind(descriptor, to: path), chmod(path, mode) == 0,
+            owner.map({ chown(path, $0, gid_t.max) == 0 }) ?? true, Glibc.listen(descriptor, 128) == 0
+        else {
+            let failure = Failure(code: errno)
+            close(descriptor)
+            throw failure
+        }
+        return descriptor
+    }
+
     /// - Returns: false when it failed; `errno` says why. A path has at most 107 bytes (ENAMETOOLONG).
     public static func connect(_ descriptor: Int32, to path: String) -> Bool {
         withAddress(of: path) { Glibc.connect(descriptor, $0, $1) }

@@ -73,17 +73,7 @@ final class LocalSocket {
     ///
     /// - Parameter mode: Says who may connect, besides root.
     static func listen(at path: String, mode: mode_t) throws -> Int32 {
-        func failure(_ what: String) -> DataPathServerError {
-            DataPathServerError("\(path): \(what) failed: \(String(cString: strerror(errno))).")
-        }
-        let descriptor = socket(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue), 0)
-        guard descriptor >= 0 else { throw failure("creating a socket") }
-        guard unlink(path) == 0 || errno == ENOENT else { throw failure("removing the old socket") }
-        let mask = umask(~mode & 0o777)
-        defer { umask(mask) }
-        guard UnixSocket.bind(descriptor, to: path) else { throw failure("binding") }
-        guard Foundation.listen(descriptor, 128) == 0 else { throw failure("listening") }
-        return descriptor
+        do { return try UnixSocket.listen(at: path, mode: mode) } catch { throw DataPathServerError("Cannot listen at \(path): \(error).") }
     }
 
     /// - Returns: Nil when nobody waits any more.
