@@ -72,7 +72,7 @@ extension MigrationTests {
             let record = try await machine.record(of: migration, within: 60)
             let place = try await machine.settle(within: 60)
             #expect(record.owner == place.node && record.isRunning, "\(record)")
-            #expect(record.message.contains("running on \(place.node)."), "\(record)")
+            #expect(["runs", "is running"].contains { record.message.contains("\(machine.name) \($0) on \(place.node)") }, "\(record)")
             #expect((record.outcome == .completed) == (place.node == Stage.n2), "\(record)")
             try await machine.quiet()
         }
