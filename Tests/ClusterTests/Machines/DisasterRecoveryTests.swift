@@ -118,7 +118,12 @@ struct DisasterRecoveryTests {
         try await shell.run("test -z \"$(ls nas)\"; RESTIC_PASSWORD=$(apus backup key) restic -q --no-cache -r nas init")
         try await shell.refuse("apus backup check", with: "but the cluster uses repository")
         for node in 0...1 { try await shell.run("umount nas", on: node) }
-        try await shell.run("apus backup check")
+        async let check = shell.run("apus backup check")
+        let isListed = try await eventually(within: 30) {
+            try await shell.client.tasks().contains { $0.title.hasPrefix("Checking the repository") }
+        }
+        _ = try await check
+        #expect(isListed)
     }
 
     private func damagedPack(_ shell: ShellLab) async throws {
