@@ -21,7 +21,10 @@ struct ThreadExecutorTests {
 
     @Test("Its jobs run on the thread that bears its label")
     func ownThread() async {
-        #expect(await Counter("apus-test-thread").threadName() == "apus-test-threa\n", "15 bytes of it")
+        // Naming a thread races with its start, so one thread proves little.
+        var names: Set<String> = []
+        for _ in 0..<2_000 { names.insert(await Counter("apus-test-thread").threadName()) }
+        #expect(names == ["apus-test-threa\n"], "15 bytes of it")
     }
 
     @Test("What is handed over from many sides runs once each, and that of each side in its order")

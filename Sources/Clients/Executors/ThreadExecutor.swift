@@ -99,12 +99,15 @@ private final class ExecutorLoop: Sendable {
 
     static func start(_ label: String) -> ExecutorLoop {
         let loop = ExecutorLoop()
+        let started = DispatchSemaphore(value: 0)
         let thread = Thread {
-            // From within: what is set before the start does not reach the system.
+            // Foundation passes the name to the system only after `start()` has stored the handle of the thread.
+            started.wait()
             Thread.current.name = String(decoding: label.utf8.prefix(15), as: UTF8.self)
             loop.run()
         }
         thread.start()
+        started.signal()
         return loop
     }
 
