@@ -15,11 +15,12 @@ die() { echo "Lab/test.sh: $*" >&2; exit 1; }
 export APUS_LAB=${APUS_LAB:-$PWD/Lab}
 
 # Each expression is one process. It runs its tests one at a time, except those that an earlier expression matches.
-# Tests without a lab run first: they fail fast, and their CPU load would starve a lab.
+# Tests without a lab run first: they fail fast, and their CPU load would starve a lab. Keep the longest first.
 without_lab=(
   'NodeServerTests\.'
-  'SimulationTests\.'
+  '(Restic|DiskImages)Tests\.'
   '(ClusterRules|MigrationRules|Membership|ClusterStore|SwitchoverFrames|SCSI|DataPathServer)Tests\.'
+  'SimulationTests\.'
   '(?!(Cluster|SharedDisks|QEMU|Lab|ValidationLab|Console|Migration|Corosync)Tests\.)'
 )
 # These mostly wait for QEMU, iSCSI targets and Corosync, so they run in parallel in separate labs. Keep the longest first.

@@ -56,10 +56,13 @@ struct ConsoleCommandTests {
         }
     }
 
+    /// Makes standard input a pipe that the shell itself holds open, so the end of the input cannot end the command.
+    private static let endlessInput = "exec 0<> <(:)"
+
     @Test("The console follows a machine that moves, and ends with one that is stopped") func endings() async throws {
         try await RunningServer.with { server in
             let node = server.node
-            async let run = CommandRun.shell("apus vm console web < <(exec sleep 20 2>/dev/null)", socket: server.socketPath)
+            async let run = CommandRun.shell("\(Self.endlessInput); apus vm console web", socket: server.socketPath)
             for (count, ending) in [(1, ChannelEnding.moved), (2, .failed("QEMU ended, and was started again.")), (3, .stopped)] {
                 for _ in 0..<1_000 where await node.channels.count < count { try await Task.sleep(for: .milliseconds(10)) }
                 // What is typed at it comes from the guest; after a break all of it comes again.
@@ -84,8 +87,7 @@ struct ConsoleCommandTests {
     @Test("It ends with its reader") func reader() async throws {
         try await RunningServer.with { server in
             let run = await CommandRun.shell(
-                "apus vm console web < <(echo hello; exec sleep 20 2>/dev/null) | head -1; echo ${PIPESTATUS[0]}", socket: server.socketPath
-            )
+                "\(Self.endlessInput); echo hello >&0; apus vm console web | head -1; echo ${PIPESTATUS[0]}", socket: server.socketPath)
             #expect(run.output == "hello\n141\n", "\(run)")
         }
     }
