@@ -186,6 +186,50 @@ extension ChangeTests {
         }
     }
 
+    @Test("a guest that opted out of freezing discards its disk during a backup, and the backup is complete", .timeLimit(.minutes(6)))
+    func discardDuringBackup() async throws {
+        let stage = try MachinesTrait.get().stage
+        let machine = GuestMachine(stage, number: 7)
+        try await machine.makeWhole()
+        let client = try machine.client(Self.n1).waiting(.seconds(120))
+        let folder = "/tmp/apus-discarded-\(UUID().uuidString.prefix(8))"
+        let data = folder + "/data"
+        defer { try? FileManager.default.removeItem(atPath: folder) }
+        try await run("mkdir -p \(folder); { printf DATA; cat /dev/urandom; } | head -c 256M >\(data)", on: stage)
+        let definition = VMDefinition(
+            name: machine.name, id: machine.id, memoryMiB: 256, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2", firmware: .bios,
+            disks: [VMDisk(name: "root", byteCount: 64 << 20), VMDisk(name: "data", byteCount: 256 << 20, isThin: true)], interfaces: [],
+            freezesForBackup: false)
+        _ = try await client.createMachine(
+            CreateMachineRequest(definition: definition, images: ["root": GuestMachine.image, "data": data]))
+        _ = try await client.startMachine(machine.name)
+        try await machine.awaitRecords(beyond: 0)
+        let discard = "blkdiscard /dev/vdb && head -c 4 /dev/vdb | tr '\\0' 0"
+
+        try await BackupServer.with(stage.lab) { server in
+            try await withPlan(client, for: [machine.name], isAtServer: true) { _ in
+                try await server.limit(to: "1M")
+                _ = try await client.runBackupPlan(Self.nightly)
+                let isCopying = try await eventually(within: 60, every: 200) {
+                    try await client.machine(machine.name).note?.contains(/[1-9]\d?%/) == true
+                }
+                try #require(isCopying)
+                #expect(try await machine.run(discard, on: Self.n1) == "DATA", "A backup ignores discards.")
+                try await server.limit(to: "off")
+                let status = try await awaitEnd(of: "The run", client)
+                #expect(status.run?.doneCount == 1 && status.machines.first?.unfrozen?.contains("backupFreeze=no") == true, "\(status)")
+                #expect(try !String(contentsOfFile: machine.folder(on: Self.n1) + "/serial.log", encoding: .utf8).contains("FROZEN"))
+                #expect(try await machine.run(discard, on: Self.n1) == "0000", "Discards work again after the backup.")
+
+                try await machine.delete()
+                _ = try await client.restoreBackup(RestoreBackupRequest(machine: machine.name))
+                let files = try await client.backUpMachine(machine.name, BackupRequest(folder: folder)).images
+                try await run("cmp \(data) \(try #require(files["data"]))", on: stage)
+                try await machine.delete()
+            }
+        }
+    }
+
     private func run(_ line: String, on stage: ClusterStage) async throws {
         let result = try await stage.node(Self.n1).exec(["sh", "-ec", line])
         try #require(result.isSuccess, "\(line): \(result.output) \(result.errors)")

@@ -1,0 +1,192 @@
+import BrowserTesting
+import ClusterAPI
+import ClusterModel
+import Foundation
+import Lab
+import LabTesting
+import NodeClient
+import Testing
+
+extension ConsoleTests {
+    /// Backup plans, repositories and restores.
+    @Suite struct BackupTests {
+        private let folder = FileManager.default.temporaryDirectory.path + "/apus-console-\(UUID())"
+        private var repository: String { folder + "/repository" }
+
+        @Test("a backup plan is created, edited, run and removed, and its backup is restored", .timeLimit(.minutes(4)))
+        func plans() async throws {
+            try await withPlan { stage, browser in
+                try await verifyBackup(stage, browser)
+                try await restoreBackup(stage, browser)
+                try await stage.open("backups")
+                try await findBackupByName(stage, browser)
+                try await browser.click(.button, "Remove plan…")
+                try await browser.click(.button, "Remove")
+                try await browser.see("The cluster has no backup plan.")
+            }
+        }
+
+        @Test("a plan change lists the backups that it deletes, and a check finds damage", .timeLimit(.minutes(4)))
+        func deletionAndDamage() async throws {
+            try await withPlan { stage, browser in
+                let client = try stage.client("n1")
+                // The plan keeps the newest backup of an hour, so it deletes the first of these.
+                try await run(
+                    """
+                    export RESTIC_PASSWORD=\(try await client.backupKey().key.exposed)
+                    for minute in 10 20; do
+                      restic -q --no-cache -r \(repository) backup --host \(UUID()) --tag machine=other,plan=nightly \
+                        --time "2001-06-01 01:$minute:00" /etc/hosts
+                    done
+                    """, stage)
+                try await browser.click(.link, "Edit plan…")
+                try await browser.click(.checkbox, "Adopt backups of other clusters")
+                try await browser.click(.button, "Save plan")
+                try await browser.see("permanently delete 1 backup", within: .seconds(60))
+                try await browser.see(row: "other", "2001")
+                try await browser.picture("confirm the deletion of backups")
+                try await browser.click(.checkbox, "Delete the backups listed below")
+                try await browser.click(.button, "Confirm and save")
+                try await browser.see("Passed", within: .seconds(60))
+
+                try await run("printf rot | dd of=$(ls -S \(repository)/data/*/* | head -1) bs=1 seek=1000 conv=notrunc", stage)
+                try await browser.click(.button, "Check repository…")
+                try await browser.click(.button, "Start check")
+                try await browser.see("Repository check failed", within: .seconds(90))
+                try await browser.picture("damaged repository")
+                try await stage.open("machines/web1")
+                try await browser.see(row: "nightly", "Damaged")
+            }
+        }
+
+        @Test(
+            "a file is restored from the page of its VM", .timeLimit(.minutes(10)),
+            .enabled(if: access("/usr/bin/guestfish", X_OK) == 0, "Needs guestfish, which `make test-all` installs."))
+        func files() async throws {
+            try await withPlan { stage, browser in
+                try await stage.open("machines/web1")
+                try await browser.click(.link, "Restore files")
+                try await browser.write("/syslinux.cfg", into: "Paths in the guest")
+                try await browser.write(folder + "/files", into: "Target directory")
+                try await browser.write("/dev/sda1", into: "File system")
+                try await browser.click(.button, "Restore files")
+                try await browser.see("The files from the backup", within: .seconds(300))
+                #expect(try String(contentsOfFile: folder + "/files/syslinux.cfg", encoding: .utf8).hasPrefix("DEFAULT guest"))
+            }
+        }
+
+        /// Runs `body` on the Backups page, with a plan that has backed up web1.
+        private func withPlan(_ body: (ConsoleStage, Browser) async throws -> Void) async throws {
+            try await story { stage, browser in
+                try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
+                defer { try? FileManager.default.removeItem(atPath: folder) }
+                try await stage.machine("web1")
+                do {
+                    try await createAndEditPlan(stage, browser)
+                    try await browser.click(.button, "Back up now")
+                    try await browser.see("Passed", within: .seconds(90))
+                    try await browser.see(row: "web1", "Backed up")
+                    try await body(stage, browser)
+                } catch {
+                    await #expect(throws: Never.self) { try await removeRepositories(stage) }
+                    throw error
+                }
+                try await removeRepositories(stage)
+            }
+        }
+
+        private func run(_ script: String, _ stage: ConsoleStage) async throws {
+            let result = try await stage.node("n1").exec(["sh", "-ec", script])
+            try #require(result.isSuccess, "\(result.errors)")
+        }
+
+        private func createAndEditPlan(_ stage: ConsoleStage, _ browser: Browser) async throws {
+            let client = try stage.client("n1")
+            // Both start times are about 12 hours away, so no scheduled run starts during the test.
+            var expected = BackupPlan(
+                name: BackupPlanName(unchecked: "nightly"), repository: repository, machines: [VMName(unchecked: "web1")],
+                minute: (Int(Date().timeIntervalSince1970) / 60 + 720) % BackupPlan.minutesOfDay, timeZone: "UTC",
+                keep: BackupRetention(hours: 2, days: 3, weeks: 4, months: 12))
+            expected.isVerified = false
+            try await stage.visit("")
+            try await browser.click(.link, "Backups")
+            try await browser.see("The cluster has no backup plan.")
+            try await browser.click(.link, "Create plan…")
+            try await browser.write("nightly", into: "Name")
+            try await browser.write(repository, into: "Repository")
+            try await browser.write("web1", into: "VMs")
+            try await browser.write(expected.time, into: "Start time")
+            try await browser.write("UTC", into: "Time zone")
+            try await browser.write("2", into: "Hourly backups")
+            try await browser.write("3", into: "Daily backups")
+            try await browser.click(.checkbox, "Verify backups every week")
+            try await browser.click(.button, "Save plan")
+            try await browser.see("Store the key outside the cluster", within: .seconds(60))
+            let key = try await client.backupKey().key
+            try await browser.see(key.exposed)
+            try await browser.click(.link, "Close")
+            try await browser.see(row: "nightly", "1 VM", "Every day at \(expected.time)", "Not due yet")
+
+            expected.minute = (expected.minute + 1) % BackupPlan.minutesOfDay
+            try await browser.click(.link, "Edit plan…")
+            try await browser.write(expected.time, into: "Start time")
+            try await browser.click(.button, "Save plan")
+            try await browser.see(row: "nightly", "Every day at \(expected.time)")
+            try await browser.see("2 hourly, 3 daily, 4 weekly and 12 monthly")
+            let saved = try await client.backupPlans().map(\.plan)
+            #expect(saved == [expected])
+        }
+
+        private func verifyBackup(_ stage: ConsoleStage, _ browser: Browser) async throws {
+            // Nothing listens there.
+            let request = VerifyBackupRequest(machine: VMName(unchecked: "web1"), port: 9, seconds: 1)
+            #expect(try await stage.client("n1").waiting(.seconds(90)).verifyBackup(request).problem != nil)
+            try await browser.see(row: "web1", "Verification failed")
+            try await browser.click(.button, "Show screenshot of web1")
+            try await browser.see("Screenshot of the backup of web1")
+            try await browser.picture("backed up")
+            try await stage.open("machines")
+            try await browser.see("Last backup")
+            try await browser.picture("last backup")
+        }
+
+        private func restoreBackup(_ stage: ConsoleStage, _ browser: Browser) async throws {
+            let client = try stage.client("n1")
+            let backups = try await client.keptBackups(of: VMName(unchecked: "web1"))
+            let id = String(try #require(backups.first).id.prefix(8))
+            let name = VMName(unchecked: "recovered")
+            try await stage.open("machines/web1")
+            try await browser.see(row: id, "nightly")
+            try await browser.click(.link, "Restore VM")
+            try await browser.see("This restore uses backup \(id) of web1")
+            try await browser.write(name.rawValue, into: "Name of the new VM")
+            try await browser.picture("restore a backup")
+            try await browser.click(.button, "Restore VM")
+            let isRestored = try await eventually(within: 60) {
+                guard let restored = try await client.machines().first(where: { $0.machine.name == name }) else { return false }
+                let isRestoring = try await client.tasks().contains { $0.subject == name.rawValue && $0.outcome == nil }
+                return !isRestoring && restored.machine.isIncomplete != true && restored.state == .stopped
+            }
+            try #require(isRestored, "The restored VM is missing or incomplete.")
+            try await browser.wait(until: "the console shows the VM list", "location.hash === '#/machines'")
+            try await client.deleteMachine(name)
+        }
+
+        private func findBackupByName(_ stage: ConsoleStage, _ browser: Browser) async throws {
+            try await browser.click(.button, "Restore VM…")
+            try await browser.write("web1", into: "VM name")
+            try await browser.click(.button, "Find backup")
+            try await browser.see("This restore uses backup")
+            try await stage.open("backups")
+        }
+
+        /// VM pages read all known repositories, so a repository without its directory would fail later tests.
+        private func removeRepositories(_ stage: ConsoleStage) async throws {
+            let client = try stage.client("n1")
+            for repository in try await client.repositories() {
+                for plan in repository.plans { _ = try await client.removeBackupPlan(plan) }
+                _ = try await client.removeRepository(RemoveRepositoryRequest(location: repository.location))
+            }
+        }
+    }
+}
