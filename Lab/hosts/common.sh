@@ -60,11 +60,11 @@ YAML
   eventually 120 "it starts" run n1 "apus vm start tick"
   eventually 60 "the guest counts on n1" goes_on n1
 }
-# ticks HOST - how far the guest has counted there. The last line may not be whole yet.
-ticks() { deadline=20 run "$1" "tail -n 2 /run/apus/machines/tick/serial.log" | head -n 1 | tr -cd 0-9 | sed 's/^0*//'; }
+# ticks HOST [VM] - the counter of tick, or of that VM, on the host. The last line can be incomplete.
+ticks() { deadline=20 run "$1" "tail -n 2 /run/apus/machines/${2:-tick}/serial.log" | head -n 1 | tr -cd 0-9 | sed 's/^0*//'; }
 goes_on() {
-  local before; before=$(ticks "$1"); sleep 3
-  [ "$(ticks "$1")" -gt "$before" ]
+  local before; before=$(ticks "$@"); sleep 3
+  [ "$(ticks "$@")" -gt "$before" ]
 }
 # written_once HOST - by the guest's journal, with its disk as that host sees it.
 written_once() { run "$1" "dd if=\$(ls /dev/mapper/apus-*-root) bs=1M count=16 iflag=direct status=none" | "$here/guest/journal.sh" || die "two have written to the disk"; }

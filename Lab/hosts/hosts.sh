@@ -20,7 +20,7 @@
 #   power-on HOST                  and waits until it is up
 #
 # Needs root and what `make setup` installs. DEBIAN=trixie starts hosts with Debian 13. APUS_HOSTS_MEMORY is the memory of a node in MiB, 1536 unless told otherwise.
-# APUS_HOSTS_CPUS is the number of CPUs of a node (default: 1).
+# APUS_HOSTS_CPUS is the number of CPUs of a node (default: 1). APUS_HOSTS_LUN_MIB is the size of data1 and data2 (default: 4096).
 set -euo pipefail
 here=$(dirname "$(realpath "$0")")
 . "$here/archive.sh"
@@ -86,7 +86,7 @@ make_state() {
   if [ "$1" = nvme ]; then cp -r "$("$here/nvme.sh")" "$state/nvme"; fi
   [ "$1" != kvm ] || touch "$state/kvm"
   truncate -s 64M "$state/witness.lun"
-  truncate -s 4G "$state/data1.lun" "$state/data2.lun"
+  truncate -s "${APUS_HOSTS_LUN_MIB:-4096}M" "$state/data1.lun" "$state/data2.lun"
   cat >"$state/ssh" <<CONF
 Host n1
   HostName 10.90.0.1

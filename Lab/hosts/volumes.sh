@@ -1,5 +1,5 @@
 #!/bin/bash
-# volumes.sh [PACKAGE.deb...] - grows, drains and removes a volume on emulated hosts with multipath, while a guest writes.
+# volumes.sh [PACKAGE.deb...] - grows, drains and removes a volume on emulated hosts with multipath, while guests write.
 #
 # It also tests late and unmapped paths. Without packages it takes those in build-packages. Takes about 10 minutes.
 # KEEP=1 keeps the hosts. Needs root.
@@ -12,7 +12,8 @@ registrations() { run san "grep -c 'Key:' $target/core/iblock_0/$1/pr/res_pr_reg
 has_registrations() { [ "$(registrations "$1")" = "$2" ]; }
 reports_growth() { run "$1" "apus disk list" | grep "apus disk grow vms"; }
 
-form_cluster "$@"
+# Creating a thick disk reads all of it, which takes minutes per GiB on these hosts.
+APUS_HOSTS_LUN_MIB=128 form_cluster "$@"
 step "starting a VM on the volume that is replaced"
 run n1 "apus disk drain vms"
 start_tick
@@ -21,12 +22,14 @@ eventually 120 "the VM migrates" run n1 "apus vm migrate tick --to n2"
 qemu=$(run n2 "pgrep qemu-system")
 
 step "a LUN grows"
-"$hosts" grow data1 6
+"$hosts" grow data1 1
 for host in "${nodes[@]}"; do eventually 60 "$host reports the new size" reports_growth "$host"; done
-# This VM fills the volume, so the guest's disk will be moved into the new space.
-echo '{name: filler, memory: 64 MiB, cpu: Nehalem, disks: [{name: root, size: 4070 MiB}]}' >"$share/filler.yaml"
-run n1 "apus vm create /srv/share/filler.yaml --volume vms" || die "the volume is unusable before it is grown"
-run n2 "apus disk grow vms" | grep "6 GiB" || die "the volume has not grown"
+# This VM fills the volume, so the first guest's disk will be moved into the new space.
+echo '{name: filler, memory: 64 MiB, cpu: Nehalem, disks: [{name: root, size: 102 MiB}]}' >"$share/filler.yaml"
+run n1 "apus vm create /srv/share/filler.yaml --image /srv/share/guest.img --volume vms && apus vm start filler" \
+  || die "the volume is unusable before it is grown"
+eventually 60 "the second guest counts on n1" goes_on n1 filler
+run n2 "apus disk grow vms" | grep "1 GiB" || die "the volume has not grown"
 
 step "a volume is drained and removed"
 run n1 "apus disk drain more && apus disk remove more" || die "the volume was not removed"
@@ -39,6 +42,9 @@ run san "rm $target/iscsi/*/tpgt_*/acls/*/lun_3/lun"
 goes_on n2 || die "the guest has stopped"
 [ "$(run n2 "pgrep qemu-system")" = "$qemu" ] || die "the VM was restarted"
 written_once n2
+goes_on n1 filler || die "the second guest has stopped"
+written_once n1
+run n1 "apus vm stop filler --force"
 
 step "the LUN is unmapped at one port"
 run san "rm $target/iscsi/*/tpgt_1/acls/*.n1/lun_2/lun"
