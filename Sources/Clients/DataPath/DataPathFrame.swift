@@ -8,8 +8,8 @@ public struct DataPathFrame {
     private static let largest = 64 << 20
 
     public var number: UInt64
-    public var message: ArraySlice<UInt8>
-    public var data: ArraySlice<UInt8>
+    public var message: [UInt8]
+    public var data: [UInt8]
 
     public static func bytes(_ number: UInt64, _ message: some Encodable, data: [UInt8] = []) throws -> [UInt8] {
         let message = [UInt8](try JSONEncoder().encode(message))
@@ -39,9 +39,10 @@ public struct DataPathFrame {
         guard message + data <= largest else { throw TooLarge() }
         let end = headByteCount + message + data
         guard received.count >= end else { return nil }
+        // Slices would share the buffer, so removing the frame would copy all of it and lose its capacity.
         let frame = DataPathFrame(
-            number: number(8, UInt64.self), message: ArraySlice(received[headByteCount..<headByteCount + message]),
-            data: ArraySlice(received[(headByteCount + message)..<end]))
+            number: number(8, UInt64.self), message: Array(received[headByteCount..<headByteCount + message]),
+            data: Array(received[(headByteCount + message)..<end]))
         received.removeFirst(end)
         return frame
     }

@@ -116,7 +116,7 @@ final class DataPathLine: Sendable {
             while let frame = try state.withLock({ try DataPathFrame.next(from: &$0.received) }) {
                 let reply = try frame.decoded(as: DataPathReply.self)
                 if frame.number != 0 {
-                    settle(frame.number, .answered(reply, [UInt8](frame.data)))
+                    settle(frame.number, .answered(reply, frame.data))
                 } else if case .status(let status) = reply {
                     state.withLock { $0.status = status }
                     onChange(status)

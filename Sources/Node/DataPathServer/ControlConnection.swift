@@ -35,7 +35,7 @@ final class ControlConnection {
         }
         do {
             while let frame = try DataPathFrame.next(from: &received) {
-                take(frame.number, try frame.decoded(as: DataPathRequest.self), [UInt8](frame.data))
+                take(frame.number, try frame.decoded(as: DataPathRequest.self), frame.data)
             }
         } catch {
             log("the node service sent an invalid message: \(error)")

@@ -41,35 +41,30 @@ public final class PiecedDisk: ImageBytes {
     public func read(at offset: UInt64, count: Int) async throws -> [UInt8] {
         try await mount.read { [name] snapshot in
             let folder = snapshot + "/" + name
-            var bytes = [UInt8](repeating: 0, count: count)
-            var done = 0
-            while done < count {
-                let (piece, start) = (offset + UInt64(done)).quotientAndRemainder(dividingBy: UInt64(PieceLayout.pieceByteCount))
-                let length = min(count - done, PieceLayout.pieceByteCount - Int(start))
-                try Self.read(folder + "/" + PieceLayout.path(ofPiece: Int(piece)), from: Int(start), into: &bytes[done..<done + length])
-                done += length
+            return try [UInt8](unsafeUninitializedCapacity: count) { buffer, done in
+                while done < count {
+                    let (piece, start) = (offset + UInt64(done)).quotientAndRemainder(dividingBy: UInt64(PieceLayout.pieceByteCount))
+                    let length = min(count - done, PieceLayout.pieceByteCount - Int(start))
+                    let path = folder + "/" + PieceLayout.path(ofPiece: Int(piece))
+                    try Self.read(path, from: Int(start), into: buffer.extracting(done..<done + length))
+                    done += length
+                }
             }
-            return bytes
         }
     }
 
-    private static func read(_ path: String, from start: Int, into bytes: inout ArraySlice<UInt8>) throws {
+    private static func read(_ path: String, from start: Int, into buffer: UnsafeMutableBufferPointer<UInt8>) throws {
         let file = open(path, O_RDONLY | O_CLOEXEC)
         defer { if file >= 0 { close(file) } }
-        let count = bytes.count
-        try bytes.withUnsafeMutableBytes { buffer in
-            var done = 0
-            while done < count {
-                let got = file < 0 ? -1 : pread(file, buffer.baseAddress.map { $0 + done }, count - done, off_t(start + done))
-                if got < 0, file >= 0, errno == EINTR { continue }
-                guard got > 0 else {
-                    throw ImageProblem(
-                        path,
-                        "cannot be read: \(got < 0 ? String(cString: strerror(errno)) : "it is too short"). Check the repository: apus backup check --all-data"
-                    )
-                }
-                done += got
+        var done = 0
+        while done < buffer.count {
+            let got = file < 0 ? -1 : pread(file, buffer.baseAddress.map { $0 + done }, buffer.count - done, off_t(start + done))
+            if got < 0, file >= 0, errno == EINTR { continue }
+            guard got > 0 else {
+                let reason = got < 0 ? String(cString: strerror(errno)) : "it is too short"
+                throw ImageProblem(path, "cannot be read: \(reason). Check the repository: apus backup check --all-data")
             }
+            done += got
         }
     }
 
