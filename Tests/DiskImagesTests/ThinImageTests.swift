@@ -57,8 +57,9 @@ import Testing
 
     @Test("a conversion fails when its source exceeds its read timeout")
     func sourceTimesOut() async throws {
-        let source = StalledDisk(disk: Self.disk, stalledUntil: .now + .seconds(5), readTimeout: .seconds(1))
         let image = try await Self.image()
+        // The stall is shorter than the default timeout, so only the source's own timeout can fail the conversion.
+        let source = StalledDisk(disk: Self.disk, stalledUntil: .now + .seconds(45), readTimeout: .seconds(1))
         await #expect(throws: (any Error).self) { try await image.fill(from: source) { _ in } }
     }
 
