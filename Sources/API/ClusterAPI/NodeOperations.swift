@@ -217,12 +217,15 @@ public struct IncomingOffer: Hashable, Sendable, Codable {
     public var postCopy: Bool
     /// What the machine's QEMU was built with (``HardwareLayout``); nil for 1.
     public var layout: Int?
+    /// What the guest last reported on the source; nil from older versions.
+    public var guest: GuestInfo?
     /// Whether the source can send by a relay; nil from a version before there were any.
     public var hasRelay: Bool?
     public init(
         migration: UUID, machine: VirtualMachine, source: NodeName, epoch: UInt64, acceleration: Acceleration, qemuVersion: String,
-        postCopy: Bool, layout: Int? = nil, hasRelay: Bool? = nil
+        postCopy: Bool, layout: Int? = nil, hasRelay: Bool? = nil, guest: GuestInfo? = nil
     ) {
+        self.guest = guest
         self.migration = migration
         self.machine = machine
         self.source = source

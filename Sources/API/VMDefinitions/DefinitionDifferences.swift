@@ -51,6 +51,10 @@ extension VMDefinition {
         }
         // A definition file omits the default, which would be reported as "none".
         scalars.append((name: "backupFreeze", text: definition.freezesForBackup == false ? "false" : "true"))
+        for disk in definition.disks { if let limit = disk.limitText { scalars.append(("limit of disk \(disk.name)", limit)) } }
+        for adapter in definition.interfaces {
+            if let limit = adapter.limitText { scalars.append(("limit of network \(adapter.name)", limit)) }
+        }
         return scalars
             + definition.disks.map { disk in
                 ("disk \(disk.name)", VMDefinitionFile.size(mebibytes: disk.byteCount >> 20) + (disk.isThin == true ? ", thin" : ""))

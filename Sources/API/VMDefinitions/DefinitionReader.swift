@@ -149,15 +149,19 @@ struct DefinitionReader {
         list(fields, "disks", maximum: DefinitionRules.maximumDisks, noun: "disks").map { index, node in
             let path = "disks[\(index)]"
             let standIn = VMDisk(name: "unreadable-\(index)", byteCount: 1 << 20)
-            guard let fields = self.fields(of: node, path: path, allowed: ["name", "size", "thin"]) else { return standIn }
+            guard let fields = self.fields(of: node, path: path, allowed: ["name", "size", "thin", "iops", "bandwidth"]) else {
+                return standIn
+            }
             let name = required(fields, "name", in: path, hint: "Every disk needs a name. Its extent is named VM/NAME.")
             let isThin = fields["thin"].flatMap { boolean($0, path: path + ".thin") } == true ? true : nil
-            guard fields["size"] != nil else { return VMDisk(name: name ?? standIn.name, byteCount: 0, isThin: isThin) }
+            var disk = VMDisk(name: name ?? standIn.name, byteCount: 0, isThin: isThin)
+            disk.iopsLimit = limit(.iops, fields, in: path).map { Int($0) }
+            disk.bytesPerSecondLimit = limit(.bandwidth, fields, in: path)
+            guard fields["size"] != nil else { return disk }
             let size = text(fields, "size", in: path).flatMap { mebibytes($0, path: path + ".size") }
             let bytes = size.map { $0.multipliedReportingOverflow(by: 1 << 20) }
-            return VMDisk(
-                name: name ?? standIn.name,
-                byteCount: bytes.map { $0.overflow ? UInt64.max : max($0.partialValue, 1) } ?? standIn.byteCount, isThin: isThin)
+            disk.byteCount = bytes.map { $0.overflow ? UInt64.max : max($0.partialValue, 1) } ?? standIn.byteCount
+            return disk
         }
     }
 
@@ -204,7 +208,8 @@ struct DefinitionReader {
                 name: standIn, mac: .derived(machine: machine, adapter: standIn), bridge: "br0", hasMACFilter: true)
             guard
                 let fields = self.fields(
-                    of: node, path: path, allowed: ["name", "mac", "bridge", "network", "vlans", "macFilter", "addresses", "queues"])
+                    of: node, path: path,
+                    allowed: ["name", "mac", "bridge", "network", "vlans", "macFilter", "addresses", "queues", "rate"])
             else {
                 return interface
             }
@@ -216,6 +221,7 @@ struct DefinitionReader {
             if fields["macFilter"].flatMap({ boolean($0, path: path + ".macFilter") }) == false { interface.hasMACFilter = nil }
             interface.addresses = fields["addresses"].flatMap { addresses($0, path: path + ".addresses") }
             interface.queues = fields["queues"].flatMap { queues($0, path: path + ".queues") }
+            interface.bitsPerSecondLimit = limit(.rate, fields, in: path)
             guard let text = text(fields, "mac", in: path) else { return interface }
             // Windows and many switches write hyphens.
             if let mac = MACAddress(anyForm: text) {
@@ -294,6 +300,15 @@ struct DefinitionReader {
             return nil
         }
         return count == 1 ? nil : count
+    }
+
+    private mutating func limit(_ limit: DeviceLimit, _ fields: [String: Node], in path: String) -> UInt64? {
+        guard let text = text(fields, limit.rawValue, in: path) else { return nil }
+        do { return try limit.parse(text) } catch {
+            let field = "\(path).\(limit.rawValue)"
+            note(field, error.message, line: lines[field])
+            return nil
+        }
     }
 
     private mutating func boolean(_ node: Node, path: String) -> Bool? {

@@ -160,6 +160,8 @@ public enum DefinitionRules {
                     partition table, which allows at most \(maximumExtentNameLength). Shorten the VM name or the disk name.
                     """)
             }
+            found.add(field + ".iops", DeviceLimit.iops.problem(disk.iopsLimit))
+            found.add(field + ".bandwidth", DeviceLimit.bandwidth.problem(disk.bytesPerSecondLimit))
             if disk.byteCount == 0 {
                 if !mayLackSizes {
                     found.add(field + ".size", "is missing. Specify a size such as \"20 GiB\", or a source image for the disk.")
@@ -223,6 +225,7 @@ public enum DefinitionRules {
             }
             found.add(field + ".addresses", interface.addresses.flatMap(addressProblem))
             if let count = interface.queues, !queues.contains(count) { found.add(field + ".queues", queuesProblem("\(count)")) }
+            found.add(field + ".rate", DeviceLimit.rate.problem(interface.bitsPerSecondLimit))
             let bridge = interface.bridge
             if interface.network != nil {
                 if !bridge.isEmpty { found.add(field + ".bridge", "cannot be combined with network. Specify only one of them.") }

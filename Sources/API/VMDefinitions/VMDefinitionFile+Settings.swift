@@ -13,6 +13,7 @@ extension VMDefinitionFile {
         ("boot", "cdrom,root or none"), ("backupFreeze", "no"),
         ("disk.NAME", "40GiB, 40GiB,thin or none"), ("network.NAME", "network:NETWORK, BRIDGE or none"), ("vlans.NAME", "20,30-39 or none"),
         ("macFilter.NAME", "no"), ("addresses.NAME", "192.0.2.10,2001:db8::10 or any"), ("queues.NAME", "4"),
+        ("iops.NAME", "500 or none"), ("bandwidth.NAME", "50MiB/s or none"), ("rate.NAME", "100Mbit/s or none"),
     ]
 
     /// A definition with one field changed.
@@ -31,7 +32,7 @@ extension VMDefinitionFile {
             case "network": return setInterface(parts[1], value, in: definition)
             case "macfilter", "addresses", "vlans", "queues":
                 return try setAdapterField(parts[1], parts[0].lowercased(), value, in: definition)
-            default: return nil
+            case let field: return try DeviceLimit(rawValue: field)?.set(parts[1], to: value, in: definition)
             }
         }
         // `backup-freeze` is the same key as `backupFreeze`.

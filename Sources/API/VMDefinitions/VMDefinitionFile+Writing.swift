@@ -35,6 +35,8 @@ extension VMDefinitionFile {
             lines.append("  - name: \(plain(disk.name))")
             if disk.byteCount > 0 { lines.append("    size: \(size(mebibytes: disk.byteCount >> 20))") }
             if disk.isThin == true { lines.append("    thin: true") }
+            if let limit = disk.iopsLimit { lines.append("    iops: \(limit)") }
+            if let limit = disk.bytesPerSecondLimit { lines.append("    bandwidth: \(DeviceLimit.bandwidth.text(limit))") }
         }
         if let drives = definition.cdroms {
             lines.append("cdrom: [\(drives.map { plain($0.image?.rawValue ?? DefinitionReader.emptyDrive) }.joined(separator: ", "))]")
@@ -47,6 +49,7 @@ extension VMDefinitionFile {
             lines.append(interface.network.map { "    network: \(plain($0.rawValue))" } ?? "    bridge: \(plain(interface.bridge))")
             if let vlans = interface.vlans { lines.append("    vlans: [\(vlans.map(\.description).joined(separator: ", "))]") }
             if let queues = interface.queues { lines.append("    queues: \(queues)") }
+            if let limit = interface.limitText { lines.append("    rate: \(limit)") }
             if interface.hasMACFilter != true { lines.append("    macFilter: false") }
             if let addresses = interface.addresses {
                 lines.append("    addresses: [\(addresses.map { doubleQuoted($0.description) }.joined(separator: ", "))]")

@@ -73,6 +73,8 @@ extension CrashPolicy: Described {}
 extension VMDisk: Described {
     public static var notes: [String: Note] {
         [
+            "iopsLimit": .init(.integer(minimum: 10), "Maximum reads and writes per second. Absent for no limit."),
+            "bytesPerSecondLimit": "Maximum bandwidth of reads and writes together, a multiple of 1 MiB/s. Absent for no limit.",
             "byteCount": "A multiple of 1 MiB. For a new disk with a source image, 0 selects the size of the image.",
             "port": "Device slot of the disk, if it differs from the position in the list.",
             "isThin": "If true, the disk is thin-provisioned: it uses volume space only as the guest writes. You cannot change this later.",
@@ -87,6 +89,7 @@ extension VMInterface: Described {
             "bridge": "Bridge on the node. Empty if network is set.", "network": "Name of a VM network of the cluster.",
             "vlans": "Tagged VLANs that the guest receives in addition to the network, for example 20, 30-39.",
             "queues": .init(.integer(minimum: 1), "Number of queue pairs (multiqueue). Absent for one."),
+            "bitsPerSecondLimit": "Maximum rate in each direction, a multiple of 1,000,000. Absent for no limit.",
             "hasMACFilter": "If true, frames that the guest sends from a MAC address other than its own are dropped.",
             "addresses": "IP addresses and networks that the guest is allowed to send from. Absent for any.",
         ]
@@ -133,6 +136,7 @@ extension VMStatus: Described {
             "owner": "Node that is allowed to run the VM.",
             "epoch": "Counter of ownership changes.",
             "processID": .init(.integer(minimum: 1)),
+            "guest": "What the running guest reports. The guest controls these values, so treat them as untrusted.",
             "note": "Reason for the current state.",
             "policy": "High availability policy. Absent for the default policy.",
             "planned": "Definition that takes effect at the next start.",

@@ -21,6 +21,7 @@ extension StartValidationRequest: Described {
             "tokens": "One join token for each standalone node, except the node that handles the request.",
             "tests": "Test IDs, categories, or all. Empty for all tests.",
             "disks": "Disks whose scratch areas the tests can write to. The previous contents are restored afterward.",
+            "allPairs": "Test every pair of nodes. By default, each node is tested with its two neighbors in a ring.",
             "allEmptyDisks": "Also allow the tests to write to every empty shared disk.",
             "shares": "Mount points of file shares.",
             "unlessWithinSeconds": "Reuse a report of all tests for these nodes if it is not older than this.",

@@ -63,13 +63,15 @@ public struct StartValidationRequest: Hashable, Sendable, Codable {
     public var disks: [DiskID]
     /// Every shared disk that carries nothing may be written to, besides those in ``disks``. Absent: no.
     public var allEmptyDisks: Bool?
+    /// Whether tests between two nodes cover every pair. Absent: each node and its two neighbors in a ring.
+    public var allPairs: Bool?
     /// Mount points of file shares, the same on all nodes.
     public var shares: [String]
     /// Only unless a report of all tests for exactly these nodes is younger than so many seconds; then the answer is its end.
     public var unlessWithinSeconds: Int?
     public init(
         nodes: [NodeName] = [], tokens: [String] = [], tests: [String] = [], skip: [String] = [], disks: [DiskID] = [],
-        allEmptyDisks: Bool? = nil, shares: [String] = [], unlessWithinSeconds: Int? = nil
+        allEmptyDisks: Bool? = nil, shares: [String] = [], unlessWithinSeconds: Int? = nil, allPairs: Bool? = nil
     ) {
         self.unlessWithinSeconds = unlessWithinSeconds
         self.nodes = nodes
@@ -78,6 +80,7 @@ public struct StartValidationRequest: Hashable, Sendable, Codable {
         self.skip = skip
         self.disks = disks
         self.allEmptyDisks = allEmptyDisks
+        self.allPairs = allPairs
         self.shares = shares
     }
 }

@@ -32,6 +32,11 @@ struct SetMachine: RemoteCommand {
               addresses.NAME=IP,IP|any
                                      let the guest send only from these IP addresses
               queues.NAME=4          queue pairs of the adapter (multiqueue), 1 to 16
+              iops.NAME=500|none     limit the reads and writes per second of a disk
+              bandwidth.NAME=50MiB/s|none
+                                     limit the bandwidth of a disk
+              rate.NAME=100Mbit/s|none
+                                     limit a network adapter, in each direction
               cdrom=IMAGE|empty      the media in the CD-ROM drives, separated by
                                      commas; none removes all drives
               boot=cdrom,root        the boot order
@@ -59,6 +64,7 @@ struct SetMachine: RemoteCommand {
 
             EXAMPLES
               apus vm set web memory=4GiB vcpus=2
+              apus vm set web iops.root=500 rate.lan=100Mbit/s
               apus vm set web cdrom=debian-12
               apus vm set db priority=high prefer=n1 failback=22-6
               apus vm set dc1 apart=domain-controllers tags=directory description="Domain controller"

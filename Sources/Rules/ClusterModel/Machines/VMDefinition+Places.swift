@@ -46,8 +46,12 @@ extension VMDefinition {
 }
 
 extension VMDefinition {
+    /// Whether any disk has an IOPS or bandwidth limit.
+    public var hasDiskLimits: Bool { disks.contains { $0.iopsLimit != nil || $0.bytesPerSecondLimit != nil } }
+
     /// The least ``ClusterCommand/level`` at which every node keeps all of it.
     public var level: Int {
+        if hasDiskLimits || interfaces.contains(where: { $0.bitsPerSecondLimit != nil }) { return ClusterState.operationsLevel }
         if freezesForBackup != nil { return ClusterState.repositoryLevel }
         if addressBits != nil || vcpus > 64 || cpuFeatures?.count ?? 0 > 64 || interfaces.contains(where: { $0.queues != nil }) { return 9 }
         if interfaces.contains(where: { $0.network != nil }) { return 8 }

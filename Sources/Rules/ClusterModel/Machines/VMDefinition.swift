@@ -137,6 +137,10 @@ public struct VMDisk: Hashable, Sendable, Codable {
     public var port: Int?
     /// Whether it has only as much room on its volume as its guest has written, and gets more when that is needed. nil for false.
     public var isThin: Bool?
+    /// The maximum number of reads and writes per second; nil for no limit. From level 14 on.
+    public var iopsLimit: Int?
+    /// The maximum bandwidth of reads and writes together, a multiple of 1 MiB/s; nil for no limit. From level 14 on.
+    public var bytesPerSecondLimit: UInt64?
     public init(name: String, byteCount: UInt64, port: Int? = nil, isThin: Bool? = nil) {
         self.name = name
         self.byteCount = byteCount
@@ -173,6 +177,8 @@ public struct VMInterface: Hashable, Sendable, Codable {
     public var addresses: [IPNetwork]?
     /// The number of queue pairs (multiqueue virtio-net); nil for one. From level 9 on.
     public var queues: Int?
+    /// The maximum rate in each direction, a multiple of 1 Mbit/s; nil for no limit. From level 14 on.
+    public var bitsPerSecondLimit: UInt64?
     public init(
         name: String, mac: MACAddress, bridge: String, port: Int? = nil, hasMACFilter: Bool? = nil, addresses: [IPNetwork]? = nil
     ) {

@@ -135,6 +135,8 @@ public struct VMStatus: Hashable, Sendable, Codable {
     /// Counts changes of ownership.
     public var epoch: UInt64
     public var processID: Int32?
+    /// What the guest reports; nil if the VM is not running.
+    public var guest: GuestInfo?
     /// Why the state is what it is, when that is not obvious; a sentence.
     public var note: String?
     /// Where and when the cluster runs it by itself; nil where that is not known, or as it is by default.
