@@ -219,18 +219,31 @@ let package = Package(
                 "OpenIDConnect", "PAM", crypto, cryptoExtras, logging,
             ]),
         library(
+            "Node/VMProcess",
+            [
+                "ByteStreams", "ClusterAPI", "ClusterModel", "Executors", "MachineRules", "MigrationRules", "NodeContext", "NodeHost",
+                "QEMU", "QMP", "SwitchoverFrames", logging,
+            ]),
+        library(
+            "Node/VMMigration",
+            [
+                "ClusterAPI", "ClusterModel", "DurableFiles", "Executors", "MachineRules", "MigrationRules", "NodeContext", "NodeHost",
+                "NodeIdentity", "QEMU", "QMP", "SwitchoverFrames", "VMProcess", logging,
+            ]),
+        library(
             "Node/VMRuntime",
             [
-                "ByteStreams", "Checksums", "CloudInitSeed", "ClusterAPI", "ClusterModel", "ClusterRules", "DataPath", "DiskImages",
-                "DurableFiles", "Executors", "Heartbeat", "MachineRules", "Membership", "MigrationRules", "NBDClient", "NodeClient",
-                "NodeContext", "NodeHost", "NodeIdentity", "NodeStorage", "QEMU", "QMP", "Restic", "SCSI", "SharedDisks",
-                "SwitchoverFrames", "VMDefinitions", "Validation", "Watchdog", crypto, logging, subprocess, systemPackage,
+                "Checksums", "CloudInitSeed", "ClusterAPI", "ClusterModel", "ClusterRules", "DataPath", "DiskImages", "DurableFiles",
+                "Executors", "Heartbeat", "MachineRules", "Membership", "MigrationRules", "NBDClient", "NodeClient", "NodeContext",
+                "NodeHost", "NodeStorage", "QEMU", "QMP", "Restic", "SCSI", "SharedDisks", "SwitchoverFrames", "VMDefinitions",
+                "VMMigration", "VMProcess", "Validation", "Watchdog", crypto, logging, subprocess, systemPackage,
             ]),
         library(
             "Node/VMBackup",
             [
                 "CloudInitSeed", "ClusterAPI", "ClusterModel", "ClusterRules", "DiskImages", "Executors", "Membership", "NodeClient",
-                "NodeContext", "NodeHost", "NodeStorage", "QEMU", "QMP", "Restic", "SharedDisks", "VMDefinitions", "VMRuntime", logging,
+                "NodeContext", "NodeHost", "NodeStorage", "QEMU", "QMP", "Restic", "SharedDisks", "VMDefinitions", "VMProcess", "VMRuntime",
+                logging,
             ]),
         library(
             "Node/Failover",
@@ -249,15 +262,15 @@ let package = Package(
             "Node/NodeMonitoring",
             [
                 "ClusterAPI", "ClusterModel", "ClusterRules", "DataPath", "Executors", "Membership", "NodeClient", "NodeContext",
-                "NodeHost", "NodeStorage", "QEMU", "VMRuntime", logging,
+                "NodeHost", "NodeStorage", "QEMU", "VMMigration", "VMRuntime", logging,
             ]),
         library(
             "Node/NodeValidation",
             [
                 "ClusterAPI", "ClusterModel", "ClusterRules", "Corosync", "DurableFiles", "Executors", "ISCSI", "KernelDisks", "Membership",
                 "MigrationRules", "NodeClient", "NodeContext", "NodeHost", "NodeIdentity", "NodeStorage", "Processes", "QEMU", "SCSI",
-                "SharedDisks", "SwitchoverFrames", "UnixSockets", "VMRuntime", "Validation", "ValidationReport", lifecycle, logging,
-                nioCore, nioPosix, nioSSL,
+                "SharedDisks", "SwitchoverFrames", "UnixSockets", "VMMigration", "VMProcess", "Validation", "ValidationReport", lifecycle,
+                logging, nioCore, nioPosix, nioSSL,
             ]),
         library(
             "Node/NodeService",
@@ -329,13 +342,13 @@ let package = Package(
             "ControllerTests",
             [
                 "ClusterAPI", "ClusterModel", "ClusterRules", "Executors", "Failover", "MachineRules", "Membership", "NodeContext",
-                "NodeHost", "NodeStorage", "QEMU", "SharedDisks", "UnixSockets", "VMBackup", "VMRuntime", logging,
+                "NodeHost", "NodeStorage", "QEMU", "SharedDisks", "UnixSockets", "VMBackup", "VMMigration", "VMRuntime", logging,
             ]),
         tests(
             "NodeServiceTests",
             [
                 "ClusterAPI", "ClusterAdmin", "ClusterModel", "ClusterRules", "DataPath", "Membership", "NodeContext", "NodeHost",
-                "NodeIdentity", "NodeMonitoring", "NodeStorage", "NodeUsers", "VMBackup", "VMRuntime", logging,
+                "NodeIdentity", "NodeMonitoring", "NodeStorage", "NodeUsers", "VMBackup", "VMProcess", "VMRuntime", logging,
             ]),
         tests(
             "MembershipTests",
@@ -358,9 +371,9 @@ let package = Package(
         program("Tests/CorosyncProbe", ["Corosync"]),
         tests("CorosyncTests", ["ClusterModel", "Corosync", "CorosyncProbe", subprocess]),
         tests("KernelDisksTests", ["ClusterModel", "KernelDisks", "SCSI", "SharedDisks"]),
-        tests("QEMUTests", ["ClusterAPI", "ClusterModel", "QEMU", "QMP", "UnixSockets", "VMRuntime", subprocess]),
+        tests("QEMUTests", ["ClusterAPI", "ClusterModel", "QEMU", "QMP", "UnixSockets", "VMProcess", subprocess]),
         tests("SwitchoverFramesTests", ["SwitchoverFrames", subprocess]),
-        tests("SharedDisksTests", ["ClusterModel", "ClusterRules", "ISCSI", "Membership", "SCSI", "SharedDisks", subprocess]),
+        tests("SharedDisksTests", ["ClusterModel", "ClusterRules", "Executors", "ISCSI", "Membership", "SCSI", "SharedDisks", subprocess]),
         .target(
             name: "LabTesting", dependencies: ["ClusterModel", "Lab", "QMP", logging], path: "Tests/LabTesting", swiftSettings: strict),
         .target(

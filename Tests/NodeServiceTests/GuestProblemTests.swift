@@ -1,7 +1,7 @@
 import ClusterModel
 import Testing
 
-@testable import VMRuntime
+@testable import VMProcess
 
 @Test("A guest that has not been queried since a service restart has no disk problem")
 func unqueriedGuest() {

@@ -4,7 +4,7 @@ import Foundation
 import Testing
 
 @testable import QEMU
-@testable import VMRuntime
+@testable import VMProcess
 
 @Suite("The screen and the serial port of a real QEMU", .serialized, .timeLimit(.minutes(2)))
 struct ChannelTests {
@@ -22,7 +22,7 @@ struct ChannelTests {
         }
     }
 
-    private func read(_ count: Int, from channel: LocalChannel) async throws -> [UInt8] {
+    private func read(_ count: Int, from channel: any MachineChannel) async throws -> [UInt8] {
         var bytes: [UInt8] = []
         while bytes.count < count { bytes += try await channel.receive() }
         return bytes
@@ -67,7 +67,7 @@ struct ChannelTests {
     @Test("A screen has room for several, up to a limit")
     func screens() async throws {
         try await withCountingMachine { _, channels in
-            var open: [LocalChannel] = []
+            var open: [any MachineChannel] = []
             for _ in 0..<16 {
                 let channel = try await channels.open(.screen) { .stopped }
                 #expect(try await channel.receive() == Array("RFB 003.008\n".utf8))

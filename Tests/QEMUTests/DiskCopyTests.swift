@@ -6,7 +6,7 @@ import QMP
 import Testing
 
 @testable import QEMU
-@testable import VMRuntime
+@testable import VMProcess
 
 /// Goal: whatever becomes of the place that a running machine's disks are copied to, its guest never waits longer than five seconds, and nothing is left in
 /// QEMU that keeps the next copy from being made.

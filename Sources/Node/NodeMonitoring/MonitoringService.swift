@@ -5,6 +5,7 @@ import Membership
 import NodeContext
 import NodeStorage
 import QEMU
+import VMMigration
 import VMRuntime
 
 /// Reports load, load history, capacity forecasts, Prometheus metrics and the task list.

@@ -6,7 +6,6 @@ import Membership
 import NodeContext
 import NodeIdentity
 import ServiceLifecycle
-import VMRuntime
 import Validation
 import ValidationReport
 

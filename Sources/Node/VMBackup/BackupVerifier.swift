@@ -12,6 +12,7 @@ import QEMU
 import QMP
 import Restic
 import VMDefinitions
+import VMProcess
 import VMRuntime
 
 /// Starts backups to see that they work, one at a time.

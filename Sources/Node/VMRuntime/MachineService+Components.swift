@@ -3,6 +3,7 @@ import ClusterModel
 import Foundation
 import NodeContext
 import NodeStorage
+import VMMigration
 
 /// The operations that other components of this node use. They are not part of the API.
 extension MachineService {

@@ -8,6 +8,7 @@ import NodeHost
 import NodeStorage
 import QEMU
 import Synchronization
+import VMMigration
 
 /// Migrations that were given up before anything of them was here; the last ones.
 final class EarlyDiscards: Sendable {

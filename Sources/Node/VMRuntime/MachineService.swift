@@ -11,6 +11,7 @@ import NodeHost
 import NodeStorage
 import QEMU
 import VMDefinitions
+import VMMigration
 
 /// What a node answers about machines: it finds the controller of the one that is asked for, here or on the node that owns it.
 package struct MachineService: MachinePart, NodeComponent {

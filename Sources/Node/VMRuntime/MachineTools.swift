@@ -5,6 +5,8 @@ import NodeContext
 import NodeHost
 import NodeStorage
 import QEMU
+import VMMigration
+import VMProcess
 
 /// What the machines of a node share: the ways to disks, configuration, other nodes and the host. None of it knows what is in a machine.
 struct MachineTools: Sendable {

@@ -5,6 +5,7 @@ import Foundation
 import NodeContext
 import NodeStorage
 import SharedDisks
+import VMMigration
 
 @testable import Membership
 @testable import NodeHost

@@ -5,7 +5,8 @@ import MigrationRules
 import NodeContext
 import NodeHost
 import QEMU
-import VMRuntime
+import VMMigration
+import VMProcess
 
 /// Moves a guest from the node that is asked to another one.
 struct GuestMoveQuestion: ProbeQuestion {

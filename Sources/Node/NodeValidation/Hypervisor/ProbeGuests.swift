@@ -6,7 +6,8 @@ import Logging
 import NodeHost
 import NodeIdentity
 import QEMU
-import VMRuntime
+import VMMigration
+import VMProcess
 
 /// The guests that tests run on this node. They have no disk and no adapter, and the cluster knows nothing of them.
 ///

@@ -8,6 +8,8 @@ import NodeContext
 import NodeHost
 import QEMU
 import QMP
+import VMMigration
+import VMProcess
 
 /// The machine on its way to this node: what its source asks.
 extension VMController {

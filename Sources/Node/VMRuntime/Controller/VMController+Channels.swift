@@ -4,6 +4,7 @@ import Executors
 import MachineRules
 import NodeContext
 import QEMU
+import VMProcess
 
 /// The machine's screen and serial port.
 extension VMController {

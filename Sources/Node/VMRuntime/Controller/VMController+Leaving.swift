@@ -9,6 +9,8 @@ import NodeClient
 import NodeContext
 import NodeHost
 import QEMU
+import VMMigration
+import VMProcess
 
 /// Moving the machine to another node.
 extension VMController {

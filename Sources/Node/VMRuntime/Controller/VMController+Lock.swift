@@ -5,6 +5,7 @@ import Foundation
 import MachineRules
 import NodeContext
 import QEMU
+import VMProcess
 
 /// The ``OperationLock`` of a VM, and the tasks that wait for it.
 struct LockQueue {

@@ -6,6 +6,8 @@ import MachineRules
 import MigrationRules
 import NodeContext
 import QMP
+import VMMigration
+import VMProcess
 
 /// What migrations left behind whose service has died, or could not tell the other end.
 extension VMController {

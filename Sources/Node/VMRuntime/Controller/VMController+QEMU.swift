@@ -8,6 +8,7 @@ import NodeHost
 import NodeStorage
 import QEMU
 import QMP
+import VMProcess
 
 /// The machine's QEMU on this node: built, found again after a restart of the service, and ended.
 extension VMController {

@@ -9,6 +9,8 @@ import MigrationRules
 import NodeContext
 import NodeStorage
 import QEMU
+import VMMigration
+import VMProcess
 
 /// What the node's quorum means for the machine.
 struct QuorumNotes {

@@ -9,6 +9,7 @@ import NodeContext
 import NodeStorage
 import QEMU
 import SwitchoverFrames
+import VMProcess
 
 /// Reconciliation: gathering the facts for the rules.
 extension VMController {

@@ -6,6 +6,7 @@ import MigrationRules
 import NodeContext
 import QEMU
 import QMP
+import VMProcess
 
 /// Starting and stopping, as operators order it.
 extension VMController {

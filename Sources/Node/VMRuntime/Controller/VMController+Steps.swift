@@ -12,6 +12,8 @@ import NodeHost
 import NodeStorage
 import QEMU
 import QMP
+import VMMigration
+import VMProcess
 
 /// Carrying out what ``MachineLife`` says.
 extension VMController {

@@ -4,6 +4,8 @@ import Logging
 import MachineRules
 import NodeContext
 import NodeStorage
+import VMMigration
+import VMProcess
 
 /// Thin disks get more room before they are full, and those that found none as soon as there is some.
 extension VMController {

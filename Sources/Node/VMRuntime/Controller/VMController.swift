@@ -6,6 +6,8 @@ import MachineRules
 import MigrationRules
 import NodeContext
 import QEMU
+import VMMigration
+import VMProcess
 
 /// The controller of one VM on this node. It gathers facts, asks ``ReconcileTriage`` and ``MachineLife``, and performs the step.
 ///

@@ -5,6 +5,7 @@ import MachineRules
 import NodeContext
 import NodeStorage
 import QEMU
+import VMProcess
 
 /// The part of a clone that runs on the original VM.
 enum CloneSource {

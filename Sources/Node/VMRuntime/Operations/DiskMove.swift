@@ -9,6 +9,7 @@ import Membership
 import NodeContext
 import NodeStorage
 import QEMU
+import VMProcess
 
 /// Moves the disks of a running or stopped VM to another volume.
 ///

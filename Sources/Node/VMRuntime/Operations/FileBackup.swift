@@ -8,6 +8,7 @@ import MachineRules
 import NodeContext
 import NodeStorage
 import QEMU
+import VMProcess
 
 /// Backs up a VM to files: its definition, and a raw image of each disk. Also tracks and cancels the backup job of a VM.
 enum FileBackup {

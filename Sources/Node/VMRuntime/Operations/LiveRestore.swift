@@ -9,6 +9,7 @@ import NodeStorage
 import QEMU
 import QMP
 import Restic
+import VMProcess
 
 /// How far a machine is whose disks come from a backup while it runs.
 struct Restoring {

@@ -9,6 +9,8 @@ import NodeHost
 import NodeStorage
 import QEMU
 import QMP
+import VMMigration
+import VMProcess
 
 /// Grows thin disks before a migration. They cannot grow during it, because the destination opens them with the extents of the offer.
 enum MigrationDiskGrowth {

@@ -5,6 +5,7 @@ import MigrationRules
 import NodeContext
 import NodeHost
 import QEMU
+import VMProcess
 
 /// Checks whether a VM can migrate, and predicts the duration and the downtime. A plan and a migration run the same checks.
 enum MigrationPreflight {

@@ -11,6 +11,7 @@ import NodeHost
 import NodeStorage
 import QEMU
 import VMDefinitions
+import VMProcess
 
 /// Changes the definition of a VM. What a running VM cannot apply takes effect at its next start.
 ///

@@ -12,6 +12,7 @@ import NodeStorage
 import QEMU
 import Restic
 import VMDefinitions
+import VMProcess
 
 /// Backs up a VM incrementally to the repository of a backup plan.
 enum RepositoryBackup {

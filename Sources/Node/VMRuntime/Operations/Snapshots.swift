@@ -8,6 +8,7 @@ import NodeContext
 import NodeStorage
 import QEMU
 import QMP
+import VMProcess
 
 /// Creates, lists, deletes and reverts the snapshots of a VM. They are stored in its thin disks.
 enum Snapshots {

@@ -6,6 +6,7 @@ import NodeContext
 import NodeStorage
 import QEMU
 import QMP
+import VMProcess
 
 /// Moves the TPM state of a VM that was migrated to this node onto its volume.
 enum TPMTransfer {

@@ -8,6 +8,7 @@ import NodeContext
 import NodeHost
 import NodeStorage
 import QEMU
+import VMProcess
 
 /// What an operation borrows from the controller of a VM: its lock, its QEMU and its stored state.
 ///

@@ -5,7 +5,7 @@ import Foundation
 import QEMU
 
 /// Who looks at the screen and the serial port of one QEMU.
-actor OpenChannels {
+package actor OpenChannels {
     /// For each kind.
     private static let mostOpen = 16
 
@@ -25,7 +25,7 @@ actor OpenChannels {
     }
 
     /// - Parameter explain: Why QEMU ended the connection.
-    func open(_ kind: MachineChannelKind, explain: @escaping @Sendable () async -> ChannelEnding) async throws(APIError) -> LocalChannel {
+    package func open(_ kind: MachineChannelKind, explain: @escaping @Sendable () async -> ChannelEnding) async throws(APIError) -> any MachineChannel {
         guard channels.values.count(where: { $0.kind == kind }) + opening[kind, default: 0] < Self.mostOpen else {
             throw APIError(
                 .busy, "The \(kind.noun) of \(machine) already has the maximum of \(Self.mostOpen) connections. Close one and try again.")
@@ -54,7 +54,7 @@ actor OpenChannels {
     func remove(_ channel: LocalChannel) { channels[channel.id] = nil }
 
     /// Ends all, for good.
-    func end(_ why: ChannelEnding) async {
+    package func end(_ why: ChannelEnding) async {
         ending = why
         for channel in channels.values { await channel.end(why) }
     }

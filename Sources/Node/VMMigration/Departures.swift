@@ -5,28 +5,28 @@ import MigrationRules
 import Synchronization
 
 /// The migrations that leave this node: so many at a time, in the order in which they were asked for. And what became of the last ones.
-final class Departures: Sendable {
+package final class Departures: Sendable {
     private struct State {
         var queue: MigrationQueue
         var underWay: [UUID: (runner: SourceRunner, task: Task<Void, Never>)] = [:]
     }
     private let state: Mutex<State>
-    let history: MigrationHistory
-    let pausePoint: MigrationPausePoint
+    package let history: MigrationHistory
+    package let pausePoint: MigrationPausePoint
     private let logger: Logger
 
-    init(configuration: NodeConfiguration, logger: Logger) {
+    package init(configuration: NodeConfiguration, logger: Logger) {
         state = Mutex(State(queue: MigrationQueue(limit: configuration.outgoingMigrations)))
         history = MigrationHistory(stateFolder: configuration.directories.state)
         pausePoint = MigrationPausePoint(runtimeFolder: configuration.directories.runtime)
         self.logger = logger
     }
 
-    var runners: [SourceRunner] { state.withLock { $0.underWay.values.map(\.runner) } }
-    subscript(id: UUID) -> SourceRunner? { state.withLock { $0.underWay[id]?.runner } }
+    package var runners: [SourceRunner] { state.withLock { $0.underWay.values.map(\.runner) } }
+    package subscript(id: UUID) -> SourceRunner? { state.withLock { $0.underWay[id]?.runner } }
 
     /// - Parameter attend: From the order to the last forwarded frame.
-    func begin(_ runner: SourceRunner, _ attend: @escaping @Sendable () async -> Void) {
+    package func begin(_ runner: SourceRunner, _ attend: @escaping @Sendable () async -> Void) {
         state.withLock {
             $0.queue.add(runner.id)
             $0.underWay[runner.id] = (runner, Task(operation: attend))
@@ -35,22 +35,22 @@ final class Departures: Sendable {
     }
 
     /// It leaves the link to another one, which may begin: it switches over, or has ended. May be told again.
-    func noteSent(_ migration: UUID) {
+    package func noteSent(_ migration: UUID) {
         state.withLock { $0.queue.remove(migration) }
         admit()
     }
 
     /// How many share the link now; those that switch over are among them.
-    var sharers: Int { state.withLock { state in state.underWay.keys.count { state.queue.position(of: $0) == nil } } }
+    package var sharers: Int { state.withLock { state in state.underWay.keys.count { state.queue.position(of: $0) == nil } } }
 
-    func end(_ runner: SourceRunner) { state.withLock { $0.underWay[runner.id] = nil } }
+    package func end(_ runner: SourceRunner) { state.withLock { $0.underWay[runner.id] = nil } }
 
     private func admit() {
         let admitted = state.withLock { state in state.queue.admit().compactMap { state.underWay[$0]?.runner } }
         for runner in admitted { runner.tell(.admitted) }
     }
 
-    func note(_ record: MigrationRecord) {
+    package func note(_ record: MigrationRecord) {
         logger.notice(
             "migration finished",
             metadata: ["vm": "\(record.order.vm)", "outcome": "\(record.outcome)", "message": "\(record.message)"])
@@ -58,5 +58,5 @@ final class Departures: Sendable {
     }
 
     /// The service ends. QEMU and the destination may finish what is under way, and the next service sees to the rest.
-    func close() { for one in state.withLock({ $0.underWay }).values { one.task.cancel() } }
+    package func close() { for one in state.withLock({ $0.underWay }).values { one.task.cancel() } }
 }

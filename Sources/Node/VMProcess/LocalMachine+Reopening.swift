@@ -5,7 +5,7 @@ import QMP
 
 /// Switches a running VM to the current exports of its storage. QEMU completes the requests in progress first.
 extension LocalMachine {
-    func reopen(_ disks: Set<String>, of machine: VirtualMachine, _ attachments: [String: DiskAttachment]) async throws {
+    package func reopen(_ disks: Set<String>, of machine: VirtualMachine, _ attachments: [String: DiskAttachment]) async throws {
         let nodes = try await monitor.execute(.queryNamedBlockNodes)
         for (index, disk) in machine.definition.disks.enumerated() where disks.contains(disk.name) {
             guard let attachment = attachments[disk.name] else { throw CommandLineError.noAttachment(machine.name, disk: disk.name) }
@@ -15,7 +15,7 @@ extension LocalMachine {
         }
     }
 
-    func reopenDrives(of definition: VMDefinition, _ attachments: [String: DiskAttachment]) async throws {
+    package func reopenDrives(of definition: VMDefinition, _ attachments: [String: DiskAttachment]) async throws {
         let nodes = try await monitor.execute(.queryNamedBlockNodes)
         for (index, drive) in (definition.cdroms ?? []).enumerated() {
             let device = MachineDevice(cdrom: index, of: definition, drive.image.flatMap { attachments[$0.attachmentKey] })
@@ -24,7 +24,7 @@ extension LocalMachine {
     }
 
     /// Includes the TPM state, which is in the same extent but is served by another process.
-    func reopenFirmwareVariables(_ attachment: DiskAttachment, logger: Logger) async throws {
+    package func reopenFirmwareVariables(_ attachment: DiskAttachment, logger: Logger) async throws {
         try await monitor.reopen(
             DiskAttachment.firmwareVariablesNode, as: attachment.firmwareVariablesOptions, among: monitor.execute(.queryNamedBlockNodes))
         guard machine.definition.isTrusted else { return }
@@ -49,7 +49,7 @@ extension QMPClient {
     ///   - nodes: The existing block nodes.
     /// - Returns: False if there is nothing to replace, as in an empty drive.
     @discardableResult
-    func reopen(_ name: String, as json: [String], among nodes: [QMPBlockNode]) async throws -> Bool {
+    package func reopen(_ name: String, as json: [String], among nodes: [QMPBlockNode]) async throws -> Bool {
         var options = try json.map(LocalMachine.members)
         guard options.count >= 2 else { return false }
         // The protocol node alternates between two names.
@@ -70,7 +70,7 @@ extension QMPClient {
     }
 
     /// - Returns: The block nodes that are in use.
-    func removeUnused(of names: [String]) async throws -> [String] {
+    package func removeUnused(of names: [String]) async throws -> [String] {
         var used: [String] = []
         for name in names {
             do { try await execute(.blockdevDel(nodeName: name)) } catch {

@@ -9,13 +9,14 @@ import NodeContext
 import NodeHost
 import QEMU
 import QMP
+import VMProcess
 
 /// Carries out one migration on its source: facts go into ``SourceMigration``, its effects become calls.
 package actor SourceRunner {
-    nonisolated let id: UUID
-    nonisolated let order: MigrationOrder
-    nonisolated let local: LocalMachine
-    let tools: SourceTools
+    package nonisolated let id: UUID
+    package nonisolated let order: MigrationOrder
+    package nonisolated let local: LocalMachine
+    package let tools: SourceTools
     private var rules: SourceMigration
     private nonisolated let facts = Inbox<SourceFact>()
     private(set) var transfer: QEMUTransfer
@@ -40,16 +41,16 @@ package actor SourceRunner {
 
     package nonisolated func tell(_ fact: SourceFact) { facts.put(fact) }
 
-    var canBeCancelled: Bool { rules.canBeCancelled }
-    var isCancelled: Bool { rules.isCancelled }
+    package var canBeCancelled: Bool { rules.canBeCancelled }
+    package var isCancelled: Bool { rules.isCancelled }
     var timeouts: MigrationTimeouts { rules.timeouts }
-    var keptUnder: UInt64? { machine.keptUnder }
+    package var keptUnder: UInt64? { machine.keptUnder }
     package var record: MigrationRecord? { account.record }
 
     // MARK: What others see
 
-    var status: MigrationStatus { account.status(id, rules) }
-    func follow() -> AsyncThrowingStream<MigrationStatus, any Error> { account.follow(from: status) }
+    package var status: MigrationStatus { account.status(id, rules) }
+    package func follow() -> AsyncThrowingStream<MigrationStatus, any Error> { account.follow(from: status) }
     private func publish(_ note: String? = nil) {
         if let note { account.note = note }
         account.tell(status)
@@ -443,7 +444,7 @@ package actor SourceRunner {
     }
 
     /// How long a new connection may take until memory flows again; then another one is made.
-    static let recoveryPatience = Duration.seconds(8)
+    package static let recoveryPatience = Duration.seconds(8)
 
     private func discardDestination() async {
         do {
@@ -514,26 +515,26 @@ package actor SourceRunner {
 
 /// What a source needs of its node.
 package struct SourceTools: Sendable {
-    var node: NodeName
+    package var node: NodeName
     var peer: any PeerOperations
     /// The same, for what need not be waited for long.
     var peerWithShortTimeout: any PeerOperations
     /// The same, for the preparation, whose timeout depends on its progress.
-    var peerWithLongTimeout: any PeerOperations
+    package var peerWithLongTimeout: any PeerOperations
     /// Grows the thin disks before the destination opens them.
-    var growDisks: @Sendable () async throws -> Void = {}
+    package var growDisks: @Sendable () async throws -> Void = {}
     var ownership: any OwnershipLog
     /// Whether machines may run on this node at all now.
     var mayRun: @Sendable () async -> Bool
     /// Told when little is left to send, perhaps several times.
-    var noteSent: @Sendable () -> Void
+    package var noteSent: @Sendable () -> Void
     /// How many machines leave the node now: they keep to a bandwidth together.
-    var sharers: @Sendable () -> Int
-    var pausePoint: MigrationPausePoint
-    var streams: MemoryStreams
-    var acceleration: Acceleration
-    var qemuVersion: String
-    var logger: Logger
+    package var sharers: @Sendable () -> Int
+    package var pausePoint: MigrationPausePoint
+    package var streams: MemoryStreams
+    package var acceleration: Acceleration
+    package var qemuVersion: String
+    package var logger: Logger
 
     package init(
         node: NodeName, peer: any PeerOperations, peerWithShortTimeout: any PeerOperations, ownership: any OwnershipLog,

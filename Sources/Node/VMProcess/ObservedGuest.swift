@@ -3,17 +3,17 @@ import MachineRules
 import QMP
 
 /// What a guest does, as its QEMU tells by itself.
-struct ObservedGuest {
+package struct ObservedGuest {
     private let name: VMName
-    private(set) var state: VMRunState
+    package private(set) var state: VMRunState
     /// Why it is in that state, when there is something to say.
-    private(set) var note: String?
+    package private(set) var note: String?
     /// Whether its processors are known to stand still; unlike ``state`` it says so also while the machine is moved.
-    private(set) var isHalted = false
+    package private(set) var isHalted = false
     /// It switched itself off. QEMU says so only as long as no migration has touched its state.
-    private(set) var hasShutDown = false
+    package private(set) var hasShutDown = false
     /// Why it cannot go on, which QEMU forgets in the same way.
-    private(set) var breakdown: Breakdown?
+    package private(set) var breakdown: Breakdown?
     /// The link of its post-copy broke, and not all of its memory is here yet: it may stand still for want of a page.
     private var lacksPages = false
     /// Its watchdog ran out in that time, which does not say that it hangs.
@@ -23,7 +23,7 @@ struct ObservedGuest {
 
     init(_ name: VMName, state: VMRunState) { (self.name, self.state) = (name, state) }
 
-    mutating func follow(_ event: QMPEvent.Kind) {
+    package mutating func follow(_ event: QMPEvent.Kind) {
         switch event {
         case .stop:
             isHalted = true
@@ -53,10 +53,10 @@ struct ObservedGuest {
         if state != .migrating { set(.crashed, note: why.sentence(of: name)) }
     }
 
-    mutating func set(_ state: VMRunState, note: String? = nil) { (self.state, self.note) = (state, note) }
+    package mutating func set(_ state: VMRunState, note: String? = nil) { (self.state, self.note) = (state, note) }
 
     /// Why the guest is not running as it should; nil if it is. After a restart of the service, the state is unknown without a fault.
-    var problem: String? {
+    package var problem: String? {
         switch state {
         case .ioError: note ?? "A disk request failed."
         case .crashed: note ?? "The guest has crashed."
@@ -73,7 +73,7 @@ struct ObservedGuest {
     }
 
     /// What matters for ownership, from what QEMU says now and what it has forgotten.
-    mutating func condition(_ status: QMPRunState, _ transfer: QMPMigrationStatus, hasRefusedDisk: Bool) -> QEMUCondition {
+    package mutating func condition(_ status: QMPRunState, _ transfer: QMPMigrationStatus, hasRefusedDisk: Bool) -> QEMUCondition {
         if status == .watchdog, isStarved { return .paused }
         let condition = QEMUCondition(
             runState: status.name, transfer: transfer.name, hasShutDown: hasShutDown, breakdown: breakdown, hasRefusedDisk: hasRefusedDisk)

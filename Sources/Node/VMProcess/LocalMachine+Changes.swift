@@ -5,12 +5,14 @@ import QMP
 /// takes that along in a migration: a machine that was started again is read as a whole once.
 extension LocalMachine {
     /// Two bitmaps of each disk: what was written since a backup, and from the next one on.
-    struct ChangeNotes: Sendable {
+    package struct ChangeNotes: Sendable {
         /// That of the last backup, which may have been made by another QEMU.
-        var last: String?
-        var next: String
+        package var last: String?
+        package var next: String
         /// What the names of all begin with that nobody needs after the next backup.
         var family: String
+
+        package init(last: String?, next: String, family: String) { (self.last, self.next, self.family) = (last, next, family) }
 
         /// Bytes for one bit.
         fileprivate static let granularity: UInt32 = 4 << 20

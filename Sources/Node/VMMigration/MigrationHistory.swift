@@ -5,7 +5,7 @@ import Synchronization
 
 /// The last hundred migrations that left this node, kept over restarts.
 package final class MigrationHistory: Sendable {
-    static let limit = 100
+    package static let limit = 100
     private let file: URL
     private let kept: Mutex<[MigrationRecord]>
     private let ended = Mutex<[MigrationOutcome: Int]>([:])
@@ -20,7 +20,7 @@ package final class MigrationHistory: Sendable {
     /// How many ended since the service started, and how.
     package var endings: [MigrationOutcome: Int] { ended.withLock { $0 } }
 
-    func add(_ record: MigrationRecord) throws {
+    package func add(_ record: MigrationRecord) throws {
         ended.withLock { $0[record.outcome, default: 0] += 1 }
         let all = kept.withLock { records in
             records.insert(record, at: 0)
@@ -31,11 +31,11 @@ package final class MigrationHistory: Sendable {
     }
 
     package func records() -> [MigrationRecord] { kept.withLock { $0 } }
-    func record(_ id: UUID) -> MigrationRecord? { records().first { $0.id == id } }
+    package func record(_ id: UUID) -> MigrationRecord? { records().first { $0.id == id } }
 }
 
 extension MigrationRecord {
-    var asStatus: MigrationStatus {
+    package var asStatus: MigrationStatus {
         let phase: MigrationPhase =
             switch outcome {
             case .completed: .completed

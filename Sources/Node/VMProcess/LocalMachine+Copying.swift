@@ -67,7 +67,7 @@ extension LocalMachine {
     ///   - targets: Where each disk goes, by ``VMDisk/name``; exactly as large as the disk.
     ///   - thin: The names of those that are empty thin disks.
     ///   - progress: From 0 to 1.
-    func copyDisks(to targets: [String: DiskAttachment], thin: Set<String> = [], progress: @Sendable (Double) -> Void) async throws {
+    package func copyDisks(to targets: [String: DiskAttachment], thin: Set<String> = [], progress: @Sendable (Double) -> Void) async throws {
         try await clearAwayCopies()
         note(.endOfCopies, isMet: false)
         do {
@@ -95,7 +95,7 @@ extension LocalMachine {
     ///   - notes: The last are shown with the disks of which they are complete.
     ///   - body: Gets the path of a socket where they are, by NBD under their names; and why the guest's file systems were not frozen for that
     ///     moment, if they were not.
-    func showDisks<Result: Sendable>(
+    package func showDisks<Result: Sendable>(
         keepingOld targets: [String: DiskAttachment], noting notes: ChangeNotes, _ body: @Sendable (String, String?) async throws -> Result
     ) async throws -> Result {
         try await clearAwayCopies()
@@ -149,7 +149,7 @@ extension LocalMachine {
     }
 
     /// A service that died in the middle of a backup may have left the guest frozen.
-    func thawAfterCopy() async throws {
+    package func thawAfterCopy() async throws {
         let nodes = try await monitor.execute(.queryNamedBlockNodes).compactMap(\.nodeName)
         guard nodes.contains(where: { $0.hasPrefix(DiskCopy.prefix) }), try await monitor.isAgentThere else { return }
         if let problem = await GuestAgent.thaw(at: process.folder.agentSocket, within: .seconds(5)) { throw CopyFailure(reason: problem) }
@@ -201,7 +201,7 @@ extension LocalMachine {
     }
 
     /// Ends copies that go on, and removes what they consist of: also those of a service that died, and of an earlier version. Safe to repeat.
-    func clearAwayCopies() async throws {
+    package func clearAwayCopies() async throws {
         guard mayNeed(.endOfCopies) else { return }
         // In a task of its own: the monitor does nothing for one that is cancelled, and a cancelled copy has to be cleared away, too.
         try await Task { try await copyGate.run { () async throws in try await self.removeCopies() } }.value

@@ -5,16 +5,17 @@ import MigrationRules
 import NodeIdentity
 import QEMU
 import QMP
+import VMProcess
 
 /// The source QEMU's side of a memory transfer: which knobs are turned, and in which order QEMU wants them.
-struct QEMUTransfer: Sendable {
+package struct QEMUTransfer: Sendable {
     /// QEMU's default cap is 128 MiB/s (migration.json, `max-bandwidth`); without a cap of the operator's we mean none.
     private static let noCap: UInt64 = 1 << 40
 
-    let monitor: QMPClient
-    let streams: MemoryStreams
-    let migration: UUID
-    var timeouts = MigrationTimeouts(memoryBytes: 0)
+    package let monitor: QMPClient
+    package let streams: MemoryStreams
+    package let migration: UUID
+    var timeouts: MigrationTimeouts
     /// For commands during the transfer. ``SourceMigration`` gives up earlier unless QEMU is busy.
     private var busyTimeout: Duration { MigrationTimeouts.limit(for: timeouts.stalled) }
     /// Where QEMU sends to, or what it refused of what was set before; nil until the destination is ready.
@@ -27,12 +28,19 @@ struct QEMUTransfer: Sendable {
     /// Post-copy is being taken up again.
     var isRecovering = false
     /// By how many the bandwidth was divided last.
-    var sharers = 1
+    package var sharers = 1
+
+    package init(monitor: QMPClient, streams: MemoryStreams, migration: UUID, timeouts: MigrationTimeouts = .init(memoryBytes: 0)) {
+        self.monitor = monitor
+        self.streams = streams
+        self.migration = migration
+        self.timeouts = timeouts
+    }
 
     /// Sets everything but the way to the destination, so that this need not wait until the destination is ready. May be repeated.
     ///
     /// - Parameter cacheBytes: As of ``PageCompression``.
-    func prepare(order: MigrationOrder, allowedBlackout: Duration, cacheBytes: UInt64?) async throws {
+    package func prepare(order: MigrationOrder, allowedBlackout: Duration, cacheBytes: UInt64?) async throws {
         var capabilities = MigrationSetup.capabilities(postCopy: order.postCopy)
         capabilities[.autoConverge] = order.autoConverge && order.kind == .live
         capabilities[.xbzrle] = cacheBytes != nil
@@ -50,7 +58,7 @@ struct QEMUTransfer: Sendable {
     /// Opens the way to the destination: by relays, or by QEMU's own TLS to a node that has none yet.
     ///
     /// - Returns: What ``start(by:)`` wants.
-    func open(_ ready: IncomingReady, at destination: NodeName, for local: LocalMachine) async throws -> String {
+    package func open(_ ready: IncomingReady, at destination: NodeName, for local: LocalMachine) async throws -> String {
         let isRelayed = ready.isRelay == true
         if !isRelayed { try await MigrationSetup.addCredentials(endpoint: .client, of: streams, to: local) }
         try await monitor.execute(
@@ -65,7 +73,7 @@ struct QEMUTransfer: Sendable {
     }
 
     /// The same for the thin disks that the destination shows.
-    func open(lent ready: IncomingReady, at destination: NodeName, from folder: MachineFolder) async throws -> DiskAttachment.Lender {
+    package func open(lent ready: IncomingReady, at destination: NodeName, from folder: MachineFolder) async throws -> DiskAttachment.Lender {
         guard ready.isRelay == true else {
             return .node(destination.rawValue, address: ready.address, port: ready.port, tlsCredentials: MigrationSetup.credentials)
         }
@@ -75,14 +83,14 @@ struct QEMUTransfer: Sendable {
     }
 
     /// Begins to send.
-    func start(by way: String) async throws { try await monitor.execute(.migrate(to: way), within: timeouts.command) }
+    package func start(by way: String) async throws { try await monitor.execute(.migrate(to: way), within: timeouts.command) }
 
     /// Takes this migration's part of a bandwidth.
     ///
     /// - Parameters:
     ///   - cap: Bit/s for all of them together.
     ///   - count: Of the migrations that leave this node now.
-    func keep(to cap: UInt64, among count: Int) async throws {
+    package func keep(to cap: UInt64, among count: Int) async throws {
         let part = max(cap / 8 / UInt64(count), 1)
         try await monitor.execute(
             .migrateSetParameters(QMPMigrationParameters(maxBandwidthBytesPerSecond: part, maxPostcopyBandwidthBytesPerSecond: part)))
@@ -110,7 +118,7 @@ struct QEMUTransfer: Sendable {
     ///
     /// - Parameter isSwitchingOver: Whether the state of the devices is being sent. QEMU's main loop waits for that, and would carry out a
     ///   cancellation only when it is over. A broken connection makes QEMU take back its disks and resume the guest by itself.
-    func cancel(isSwitchingOver: Bool) async throws {
+    package func cancel(isSwitchingOver: Bool) async throws {
         if isSwitchingOver { return try await monitor.breakMigrationConnections() }
         do {
             try await monitor.execute(.migrateCancel)
@@ -139,12 +147,12 @@ struct QEMUTransfer: Sendable {
     }
 
     /// Post-copy whose link broke: connect again and go on (migration.json, `resume`).
-    func recover(to ready: IncomingReady, at destination: NodeName, from folder: MachineFolder) async throws {
+    package func recover(to ready: IncomingReady, at destination: NodeName, from folder: MachineFolder) async throws {
         try await monitor.execute(.resumePostcopy(to: way(to: ready, at: destination, from: folder)))
     }
 
     /// Waits until memory flows again. A connection that cannot be made leaves QEMU paused, and no event tells (migration.c, `migrate_fd_connect`).
-    func hasRecovered(within deadline: Duration) async throws -> Bool {
+    package func hasRecovered(within deadline: Duration) async throws -> Bool {
         let end = ContinuousClock.now + deadline
         while ContinuousClock.now < end {
             switch try await monitor.execute(.queryMigrate).status {
@@ -183,7 +191,7 @@ struct QEMUTransfer: Sendable {
     /// - Returns: How it ended.
     /// - Throws: ``GoesOn`` after that time, or what the monitor says.
     @discardableResult
-    func settle(within limit: Duration? = nil) async throws -> QMPMigrationStatus {
+    package func settle(within limit: Duration? = nil) async throws -> QMPMigrationStatus {
         let end = ContinuousClock.now + (limit ?? timeouts.command)
         while true {
             let status = try await monitor.execute(.queryMigrate, within: timeouts.command).status
@@ -236,14 +244,4 @@ enum MigrationSetup {
 extension IncomingReady {
     /// `ADDRESS:PORT`, an IPv6 address in brackets as QEMU wants it.
     var hostAndPort: String { address.contains(":") ? "[\(address)]:\(port)" : "\(address):\(port)" }
-}
-
-extension QMPClient {
-    /// Heard by a QEMU whose main loop hangs, too. Without a transfer it does nothing.
-    func breakMigrationConnections() async throws(QMPError) {
-        do throws(QMPError) { try await execute(.yankMigration) } catch {
-            // Refused: it has ended meanwhile and has no connection any more.
-            guard case .refused = error else { throw error }
-        }
-    }
 }

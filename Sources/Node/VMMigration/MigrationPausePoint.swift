@@ -6,12 +6,12 @@ import Foundation
 /// For drills and tests: `touch /run/apus/hold/pre-switchover` holds the next migration of this node in that phase until the file is
 /// gone, at most ``limit``. Nothing is held unless an administrator makes the file.
 package struct MigrationPausePoint: Sendable {
-    static let limit = Duration.seconds(60)
-    let folder: String
+    package static let limit = Duration.seconds(60)
+    package let folder: String
 
     package init(runtimeFolder: String) { folder = runtimeFolder + "/hold" }
 
-    func wait(at phase: String) async {
+    package func wait(at phase: String) async {
         let file = folder + "/" + phase
         guard access(file, F_OK) == 0 else { return }
         let end = ContinuousClock.now + Self.limit

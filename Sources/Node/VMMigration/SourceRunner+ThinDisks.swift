@@ -5,10 +5,11 @@ import Logging
 import MigrationRules
 import QEMU
 import QMP
+import VMProcess
 
 /// Thin disks whose maps this node cannot write: it has lost its way to their volume, and QEMU sends no machine before it has written them.
 extension SourceRunner {
-    func writeMaps() async {
+    package func writeMaps() async {
         do {
             try await local.writeMaps()
             tell(.mapsWritten)
@@ -58,8 +59,4 @@ extension SourceRunner {
         if !Task.isCancelled { tell(.destinationGone(returnedEpoch: nil, reason)) }
         return nil
     }
-}
-
-extension VMDefinition {
-    var hasThinDisks: Bool { disks.contains { $0.isThin == true } }
 }

@@ -6,12 +6,12 @@ import QMP
 
 /// Thin disks: images that grow on their volume while the guest writes.
 extension LocalMachine {
-    struct ThinDisk {
-        var disk: VMDisk
+    package struct ThinDisk {
+        package var disk: VMDisk
         /// As QEMU knows it, and what that is read from.
-        var node, file: String
+        package var node, file: String
     }
-    var thinDisks: [ThinDisk] {
+    package var thinDisks: [ThinDisk] {
         let definition = machine.definition
         return zip(definition.disks, definition.diskPorts).filter { $0.0.isThin == true }.map { disk, port in
             let node = MachineDevice.diskID(port)
@@ -20,7 +20,7 @@ extension LocalMachine {
     }
 
     /// Makes images as large as their disks, which may have been made larger while nobody had them open.
-    func resizeThinDisks() async throws {
+    package func resizeThinDisks() async throws {
         let thin = thinDisks
         guard !thin.isEmpty else { return }
         let nodes = try await monitor.execute(.queryNamedBlockNodes)
@@ -35,7 +35,7 @@ extension LocalMachine {
     /// Has QEMU write what it has of thin disks' maps only in memory.
     ///
     /// Opening an image anew as it is does that, and says whether it could; `stop` does not say.
-    func writeMaps() async throws { for thin in thinDisks { try await writeMap(of: thin) } }
+    package func writeMaps() async throws { for thin in thinDisks { try await writeMap(of: thin) } }
 
     private func writeMap(of thin: ThinDisk) async throws {
         let options = try Self.members(DiskAttachment.imageOptions(of: thin.node))
@@ -47,7 +47,7 @@ extension LocalMachine {
     /// The same by way of another node, whose QEMU shows the disks. Afterwards they are read as before.
     ///
     /// - Throws: ``DiskHeld`` when that way broke before a disk could leave it.
-    func writeMaps(by lender: DiskAttachment.Lender, in migration: UUID) async throws {
+    package func writeMaps(by lender: DiskAttachment.Lender, in migration: UUID) async throws {
         let nodes = Set(try await monitor.execute(.queryNamedBlockNodes).compactMap(\.nodeName))
         try await writeMaps(of: thinDisks[...], among: nodes, by: lender, in: migration)
     }
@@ -62,7 +62,7 @@ extension LocalMachine {
         var there = [thin.file + "-lun", thin.file + "-more"].filter { nodes.contains($0) }
         if there.count > 1 { there = try await monitor.removeUnused(of: there) }
         guard let own = there.first else { throw CommandLineError.noAttachment(machine.name, disk: thin.disk.name) }
-        let options = DiskAttachment.lentOptions(node: lent, export: IncomingMachine.exportName(of: thin, in: migration), by: lender)
+        let options = DiskAttachment.lentOptions(node: lent, export: thin.exportName(in: migration), by: lender)
         try await monitor.execute(.blockdevAdd(Self.members(options)))
         var problem: (any Error)?
         do {
@@ -82,7 +82,7 @@ extension LocalMachine {
     }
 
     /// The disks that need more room, by name, with what each has. QEMU tells when it is so far with the others: ``Need/room``.
-    func fillingDisks() async throws -> [String: (disk: VMDisk, room: UInt64)] {
+    package func fillingDisks() async throws -> [String: (disk: VMDisk, room: UInt64)] {
         let thin = thinDisks
         // First: what is written from here on counts again.
         note(.room, isMet: true)
@@ -117,7 +117,15 @@ extension LocalMachine {
 }
 
 /// A disk that its QEMU reads by way of another node, to which the connection broke: it cannot go back from there.
-struct DiskHeld: Error, CustomStringConvertible {
-    var disk: String
-    var description: String { "The connection failed while disk \(disk) was being written." }
+package struct DiskHeld: Error, CustomStringConvertible {
+    package var disk: String
+    package var description: String { "The connection failed while disk \(disk) was being written." }
+}
+
+extension LocalMachine.ThinDisk {
+    package func exportName(in migration: UUID) -> String { "\(migration)-\(node)" }
+}
+
+extension VMDefinition {
+    package var hasThinDisks: Bool { disks.contains { $0.isThin == true } }
 }

@@ -7,6 +7,7 @@ import MigrationRules
 import NodeHost
 import QEMU
 import SwitchoverFrames
+import VMProcess
 
 /// Records the frames that reach the guest's adapters on the source after it has stopped there, and sends them to the destination.
 actor FrameForwarder {

@@ -8,10 +8,11 @@ import NodeHost
 import QEMU
 import QMP
 import SwitchoverFrames
+import VMProcess
 
 /// A machine on its way to this node: built, waiting for memory, and not running.
 package actor IncomingMachine {
-    nonisolated let offer: IncomingOffer
+    package nonisolated let offer: IncomingOffer
     package nonisolated let local: LocalMachine
     /// nil for a guest without adapters.
     private let networks: HostNetworks?
@@ -29,7 +30,7 @@ package actor IncomingMachine {
     private var isClosed = false
     /// The time after which the source is not expected to send more frames.
     private var framesExpectedUntil = ContinuousClock.now + IncomingMachine.sourceTimeout
-    private(set) var failure: String?
+    package private(set) var failure: String?
 
     /// Longer than the source repeats a request.
     private static let sourceTimeout = Duration.seconds(90)
@@ -88,7 +89,7 @@ package actor IncomingMachine {
     }
 
     /// Shows the source's QEMU what thin disks lie in, until ``endLoan()``. They go the way that the memory goes. Safe to repeat.
-    func lend(on address: String, with streams: MemoryStreams) async throws -> IncomingReady {
+    package func lend(on address: String, with streams: MemoryStreams) async throws -> IncomingReady {
         try await endLoan()
         let way: IncomingReady
         if MemoryStreams.isRelayed(in: folder) {
@@ -100,15 +101,14 @@ package actor IncomingMachine {
         }
         for thin in await local.thinDisks {
             try await local.monitor.execute(
-                .blockExportAdd(id: thin.file + "-lent", nodeName: thin.file, name: Self.exportName(of: thin, in: offer.migration)))
+                .blockExportAdd(id: thin.file + "-lent", nodeName: thin.file, name: thin.exportName(in: offer.migration)))
         }
         return way
     }
 
-    static func exportName(of thin: LocalMachine.ThinDisk, in migration: UUID) -> String { "\(migration)-\(thin.node)" }
 
     /// Returns when nothing that the source wrote is under way any more.
-    func endLoan() async throws {
+    package func endLoan() async throws {
         await MemoryStreams.end(.disks, in: folder)
         if local.process.hasEnded { return }
         do throws(QMPError) { try await local.monitor.execute(.nbdServerStop, within: .seconds(15)) } catch {
@@ -121,7 +121,7 @@ package actor IncomingMachine {
     ///
     /// Nothing may be asked in band here: the main loop of a QEMU that lacks memory may itself wait for a page. It accepts and shakes hands in
     /// the thread of its monitor, but it would never tell which port it was given; so the port is chosen here.
-    func listenAgain(on address: String, with streams: MemoryStreams) async throws -> IncomingReady {
+    package func listenAgain(on address: String, with streams: MemoryStreams) async throws -> IncomingReady {
         if MemoryStreams.isRelayed(in: folder) {
             await MemoryStreams.end(in: folder)
             try await local.monitor.execute(.migrateRecover(at: "unix:" + folder.arrivingSocket(for: .memory)), within: .seconds(2))
@@ -176,7 +176,7 @@ package actor IncomingMachine {
     /// Completes the switchover of a guest that is already running: announces it if necessary, and delivers the frames.
     ///
     /// This node may have resumed the guest before the source's request arrived, or QEMU may have answered an earlier request too late.
-    func noteRunning(frames: [CapturedFrame] = []) async {
+    package func noteRunning(frames: [CapturedFrame] = []) async {
         if !frames.isEmpty { accept(frames, at: 0) }
         didResume(at: (try? await resumption?.value) ?? Int64(Date().timeIntervalSince1970 * 1e6))
     }
@@ -191,7 +191,7 @@ package actor IncomingMachine {
     }
 
     /// Delivers frames that reached the source later, after those that are still queued.
-    func deliver(_ delivery: FrameDelivery) -> FrameReply {
+    package func deliver(_ delivery: FrameDelivery) -> FrameReply {
         let wasIdle = backlog.isEmpty && resumedAt != nil
         accept(delivery.frames, at: delivery.offset)
         if delivery.offset == nil { framesExpectedUntil = .now + Self.olderSourceTimeout }
@@ -201,7 +201,7 @@ package actor IncomingMachine {
         return frameReply
     }
 
-    var frameReply: FrameReply {
+    package var frameReply: FrameReply {
         FrameReply(firstFrameMilliseconds: firstFrameMilliseconds, deliveredFrames: deliveredFrames, queuedFrames: backlog.count)
     }
 
@@ -305,7 +305,7 @@ package actor IncomingMachine {
     }
 
     /// Whether the source has sent its last frame and the guest has received it, or has stopped reading its adapters.
-    var isQuiet: Bool {
+    package var isQuiet: Bool {
         resumedAt != nil && ContinuousClock.now >= framesExpectedUntil + (backlog.isEmpty ? .zero : Self.sourceTimeout)
     }
 

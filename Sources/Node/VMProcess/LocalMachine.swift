@@ -18,21 +18,21 @@ package actor LocalMachine {
     private nonisolated let current: Mutex<(machine: VirtualMachine, isCertain: Bool)>
     package nonisolated let process: MachineProcess
     package nonisolated let monitor: QMPClient
-    nonisolated let channels: OpenChannels
+    package nonisolated let channels: OpenChannels
     private let logger: Logger
-    private(set) var guest: ObservedGuest
+    package private(set) var guest: ObservedGuest
     private var needs: Set<Need>
     /// It was killed and its process is still there: it waits in the kernel, and may write until it is gone.
-    private(set) var isEnding = false
+    package private(set) var isEnding = false
     /// A transfer was given up here, and QEMU has been silent since: its main loop may wait for the dead connection.
-    private(set) var isHeldByTransfer = false
+    package private(set) var isHeldByTransfer = false
     private var watcher: Task<Void, Never>?
     private let clock: GuestClock
     /// Copies are begun and cleared away by one at a time.
     let copyGate = SerialGate()
 
     /// What it may need of its node. Of a QEMU that was found nobody knows it.
-    enum Need: CaseIterable {
+    package enum Need: CaseIterable {
         /// More room: a thin disk may have been written so far.
         case room
         /// That what its TPM keeps on this node goes to the volume, where it belongs. Nor is that known of one that is being sent here.
@@ -70,16 +70,16 @@ package actor LocalMachine {
 
     package nonisolated var machine: VirtualMachine { current.withLock { $0.machine } }
     /// Whether its devices are known to be those of this machine.
-    nonisolated func follows(_ machine: VirtualMachine) -> Bool { current.withLock { $0.isCertain && $0.machine == machine } }
-    nonisolated func noteFollowed(_ machine: VirtualMachine) { current.withLock { $0 = (machine, true) } }
+    package nonisolated func follows(_ machine: VirtualMachine) -> Bool { current.withLock { $0.isCertain && $0.machine == machine } }
+    package nonisolated func noteFollowed(_ machine: VirtualMachine) { current.withLock { $0 = (machine, true) } }
 
-    func mayNeed(_ need: Need) -> Bool { needs.contains(need) }
-    func note(_ need: Need, isMet: Bool) { if isMet { needs.remove(need) } else { needs.insert(need) } }
+    package func mayNeed(_ need: Need) -> Bool { needs.contains(need) }
+    package func note(_ need: Need, isMet: Bool) { if isMet { needs.remove(need) } else { needs.insert(need) } }
 
-    var state: VMRunState { guest.state }
-    var note: String? { guest.note }
-    var hasShutDown: Bool { guest.hasShutDown }
-    var breakdown: Breakdown? { guest.breakdown }
+    package var state: VMRunState { guest.state }
+    package var note: String? { guest.note }
+    package var hasShutDown: Bool { guest.hasShutDown }
+    package var breakdown: Breakdown? { guest.breakdown }
     package func set(_ state: VMRunState, note: String? = nil) { guest.set(state, note: note) }
 
     private func watch() async {
@@ -102,13 +102,13 @@ package actor LocalMachine {
     }
 
     /// The machine stays here after a transfer that failed, and QEMU does not answer: see ``isHeldByTransfer``.
-    func noteSilenceAfterTransfer(_ error: QMPError) {
+    package func noteSilenceAfterTransfer(_ error: QMPError) {
         isHeldByTransfer = true
         set(.unknown, note: "A migration failed, and QEMU has not responded since. The guest resumes when QEMU responds. \(error)")
     }
 
     /// Sets the steering of its multiqueue taps. A failure is only logged: it can cost frames or throughput, but must not stop a migration.
-    func steerFrames(_ steering: TapSteering) {
+    package func steerFrames(_ steering: TapSteering) {
         guard steering == .firstQueue || mayNeed(.steeringByFlow), !process.hasEnded else { return }
         note(.steeringByFlow, isMet: steering == .byFlow)
         let definition = machine.definition
@@ -130,7 +130,7 @@ package actor LocalMachine {
     /// Lets a guest go on whose disk refused a request, which QEMU then sends again.
     ///
     /// - Returns: Whether the disk took it. An array that refuses does so at once.
-    func retryDisk() async throws -> Bool {
+    package func retryDisk() async throws -> Bool {
         guest.isRetrying = true
         defer { guest.isRetrying = false }
         try await monitor.execute(.cont)
@@ -142,13 +142,13 @@ package actor LocalMachine {
     }
 
     /// Stops the guest's processors; its memory stays.
-    func pause() async throws {
+    package func pause() async throws {
         try await monitor.execute(.stop)
         guest.obeyed(isHalted: true)
     }
 
     /// What matters for ownership, asked from QEMU.
-    func condition() async throws -> QEMUCondition {
+    package func condition() async throws -> QEMUCondition {
         let status = try await monitor.execute(.queryStatus).status
         let transfer = try await monitor.execute(.queryMigrate).status
         isHeldByTransfer = false
@@ -158,7 +158,7 @@ package actor LocalMachine {
 
     /// How far a machine that is received has arrived. Started with `-S`, it is paused once all of it is here (run-state.json, `paused`); one
     /// that waited for its disk when it left comes waiting for it.
-    func arrival() async throws -> ReceivedCopy {
+    package func arrival() async throws -> ReceivedCopy {
         switch try await monitor.execute(.queryStatus).status {
         case .running: return .running
         case .incomingMigration: return .receiving
@@ -172,7 +172,7 @@ package actor LocalMachine {
     }
 
     /// ``condition()`` of a machine on its way to this node, where paused means that all of it is here.
-    func arrivingCondition() async throws -> QEMUCondition {
+    package func arrivingCondition() async throws -> QEMUCondition {
         switch try await arrival() {
         case .receiving: .receiving
         case .received: .received
@@ -182,10 +182,10 @@ package actor LocalMachine {
     }
 
     /// Whether a machine that arrived by post-copy still lacks some of its memory.
-    func lacksMemory() async throws -> Bool { try await [.postcopyActive, .postcopyPaused, .postcopyRecover].contains(arrivalOfMemory()) }
+    package func lacksMemory() async throws -> Bool { try await [.postcopyActive, .postcopyPaused, .postcopyRecover].contains(arrivalOfMemory()) }
 
     /// Whether the link of its post-copy is broken.
-    func waitsForMemory() async throws -> Bool { try await arrivalOfMemory() == .postcopyPaused }
+    package func waitsForMemory() async throws -> Bool { try await arrivalOfMemory() == .postcopyPaused }
 
     private func arrivalOfMemory() async throws -> QMPMigrationStatus {
         do { return try await monitor.execute(.queryMigrate, within: .seconds(2)).status } catch let error where error.isSilence {
@@ -209,13 +209,13 @@ package actor LocalMachine {
     }
 
     /// Of its memory. What the guest never touched is not there, and is not sent.
-    nonisolated var touchedBytes: UInt64 {
+    package nonisolated var touchedBytes: UInt64 {
         let size = UInt64(machine.definition.memoryMiB) << 20
         return HostFacts.residentBytes(of: process.processID).map { min($0, size) } ?? size
     }
 
     /// How fast the guest changes memory, sampled for a second (migration.json, `calc-dirty-rate`).
-    func dirtyBytesPerSecond() async throws -> UInt64 {
+    package func dirtyBytesPerSecond() async throws -> UInt64 {
         try await monitor.execute(.calcDirtyRate(seconds: 1))
         let timeout = MigrationTimeouts(memoryBytes: UInt64(machine.definition.memoryMiB) << 20).stalled
         let end = ContinuousClock.now + timeout
@@ -228,7 +228,7 @@ package actor LocalMachine {
     }
 
     /// By its agent where there is one, because many guests ignore the power button.
-    func askToShutDown() async throws { if try await !askAgentToShutDown() { try await monitor.execute(.systemPowerdown) } }
+    package func askToShutDown() async throws { if try await !askAgentToShutDown() { try await monitor.execute(.systemPowerdown) } }
 
     /// - Returns: Whether an agent in the guest took the order.
     private func askAgentToShutDown() async throws -> Bool {
@@ -237,7 +237,7 @@ package actor LocalMachine {
     }
 
     /// Whether QEMU ended, or the guest shut down, in time.
-    func waitForShutdown(within deadline: Duration) async -> Bool {
+    package func waitForShutdown(within deadline: Duration) async -> Bool {
         let end = ContinuousClock.now + deadline
         while ContinuousClock.now < end {
             if await process.hasEnded(within: .milliseconds(50)) { return true }
@@ -265,7 +265,7 @@ package actor LocalMachine {
         await monitor.close()
     }
 
-    func detach() async {
+    package func detach() async {
         watcher?.cancel()
         await monitor.close()
     }
@@ -276,6 +276,14 @@ extension QMPClient {
     package nonisolated var isAgentThere: Bool {
         get async throws {
             try await execute(.queryCharacterDevices).contains { $0.label == QEMUCommandLine.agentChannel && $0.isFrontendOpen }
+        }
+    }
+
+    /// Heard by a QEMU whose main loop hangs, too. Without a transfer it does nothing.
+    package func breakMigrationConnections() async throws(QMPError) {
+        do throws(QMPError) { try await execute(.yankMigration) } catch {
+            // Refused: it has ended meanwhile and has no connection any more.
+            guard case .refused = error else { throw error }
         }
     }
 }

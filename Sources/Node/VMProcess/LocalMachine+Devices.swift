@@ -15,7 +15,7 @@ extension LocalMachine {
     /// - Parameters:
     ///   - attachments: As of ``MachineHostSettings/attachments``.
     ///   - taps: By ``VMInterface/name``; they are there.
-    func follow(
+    package func follow(
         _ machine: VirtualMachine, _ attachments: [String: DiskAttachment], taps: [String: String], adapters: AdapterSettings
     ) async throws {
         let definition = machine.definition
@@ -54,7 +54,7 @@ extension LocalMachine {
     /// Takes devices out of the guest, by their names at QEMU.
     ///
     /// - Throws: ``DeviceHeld`` when the guest does not let go of one.
-    func unplug(_ ids: Set<String>) async throws {
+    package func unplug(_ ids: Set<String>) async throws {
         for id in ids.sorted() {
             let end = ContinuousClock.now + Self.patience
             var asked: ContinuousClock.Instant?
@@ -133,15 +133,16 @@ extension LocalMachine {
         try await monitor.execute(.closeTray(id: drive.id))
     }
 
-    static func members(_ json: String) throws -> [String: QMPValue] {
+    package static func members(_ json: String) throws -> [String: QMPValue] {
         try JSONDecoder().decode([String: QMPValue].self, from: Data(json.utf8))
     }
 }
 
 /// A guest that does not let go of a device.
-struct DeviceHeld: Error, CustomStringConvertible {
-    var device: String
-    var description: String {
+package struct DeviceHeld: Error, CustomStringConvertible {
+    package var device: String
+    package init(device: String) { self.device = device }
+    package var description: String {
         "The guest did not release \(device). The device may be in use, or the guest may still be booting. "
             + "Unmount it in the guest and try again."
     }
