@@ -44,7 +44,7 @@ extension MachineService {
     /// Makes a local VM open its images again after they were moved to another volume.
     package func reopenImages(of id: UUID) async throws(APIError) { try await DiskMove.reopenImages(controller(of: id)) }
 
-    private func controller(of id: UUID) async throws(APIError) -> VMController {
+    private func controller(of id: UUID) async throws(APIError) -> any ManagedVM {
         guard let name = await registry.state?.machines.values.first(where: { $0.machine.definition.id == id })?.name,
             let controller = roster[name]
         else {

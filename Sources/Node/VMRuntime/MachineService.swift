@@ -37,7 +37,7 @@ package struct MachineService: MachinePart, NodeComponent {
                 runtime: configuration.directories.runtime, usesKernelDisks: storage.usesKernelDisks, logger: logger))
         self.tools = tools
         maker = MachineMaker(tools: tools)
-        images = ImageLibrary(tools: tools)
+        images = ImageLibrary(environment: environment, storage: storage)
         follower = ClusterFollower(tools: tools, volumes: volumes, maker: maker, images: images)
         heartbeat = if let context, let volumes { HeartbeatSupervisor(tools: tools, context: context, volumes: volumes) } else { nil }
         // Before anybody can ask: a node that does not know yet what it received must not say that it knows nothing of it.
@@ -77,7 +77,7 @@ package struct MachineService: MachinePart, NodeComponent {
     // MARK: Whose machine it is
 
     /// The controller of a machine that is this node's, as far as is known.
-    func controller(of name: VMName) throws(APIError) -> VMController {
+    func controller(of name: VMName) throws(APIError) -> any ManagedVM {
         guard let controller = roster[name] else { throw error(.notFound, "VM \(name) is no longer on \(node).") }
         return controller
     }

@@ -6,6 +6,9 @@ import Logging
 import MachineRules
 import NodeContext
 import NodeStorage
+import QEMU
+import VMMigration
+import VMProcess
 
 /// Creation of the VM, and the cleanup after an interrupted creation or deletion.
 extension VMController {
@@ -26,6 +29,26 @@ extension VMController {
                 guard cause.code != .timeout, !Task.isCancelled else { throw cause }
                 do { try await Deletion.destroy(self) } catch { log("failed to remove an incomplete VM, will retry later", error, .error) }
                 throw cause
+            }
+        }
+    }
+
+    /// Creates the VM on the destination of a migration, ready to receive memory.
+    func receive(_ offer: IncomingOffer, _ layout: HardwareLayout) async throws(APIError) -> IncomingReady {
+        try await enter(for: .receive) { () async throws(APIError) in
+            do {
+                roster.note(offer.migration, brings: self)
+                try tools.store.save(stored)
+                // What could not be ended before, and nothing is noted of any more. The machine is its source's, so this must not run it.
+                try await unreachableProcess?.kill()
+                let built = try await build(offer.machine, layout, acceleration: offer.acceleration, incoming: true)
+                local = built
+                let machine = IncomingMachine(offer: offer, local: built, networks: tools.networks, logger: logger)
+                arrival = machine
+                return try await listen(machine)
+            } catch {
+                await dropArrival()
+                throw translate(error, while: "Preparing \(name)")
             }
         }
     }

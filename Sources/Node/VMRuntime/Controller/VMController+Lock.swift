@@ -19,9 +19,6 @@ struct LockQueue {
 
 /// One thing at a time is done to a machine. A migration has its turn only until it is under way; see ``VMController/isMigrating``.
 extension VMController {
-    /// How long an order waits for the one before it. The node's own look at a machine takes milliseconds, a start seconds.
-    static let patience = Duration.seconds(15)
-
     /// Acquires the lock, refreshes the state of the VM, and runs `body`.
     ///
     /// - Parameter patience: How long to wait for the lock.
@@ -34,12 +31,6 @@ extension VMController {
         defer { end(turn) }
         try await prepare(for: purpose)
         return try await body()
-    }
-
-    func withOperationLock<Result>(
-        for purpose: OperationLock.Purpose, _ body: nonisolated(nonsending) () async throws(APIError) -> Result
-    ) async throws(APIError) -> Result {
-        try await withOperationLock(for: purpose, within: Self.patience, body)
     }
 
     /// Joins the roster, and has the first turn: nobody else does anything to the machine before `body` is done.

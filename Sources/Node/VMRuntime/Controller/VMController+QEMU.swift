@@ -145,6 +145,4 @@ extension VMController {
             since.unplugged = since.unplugged ?? clock.now
         }
     }
-
-    var folder: MachineFolder { MachineFolder(path: configuration.directories.runtime + "/machines/\(name)") }
 }

@@ -175,8 +175,13 @@ extension VMController {
 
     // MARK: Off while the node is drained
 
+    /// Asks the guest to shut down. If the shutdown is overdue and the guest was already asked, powers the VM off.
+    func shutDownForDrain(isOverdue: Bool) async {
+        if isOverdue, since.askedToShutDown != nil { await endForShutdown() } else { await askToShutDown() }
+    }
+
     /// Asks its guest to shut down, again when it has ignored that for a while.
-    func askToShutDown() async {
+    private func askToShutDown() async {
         guard let local, isUndisturbed, !isMigrating, await local.state == .running,
             since.askedToShutDown.map({ clock.now - $0 > .seconds(30) }) ?? true
         else { return }
@@ -185,7 +190,7 @@ extension VMController {
     }
 
     /// Its guest does not listen, and its host goes off in any case.
-    func endForShutdown() async {
+    private func endForShutdown() async {
         await ifFree(for: .reconcile) {
             guard local != nil else { return }
             do {

@@ -12,7 +12,7 @@ import VMProcess
 /// The controller of one VM on this node. It gathers facts, asks ``ReconcileTriage`` and ``MachineLife``, and performs the step.
 ///
 /// ``OperationLock`` serializes all operations on the VM. Controllers do not wait for each other.
-actor VMController: VMHandle {
+actor VMController: ManagedVM {
     nonisolated let tools: MachineTools
     var notes: Notes
     /// Who may run it, as read last; that is asked again before anything depends on it.
@@ -83,15 +83,10 @@ actor VMController: VMHandle {
     /// Another one, or none, has its name now.
     var isForgotten: Bool { roster[name] !== self }
     var isMigrating: Bool { departure != nil }
+    var isHeldForQuorum: Bool { quorum.isHeld }
+    var currentOperation: OperationLock.Purpose? { queue.lock.current?.purpose }
 
     // MARK: What others see
-
-    /// Whether this node answers for it: owns it, as far as was read last, or receives it.
-    var isHere: Bool { stored.incoming != nil || record.map { $0.owner == node } ?? true }
-    /// The same without what is on its way to this node.
-    var belongsHere: Bool { stored.incoming == nil && isHere }
-    /// Whether an order for it is certainly this node's to carry out, as far as was read.
-    var isOwned: Bool { stored.incoming == nil && record?.owner == node }
 
     var status: VMStatus {
         get async {
@@ -112,15 +107,6 @@ actor VMController: VMHandle {
                 processID: local?.process.processID ?? rest.silentProcess, note: note)
         }
     }
-
-    /// Its QEMU, if it runs here and belongs here. One that is on its way here is still told of by its source.
-    var measured: MeasuredMachine? {
-        guard let local, stored.incoming == nil, isHere else { return nil }
-        return MeasuredMachine(definition: stored.machine.definition, processID: local.process.processID)
-    }
-
-    /// The memory that is committed to the local QEMU, in MiB, and its process ID; nil without a QEMU.
-    var promise: (mebibytes: Int, process: Int32)? { local.map { (HostMemory.needs(of: stored.machine.definition), $0.process.processID) } }
 
     // MARK: What the node keeps of it
 
@@ -145,9 +131,8 @@ actor VMController: VMHandle {
         saveAgain()
     }
 
-    /// Its QEMU here is still the machine, whatever its epoch is now. Where that cannot be read the last one that is known stays: without any, old
-    /// memory would pass for the newest.
-    func ranOn(under record: OwnershipRecord?) { if let record, record.owner == node { ranOn(under: record.epoch) } }
+    func setRecord(_ record: OwnershipRecord?) { self.record = record }
+    func show(_ state: VMRunState?, note: String?) { (rest.state, rest.note) = (state ?? rest.state, note) }
     func ranOn(under epoch: UInt64) { if stored.epoch != epoch { note { $0.epoch = epoch } } }
 
     /// Writes down what could not be written before.

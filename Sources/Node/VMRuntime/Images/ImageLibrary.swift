@@ -10,8 +10,10 @@ import NodeContext
 import NodeStorage
 
 /// Disk images that the cluster keeps: installation media, and what new disks begin with.
-actor ImageLibrary: MachinePart {
-    nonisolated let tools: MachineTools
+actor ImageLibrary: NodeComponent {
+    nonisolated let environment: NodeEnvironment
+    private let storage: StorageAccess
+    private let allocator: VolumeAllocator
     /// Images that are being made here, and how far they are.
     private var underWay: [ImageName: Addition] = [:]
     nonisolated let uploads: UploadFolder
@@ -23,9 +25,11 @@ actor ImageLibrary: MachinePart {
         var file: FileUpload?
     }
 
-    init(tools: MachineTools) {
-        self.tools = tools
-        uploads = UploadFolder(state: tools.environment.configuration.directories.state, node: tools.environment.configuration.node)
+    init(environment: NodeEnvironment, storage: StorageAccess) {
+        self.environment = environment
+        self.storage = storage
+        allocator = VolumeAllocator(environment: environment, storage: storage)
+        uploads = UploadFolder(state: environment.configuration.directories.state, node: environment.configuration.node)
     }
 
     func images() async throws(APIError) -> [ImageStatus] {
@@ -165,20 +169,5 @@ actor ImageLibrary: MachinePart {
         for (name, image) in state.images ?? [:] where image.digest == nil && image.maker == id && underWay[name] == nil {
             await allocator.finish("an incomplete image", name.rawValue, .removeImage(name: name))
         }
-    }
-}
-
-extension MachinePart {
-    /// The bytes of an image that the cluster keeps.
-    nonisolated func storedImage(named text: String) async throws -> StoredBytes {
-        let name: ImageName
-        do { name = try ImageName(text) } catch {
-            throw self.error(
-                .invalid, "\"\(text)\" is neither an absolute path on \(node) nor the name of an image in the image library.")
-        }
-        guard let image = await registry.state?.images?[name], image.digest != nil else {
-            throw error(.notFound, "The image library has no image \(name). Specify a file by its absolute path, or see: apus image list")
-        }
-        return try await storage.bytes(of: [image.extent], byteCount: image.wholeByteCount)
     }
 }

@@ -86,7 +86,7 @@ actor MachineMaker: MachinePart {
     ///   - images: What its disks begin with, by disk.
     ///   - original: The machine that it is a copy of.
     private func make(
-        _ request: CreateMachineRequest, _ images: [String: String], _ original: (controller: VMController, machine: VirtualMachine)?,
+        _ request: CreateMachineRequest, _ images: [String: String], _ original: (controller: any ManagedVM, machine: VirtualMachine)?,
         _ progress: DiskProgress
     ) async throws(APIError) -> VMStatus {
         // Before images are unpacked.
@@ -105,7 +105,7 @@ actor MachineMaker: MachinePart {
     ///   - parts: Of the backup that it is made of.
     func make(
         _ request: CreateMachineRequest, from sources: [String: DiskSource],
-        _ original: (controller: VMController, machine: VirtualMachine)?, _ parts: BackupParts?, _ progress: DiskProgress
+        _ original: (controller: any ManagedVM, machine: VirtualMachine)?, _ parts: BackupParts?, _ progress: DiskProgress
     ) async throws(APIError) -> VMStatus {
         let complete = try await addingDrivers(
             to: try await choosingProcessor(await withKnownFilters(request.definition)), hasSystem: !sources.isEmpty)
@@ -206,7 +206,7 @@ actor MachineMaker: MachinePart {
     ///
     /// - Parameter kept: The UEFI variables of its backup.
     private func fill(
-        _ machine: VirtualMachine, _ sources: [String: DiskSource], _ original: (controller: VMController, machine: VirtualMachine)?,
+        _ machine: VirtualMachine, _ sources: [String: DiskSource], _ original: (controller: any ManagedVM, machine: VirtualMachine)?,
         _ kept: [UInt8]?, _ progress: DiskProgress
     ) async throws {
         // Of a thin disk nothing is read that was not written.

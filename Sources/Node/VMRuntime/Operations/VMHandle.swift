@@ -28,8 +28,12 @@ protocol VMHandle: Actor, MachinePart {
 
     /// Runs `body` while no other operation works on the VM.
     func withOperationLock<Result>(
-        for purpose: OperationLock.Purpose, _ body: nonisolated(nonsending) () async throws(APIError) -> Result
+        for purpose: OperationLock.Purpose, within patience: Duration,
+        _ body: nonisolated(nonsending) () async throws(APIError) -> Result
     ) async throws(APIError) -> Result
+    /// Runs `body` only if the lock is free, and returns whether it ran.
+    @discardableResult
+    func ifFree(for purpose: OperationLock.Purpose, _ body: nonisolated(nonsending) () async -> Void) async -> Bool
     /// Lets a power-off preempt the holder of the lock while it waits. Returns nil if that happened.
     func yielding<Result, Failure: Error>(
         _ wait: nonisolated(nonsending) () async throws(Failure) -> Result
@@ -45,9 +49,19 @@ protocol VMHandle: Actor, MachinePart {
 }
 
 extension VMHandle {
+    /// How long a request waits for the lock. Reconciliation holds it for milliseconds, and a start for seconds.
+    static var patience: Duration { .seconds(15) }
+
+    var folder: MachineFolder { MachineFolder(path: configuration.directories.runtime + "/machines/\(name)") }
     var name: VMName { stored.machine.name }
     /// The QEMU process of the VM, whether or not its monitor is connected.
     var process: MachineProcess? { local?.process ?? unreachableProcess }
+
+    func withOperationLock<Result>(
+        for purpose: OperationLock.Purpose, _ body: nonisolated(nonsending) () async throws(APIError) -> Result
+    ) async throws(APIError) -> Result {
+        try await withOperationLock(for: purpose, within: Self.patience, body)
+    }
 
     /// Writes the VM to the cluster configuration, and then to the stored state.
     func commit(_ machine: VirtualMachine) async throws {

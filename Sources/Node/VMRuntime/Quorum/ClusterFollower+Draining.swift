@@ -29,12 +29,7 @@ extension ClusterFollower {
         let rank = isSiteOff ? ShutdownOrder.rank(of: await runningRanks(state), after: elapsed) : 0
         for machine in state.machines(ownedBy: id)
         where machine.desired == .running && machine.rank >= rank && (isLate || machine.policy?.departure == .stop) {
-            guard let controller = roster[machine.name] else { continue }
-            if isSiteOff, elapsed > ShutdownOrder.limit, await controller.since.askedToShutDown != nil {
-                await controller.endForShutdown()
-            } else {
-                await controller.askToShutDown()
-            }
+            await roster[machine.name]?.shutDownForDrain(isOverdue: isSiteOff && elapsed > ShutdownOrder.limit)
         }
     }
 

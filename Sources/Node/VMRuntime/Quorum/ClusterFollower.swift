@@ -94,7 +94,7 @@ actor ClusterFollower: MachinePart {
         }
     }
 
-    private var areHeld: Bool { get async { await roster.askAll { await $0.quorum.isHeld }.values.contains(true) } }
+    private var areHeld: Bool { get async { await roster.askAll { await $0.isHeldForQuorum }.values.contains(true) } }
 
     // MARK: Epochs
 

@@ -12,8 +12,8 @@ import QEMU
 import VMMigration
 import VMProcess
 
-/// Moving the machine to another node.
-extension VMController {
+/// The source of a migration: starts it, and applies its result.
+extension MigrationHandle {
     func migrate(_ order: MigrationOrder) async throws(APIError) -> MigrationStatus {
         try MigrationPreflight.checkLimits(self, of: order)
         // Who was told that a migration is over may order the next one at once, while this node still tidies up after it.
@@ -75,8 +75,7 @@ extension VMController {
         tools.departures.noteSent(runner.id)
         switch ending {
         case .moved:
-            record?.owner = runner.order.destination
-            record?.epoch += 1
+            setRecord(record.map { OwnershipRecord(vmID: $0.vmID, owner: runner.order.destination, epoch: $0.epoch + 1) })
             await runner.local.channels.end(.moved)
             await forwardLateFrames(of: runner)
             // What cannot be ended or removed now the next look finds: a machine whose record names another node.
@@ -90,17 +89,17 @@ extension VMController {
             do { try await endQEMU() } catch {
                 logger.error("failed to stop the source QEMU process of a migrated VM", metadata: ["vm": "\(name)", "error": "\(error)"])
             }
-            record = nil
+            setRecord(nil)
         case .destinationRestarts, .lost:
             await runner.forwardLateFrames()
             // The record on the disk says whether anything is left for us to do with it.
-            record = nil
+            setRecord(nil)
             if case .lost = ending { await settleLost() }
         case .kept, .sourceDied:
             // The claim may have been renewed under a higher epoch.
             let kept = await runner.keptUnder
             let read = await registry.read(runner.local.machine, keptUnder: kept)
-            record = read
+            setRecord(read)
             await follow(read, keptUnder: kept)
             await runner.forwardLateFrames()
         // It stays noted as outgoing until the destination has certainly thrown away what it received; the next looks see to that.
@@ -127,7 +126,7 @@ extension VMController {
 
     /// The memory is gone. What remains of QEMU here never runs again; the owner may start the machine from its disk.
     private func settleLost() async {
-        rest.state = .lost
+        show(.lost, note: nil)
         note { $0.shouldRun = false }
         do { try await endQEMU() } catch {
             logger.error(
@@ -138,7 +137,7 @@ extension VMController {
     func cancelMigration() async throws(APIError) -> MigrationStatus {
         // The order that is to be cancelled may be on its way to becoming a migration.
         let end = ContinuousClock.now + Self.patience
-        while queue.lock.current?.purpose == .move, ContinuousClock.now < end {
+        while currentOperation == .move, ContinuousClock.now < end {
             do { try await Task.sleep(for: .milliseconds(5)) } catch {
                 throw translate(error, while: "Canceling the migration of \(name)")
             }

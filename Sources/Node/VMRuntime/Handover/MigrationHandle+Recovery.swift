@@ -9,8 +9,8 @@ import QMP
 import VMMigration
 import VMProcess
 
-/// What migrations left behind whose service has died, or could not tell the other end.
-extension VMController {
+/// Recovery of a migration that a restart of the node service or an unreachable peer interrupted.
+extension MigrationHandle {
     /// The service died while QEMU sent memory: the guest goes on here, the copy is thrown away.
     func cancelOrphan(_ local: LocalMachine) async throws {
         let transfer = transfer(of: local)
@@ -85,7 +85,7 @@ extension VMController {
         guard now.owner == node else { return }
         let ours = try await registry.outrank(
             now, with: OwnershipRecord(vmID: record.vmID, owner: node, epoch: now.epoch + 2), of: stored.machine)
-        self.record = ours
+        setRecord(ours)
         ranOn(under: ours)
         if stored.shouldRun { try await local.run() }
         await closeOutgoing()
@@ -119,8 +119,9 @@ extension VMController {
                 logger.info(
                     "the owner no longer needs the local copy of the VM", metadata: ["vm": "\(name)", "reason": "\(error.message)"])
             } catch {
-                rest.note =
-                    "\(record.owner) owns the VM and does not respond. This node keeps the migration state until the owner responds."
+                show(
+nil,
+note: "\(record.owner) owns the VM and does not respond. This node keeps the migration state until the owner responds.")
                 return
             }
             remember(

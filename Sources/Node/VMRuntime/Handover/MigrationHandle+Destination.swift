@@ -11,35 +11,15 @@ import QMP
 import VMMigration
 import VMProcess
 
-/// The machine on its way to this node: what its source asks.
-extension VMController {
-    /// Builds it, ready to receive memory.
-    func receive(_ offer: IncomingOffer, _ layout: HardwareLayout) async throws(APIError) -> IncomingReady {
-        try await enter(for: .receive) { () async throws(APIError) in
-            do {
-                roster.note(offer.migration, brings: self)
-                try tools.store.save(stored)
-                // What could not be ended before, and nothing is noted of any more. The machine is its source's, so this must not run it.
-                try await unreachableProcess?.kill()
-                let built = try await build(offer.machine, layout, acceleration: offer.acceleration, incoming: true)
-                local = built
-                let machine = IncomingMachine(offer: offer, local: built, networks: tools.networks, logger: logger)
-                arrival = machine
-                return try await listen(machine)
-            } catch {
-                await dropArrival()
-                throw translate(error, while: "Preparing \(name)")
-            }
-        }
-    }
-
+/// The destination of a migration: the requests of the source node.
+extension MigrationHandle {
     /// The same order again: its answer was lost.
     func listen() async throws(APIError) -> IncomingReady? {
         guard let arrival else { return nil }
         do { return try await listen(arrival) } catch { throw translate(error, while: "Preparing \(name)") }
     }
 
-    private func listen(_ machine: IncomingMachine) async throws -> IncomingReady {
+    func listen(_ machine: IncomingMachine) async throws -> IncomingReady {
         try await machine.listen(on: migrationAddress, with: streams(of: machine.local))
     }
 
@@ -76,7 +56,7 @@ extension VMController {
         // The source is done when the last byte was acknowledged; QEMU here may need a moment more to say so.
         let copy = try await arrivedCopy()
         let read = try await registry.read(machine, orderedUnder: request.epoch)
-        record = read
+        setRecord(read)
         let expected = stored.incoming
         let decision = decideResume(
             record: read, node: node, source: source, epoch: request.epoch, copy: copy,
@@ -89,7 +69,7 @@ extension VMController {
             }
             await TPMTransfer.settleTPM(self, arrived.local)
             let took = try await arrived.run(frames: request.frames)
-            record = OwnershipRecord(vmID: machine.definition.id, owner: node, epoch: request.epoch)
+            setRecord(OwnershipRecord(vmID: machine.definition.id, owner: node, epoch: request.epoch))
             becomeOwner()
             await arrived.local.set(.running)
             return await reply(took: took, from: arrived)
@@ -136,7 +116,7 @@ extension VMController {
         try await machine?.endLoan()
         let theirs = OwnershipRecord(vmID: read.vmID, owner: source, epoch: request.epoch &+ 1)
         let returned = try await registry.outrank(read, with: theirs, of: stored.machine)
-        record = returned
+        setRecord(returned)
         // Under which the memory comes from here on.
         try update { $0.incoming?.epoch = returned.epoch }
         return ResumeReply(resumeMilliseconds: 0, returnedEpoch: returned.epoch)
@@ -246,10 +226,10 @@ extension VMController {
             $0.shouldRun = false
         }
         try await endQEMU()
-        rest.state = .lost
-        rest.note =
-            "The memory state of the VM was lost during post-copy: \(reason) Its disks are intact. Start it with: "
-            + "apus vm start \(name)"
+        show(
+.lost,
+note: "The memory state of the VM was lost during post-copy: \(reason) Its disks are intact. Start it with: "
+            + "apus vm start \(name)")
     }
 
     /// Ends a half-received machine and forgets it; never one that this node owns.

@@ -1,0 +1,55 @@
+import ClusterAPI
+import ClusterModel
+import Foundation
+import MachineRules
+import NodeContext
+import QEMU
+import VMProcess
+
+/// The interface of ``VMController``, which documents each member. The roster hands out only this, so the controller's state is private.
+protocol ManagedVM: MigrationHandle {
+    // MARK: Requests
+
+    func start() async throws(APIError) -> Bool
+    func stop(force: Bool) async throws(APIError)
+    func openChannel(_ kind: MachineChannelKind) async throws(APIError) -> any MachineChannel
+    func shutDownForDrain(isOverdue: Bool) async
+    func close() async
+
+    // MARK: Reconciliation
+
+    var due: VMController.Due? { get }
+    var isToStart: Bool { get }
+    func isDue(by inLog: ClusterMachine) -> Bool
+    func mustSettle(isKnown: Bool) -> Bool
+    func reconcile() async
+    func tidy(_ inLog: ClusterMachine?) async
+    func report(_ inLog: ClusterMachine, overlap: String?) async -> (order: ClusterCommand?, finding: ReconciliationFinding?)
+
+    // MARK: Quorum and fencing
+
+    var isHeldForQuorum: Bool { get }
+    var runningGuest: VMDefinition? { get async }
+    var mayBeExecuting: Bool { get async }
+    var ownSessions: [DiskID] { get }
+    func follow(_ standing: NodeStanding.Phase) async
+    func endIfForeign(_ known: [UUID: ClusterMachine], in state: ClusterState, on id: NodeID) async throws -> UUID?
+}
+
+extension ManagedVM {
+    /// Whether this node answers for it: owns it, as far as was read last, or receives it.
+    var isHere: Bool { stored.incoming != nil || record.map { $0.owner == node } ?? true }
+    /// The same without what is on its way to this node.
+    var belongsHere: Bool { stored.incoming == nil && isHere }
+    /// Whether an order for it is certainly this node's to carry out, as far as was read.
+    var isOwned: Bool { stored.incoming == nil && record?.owner == node }
+
+    /// Its QEMU, if it runs here and belongs here. One that is on its way here is still told of by its source.
+    var measured: MeasuredMachine? {
+        guard let local, stored.incoming == nil, isHere else { return nil }
+        return MeasuredMachine(definition: stored.machine.definition, processID: local.process.processID)
+    }
+
+    /// The memory that is committed to the local QEMU, in MiB, and its process ID; nil without a QEMU.
+    var promise: (mebibytes: Int, process: Int32)? { local.map { (HostMemory.needs(of: stored.machine.definition), $0.process.processID) } }
+}

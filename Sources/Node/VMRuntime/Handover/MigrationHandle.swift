@@ -1,0 +1,43 @@
+import ClusterAPI
+import ClusterModel
+import MachineRules
+import NodeContext
+import QEMU
+import VMMigration
+import VMProcess
+
+/// What a migration borrows from the controller of a VM. Unlike other operations, it starts and ends QEMU and transfers ownership.
+///
+/// The extensions of this protocol connect the controller to `VMMigration` on the source and on the destination.
+protocol MigrationHandle: VMHandle {
+    /// The outgoing migration, until its last frames are forwarded.
+    var departure: SourceRunner? { get set }
+    /// The incoming migration, until its last frames are delivered.
+    var arrival: IncomingMachine? { get set }
+    /// The purpose for which the operation lock is held.
+    var currentOperation: OperationLock.Purpose? { get }
+
+    /// Connects to a QEMU process that an earlier node service started.
+    func adopt() async
+    /// Ends QEMU without asking the guest.
+    func endQEMU() async throws(MachineProcessError)
+    /// Sets the state and the explanation that the VM shows while it has no QEMU.
+    func show(_ state: VMRunState?, note: String?)
+
+    /// Stores the ownership record that was just read or written; nil if it must be read again.
+    func setRecord(_ record: OwnershipRecord?)
+    /// Records that this node owns a VM that it has received.
+    func becomeOwner()
+    /// Records that the VM's memory is current at this epoch.
+    func ranOn(under epoch: UInt64)
+    /// Records the epoch of a VM that stayed on this node.
+    func follow(_ record: OwnershipRecord?, keptUnder epoch: UInt64?) async
+    /// Whether no other node can have run the VM since this epoch.
+    func mayKeepRunning(since epoch: UInt64?) async -> Bool
+}
+
+extension MigrationHandle {
+    /// Takes the epoch from a record that names this node. Any other record leaves the last known epoch, because memory without an epoch
+    /// would count as current.
+    func ranOn(under record: OwnershipRecord?) { if let record, record.owner == node { ranOn(under: record.epoch) } }
+}
