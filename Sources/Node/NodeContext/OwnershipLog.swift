@@ -28,7 +28,7 @@ package protocol OwnershipLog: Sendable {
 }
 
 /// What a node knows of all machines, and orders for them: ``ReplicatedOwnership`` in a cluster, ``DiskOwnership`` with a fixed list of nodes.
-package protocol MachineRegistry: OwnershipLog {
+package protocol MachineRegistry: OwnershipLog, OwnershipMode {
     /// Whether machines may run only in a partition with quorum.
     var needsQuorum: Bool { get }
     /// The replicated configuration as this node knows it; nil where there is none, and while the engine does not run.

@@ -77,7 +77,7 @@ package actor VolumeService: NodeComponent, VolumeOperations {
     // MARK: Steps on other nodes
 
     package func performVolumeStep(_ request: VolumeStepRequest) async throws(APIError) {
-        if registry.needsQuorum { _ = try await awaitState { $0.appliedIndex >= request.index } }
+        if request.index > 0 { _ = try await awaitState { $0.appliedIndex >= request.index } }
         do {
             switch request.step {
             case .rescan(let id, let byteCount):

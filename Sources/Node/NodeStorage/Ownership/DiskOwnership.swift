@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import Foundation
+import MachineRules
 import Membership
 import NodeContext
 import SharedDisks
@@ -69,4 +70,15 @@ extension DiskOwnership {
     package func complete(_ machine: VirtualMachine, requestedBy: String) async throws {}
     package func remove(_ machine: VirtualMachine, requestedBy: String) async throws {}
     package func want(_ desired: DesiredState, of machine: VMName, requestedBy: String?) async throws {}
+}
+
+/// With a fixed list of nodes, there are no epochs and no VM fails over.
+extension DiskOwnership {
+    package func requireReplication(or refusal: APIError) throws(APIError) { throw refusal }
+    package func isComparisonValid(from epoch: UInt64?, openEpoch: UInt64?) -> Bool { true }
+    package func logFacts(of machine: VirtualMachine, peer: NodeName?, in state: ClusterState?) -> MachineLife.Log?? { .some(nil) }
+    package func foreignFacts(of record: OwnershipRecord, in state: ClusterState?) -> MachineLife.Record {
+        .elsewhere(epoch: record.epoch, isHarmless: false)
+    }
+    package func hasOwned(_ machine: VirtualMachine, since epoch: UInt64?, hasLease: @Sendable () -> Bool) async -> Bool { true }
 }

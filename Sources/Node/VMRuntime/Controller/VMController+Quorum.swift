@@ -125,19 +125,12 @@ extension VMController {
     /// The log is asked right before something can run: whatever was read earlier may be so no more, and a node that froze in between does not know that
     /// it did.
     /// - Parameter epoch: nil when it is not known.
-    func mayRun(since epoch: UInt64?) async -> Bool { await belongsHere(since: epoch, orByLease: false) }
+    func mayRun(since epoch: UInt64?) async -> Bool { await registry.hasOwned(stored.machine, since: epoch) { false } }
 
     /// Like ``mayRun(since:)``, for a guest that has run here and that this node has not handed over. Without quorum the last known
     /// log is enough while the heartbeat lease is valid, because no other node takes a VM before the lease has expired.
-    func mayKeepRunning(since epoch: UInt64?) async -> Bool { await belongsHere(since: epoch, orByLease: true) }
-
-    private func belongsHere(since epoch: UInt64?, orByLease: Bool) async -> Bool {
-        guard registry.needsQuorum else { return true }
-        guard let id = registry.nodeID, let view = await registry.view,
-            view.standing.isCurrent || orByLease && tools.heartbeat.lease == .valid, let inLog = view.state.machines[name],
-            inLog.machine.definition.id == stored.machine.definition.id
-        else { return false }
-        return epoch.map { inLog.belongs(to: id, since: $0) } ?? (inLog.owner == id)
+    func mayKeepRunning(since epoch: UInt64?) async -> Bool {
+        await registry.hasOwned(stored.machine, since: epoch) { tools.heartbeat.lease == .valid }
     }
 
     /// The definition of a guest that is running here, or will be again without quorum. A QEMU that does not answer counts as running.

@@ -19,7 +19,7 @@ extension VMController {
     static let restInterval = Duration.seconds(10)
 
     /// Whether this epoch's first look has found no dispute.
-    var isSettled: Bool { !registry.needsQuorum || quorum.settledIn != nil && quorum.settledIn == gate.openEpoch }
+    var isSettled: Bool { registry.isComparisonValid(from: quorum.settledIn, openEpoch: gate.openEpoch) }
     private var isUnderWay: Bool { stored.incoming != nil || stored.outgoing != nil }
 
     /// Performs one round of reconciliation, unless an operation or a migration is in progress.
@@ -180,22 +180,13 @@ extension VMController {
 
     /// - Returns: nil when the configuration has just gone; nil within for a fixed list of nodes.
     func logFacts(_ state: ClusterState?) -> MachineLife.Log?? {
-        guard registry.needsQuorum else { return .some(nil) }
-        guard let state, let id = registry.nodeID else { return nil }
-        let inLog = state.machines[name].flatMap { $0.machine.definition.id == stored.machine.definition.id ? $0 : nil }
         let peer = stored.incoming?.source ?? (stored.outgoing == nil ? nil : stored.destination)
-        return MachineLife.Log(
-            machine: inLog, node: id, peer: peer.flatMap { state.node(named: $0)?.id },
-            rivalry: state.rival(of: name).map { "\(CommandRejection.sharesRoom(name, with: $0))" })
+        return registry.logFacts(of: stored.machine, peer: peer, in: state)
     }
 
     private func recordFacts(_ record: OwnershipRecord?, _ state: ClusterState?) -> MachineLife.Record {
         guard let record else { return .empty }
-        if record.owner == node { return .here(epoch: record.epoch) }
-        guard registry.needsQuorum else { return .elsewhere(epoch: record.epoch, isHarmless: false) }
-        // A node that was evicted.
-        guard let owner = state?.node(named: record.owner) else { return .unreadable }
-        return .elsewhere(epoch: record.epoch, isHarmless: owner.presence.isHarmless)
+        return record.owner == node ? .here(epoch: record.epoch) : registry.foreignFacts(of: record, in: state)
     }
 
     /// The first look in an epoch brings the machine and the configuration together.

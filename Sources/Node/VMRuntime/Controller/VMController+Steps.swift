@@ -208,7 +208,7 @@ extension VMController {
 
     /// Has it started by a node that may run it. It is off here.
     func startElsewhere(because exclusion: String) async throws(APIError) {
-        guard registry.needsQuorum else { throw error(.refused, exclusion) }
+        try registry.requireReplication(or: error(.refused, exclusion))
         guard let state = await registry.state, var machine = state.machines[name], machine.epoch < .max, machine.owner == registry.nodeID
         else { throw error(.refused, "\(name) is being transferred to another node. Try again in a moment.") }
         machine.desired = .running

@@ -23,7 +23,7 @@ extension VMController {
 
     /// - Returns: Whether a disk has more room now.
     func giveRoom(_ local: LocalMachine) async -> Bool {
-        guard registry.needsQuorum, await local.mayNeed(.room), since.full == nil || since.nextRoom <= clock.now else { return false }
+        guard await local.mayNeed(.room), since.full == nil || since.nextRoom <= clock.now else { return false }
         do {
             let filling = try await local.fillingDisks()
             guard !filling.isEmpty else { return false }

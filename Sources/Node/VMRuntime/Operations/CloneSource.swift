@@ -15,10 +15,9 @@ enum CloneSource {
     ) async throws(APIError) -> Result {
         try await vm.withOperationLock(for: .copy) { () async throws(APIError) in
             guard !vm.isMigrating else { throw vm.error(.refused, "\(vm.name) is being migrated. Clone it after the migration.") }
-            guard vm.local == nil || vm.registry.needsQuorum else {
-                throw vm.error(
-                    .refused,
-                    "\(vm.name) is running, so its disks would change during the copy. Stop it first with: apus vm stop \(vm.name)")
+            if vm.local != nil {
+                let reason = "\(vm.name) is running, so its disks would change during the copy. Stop it first with: apus vm stop \(vm.name)"
+                try vm.registry.requireReplication(or: vm.error(.refused, reason))
             }
             let machine: VirtualMachine
             do { machine = try await Snapshots.finishSnapshots(vm) } catch { throw vm.translate(error, while: "Copying \(vm.name)") }

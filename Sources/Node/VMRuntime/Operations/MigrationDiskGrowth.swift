@@ -23,7 +23,7 @@ enum MigrationDiskGrowth {
     /// If the volume has too little space, the migration continues with a warning.
     /// - Throws: If QEMU may have other extents than the offer would name.
     static func grow(_ vm: isolated some VMHandle, for order: MigrationOrder, to peer: any PeerOperations) async throws(APIError) {
-        guard vm.stored.machine.definition.hasThinDisks, vm.registry.needsQuorum else { return }
+        guard vm.stored.machine.definition.hasThinDisks else { return }
         // The lock also waits for `growDisksWhileQueued()`.
         try await vm.withOperationLock(for: .move) { () async throws(APIError) in
             guard let local = vm.local, await local.state == .running else { return }
