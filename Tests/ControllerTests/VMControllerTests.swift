@@ -54,6 +54,49 @@ struct VMControllerTests {
         }
     }
 
+    @Test("a VM that the cluster has stopped while its node was off stays stopped")
+    func stoppedInLog() async throws {
+        try await withController { rig in
+            let qemu = try await rig.boot()
+            #expect(await rig.controller.report(try rig.inLog, overlap: nil).order == nil)
+            try await qemu.process.kill()
+            try await rig.log.commit(.stopMachine(machine: Rig.web))
+            let restarted = try await rig.restartService()
+            await restarted.reconcile()
+            #expect(await rig.node.launched.count == 1)
+            #expect(await restarted.controller.report(try rig.inLog, overlap: nil).order == nil)
+            await restarted.controller.close()
+        }
+    }
+
+    @Test("a VM that was stopped without quorum stays stopped, also after a service restart")
+    func stoppedWithoutQuorum() async throws {
+        try await withController { rig in
+            _ = try await rig.boot()
+            #expect(await rig.controller.report(try rig.inLog, overlap: nil).order == nil)
+            await rig.loseQuorum(.isolated)
+            try await rig.controller.stop(force: true)
+            let restarted = try await rig.restartService()
+            await restarted.reconcile()
+            #expect(await rig.node.launched.count == 1)
+            #expect(await restarted.controller.report(try rig.inLog, overlap: nil).order == .stopMachine(machine: Rig.web))
+            await restarted.controller.close()
+        }
+    }
+
+    @Test("a delayed stop entry does not power off a running guest")
+    func delayedStop() async throws {
+        try await withController { rig in
+            let qemu = try await rig.boot()
+            #expect(await rig.controller.report(try rig.inLog, overlap: nil).order == nil)
+            try await rig.log.commit(.stopMachine(machine: Rig.web))
+            await rig.open(epoch: 2)
+            await rig.reconcile()
+            #expect(qemu.isRunning)
+            #expect(await rig.controller.report(try rig.inLog, overlap: nil).order == .startMachine(machine: Rig.web))
+        }
+    }
+
     @Test("a VM that keeps crashing stays stopped, but one that crashes rarely is always restarted", arguments: [(10, 3), (100, 7)])
     func crashes(secondsApart: Int, launches: Int) async throws {
         try await withController { rig in

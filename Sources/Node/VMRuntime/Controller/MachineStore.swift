@@ -6,8 +6,10 @@ import Glibc
 /// What this node remembers of a machine across restarts. Who may run it is not here: that stands on the shared disk.
 struct StoredMachine: Codable, Hashable, Sendable {
     var machine: VirtualMachine
-    /// What the operator asked for last.
-    var shouldRun: Bool
+    /// A cache of the desired state in the log. With a fixed list of nodes, it is the only copy.
+    var shouldRun: Bool { didSet { isConfirmed = nil } }
+    /// True once the log has had the value of ``shouldRun``. Until then, it is a local change that the node must report.
+    var isConfirmed: Bool?
     /// The epoch under which its QEMU was started or received here. nil when that is not known, as with one that an older version started; then
     /// the next record that names this node says it.
     var epoch: UInt64?

@@ -236,11 +236,7 @@ extension VMController {
     /// should be.
     func report(_ inLog: ClusterMachine, overlap: String?) async -> (order: ClusterCommand?, finding: ReconciliationFinding?) {
         guard isUndisturbed, stored.incoming == nil, !isMigrating else { return (nil, nil) }
-        var order: ClusterCommand?
-        if queue.lock.isFree, record?.owner == node, stored.shouldRun != (inLog.desired == .running) {
-            // Shut down by its guest, given up after too many crashes, or stopped by an operator while there was no quorum.
-            order = stored.shouldRun ? .startMachine(machine: name) : .stopMachine(machine: name)
-        }
+        let order = await desiredStateReport()
         let problem = if let overlap { overlap } else { await problem(inLog) }
         // What lasts for a moment only, as between the end of a QEMU and its start again, is not worth a line.
         let isLasting = problem == nil || problem == quorum.suspicion

@@ -31,6 +31,7 @@ extension VMController {
 
     private func reconcileLocked() async {
         await adopt()
+        await followDesiredState()
         LiveRestore.keepShowingOrigin(self)
         var action = triage(.pending)
         if action == .observe { action = triage(await observeQEMU()) }

@@ -70,6 +70,8 @@ extension VMController {
                     + "\(memory.promised) of \(memory.total) MiB.")
         }
         let (name, requester, wasWanted) = (name, requester, stored.shouldRun)
+        notes.startsInFlight += 1
+        defer { notes.startsInFlight -= 1 }
         try await unlessEnded { () async throws in try await registry.want(.running, of: name, requestedBy: requester) }
         do {
             try update { $0.shouldRun = true }

@@ -39,6 +39,8 @@ actor VMController: ManagedVM {
         var isUnsaved = false
         /// Whether a QEMU of it was here since this service began.
         var ranHere = false
+        /// The number of start requests that may still write to the log.
+        var startsInFlight = 0
     }
 
     /// What is to be said of it while there is no QEMU, or while that has nothing to say.

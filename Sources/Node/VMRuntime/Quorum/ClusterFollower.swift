@@ -160,7 +160,7 @@ actor ClusterFollower: MachinePart {
     /// Looks after a machine that the log gives to this node and of which the node knows nothing: its store was lost, or another node had it.
     private func takeUp(_ inLog: ClusterMachine) async {
         guard roster[inLog.name] == nil, await maker.creations[inLog.name] == nil else { return }
-        let stored = StoredMachine(machine: inLog.machine, shouldRun: inLog.desired == .running)
+        let stored = StoredMachine(machine: inLog.machine, shouldRun: inLog.desired == .running, isConfirmed: true)
         do {
             try tools.store.save(stored)
             if roster.add(VMController(stored, tools: tools), as: inLog.name) {
