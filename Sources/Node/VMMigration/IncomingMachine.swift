@@ -106,7 +106,6 @@ package actor IncomingMachine {
         return way
     }
 
-
     /// Returns when nothing that the source wrote is under way any more.
     package func endLoan() async throws {
         await MemoryStreams.end(.disks, in: folder)

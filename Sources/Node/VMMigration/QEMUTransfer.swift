@@ -73,7 +73,8 @@ package struct QEMUTransfer: Sendable {
     }
 
     /// The same for the thin disks that the destination shows.
-    package func open(lent ready: IncomingReady, at destination: NodeName, from folder: MachineFolder) async throws -> DiskAttachment.Lender {
+    package func open(lent ready: IncomingReady, at destination: NodeName, from folder: MachineFolder) async throws -> DiskAttachment.Lender
+    {
         guard ready.isRelay == true else {
             return .node(destination.rawValue, address: ready.address, port: ready.port, tlsCredentials: MigrationSetup.credentials)
         }

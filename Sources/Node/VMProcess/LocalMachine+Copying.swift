@@ -67,7 +67,8 @@ extension LocalMachine {
     ///   - targets: Where each disk goes, by ``VMDisk/name``; exactly as large as the disk.
     ///   - thin: The names of those that are empty thin disks.
     ///   - progress: From 0 to 1.
-    package func copyDisks(to targets: [String: DiskAttachment], thin: Set<String> = [], progress: @Sendable (Double) -> Void) async throws {
+    package func copyDisks(to targets: [String: DiskAttachment], thin: Set<String> = [], progress: @Sendable (Double) -> Void) async throws
+    {
         try await clearAwayCopies()
         note(.endOfCopies, isMet: false)
         do {

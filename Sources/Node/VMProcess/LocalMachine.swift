@@ -182,7 +182,9 @@ package actor LocalMachine {
     }
 
     /// Whether a machine that arrived by post-copy still lacks some of its memory.
-    package func lacksMemory() async throws -> Bool { try await [.postcopyActive, .postcopyPaused, .postcopyRecover].contains(arrivalOfMemory()) }
+    package func lacksMemory() async throws -> Bool {
+        try await [.postcopyActive, .postcopyPaused, .postcopyRecover].contains(arrivalOfMemory())
+    }
 
     /// Whether the link of its post-copy is broken.
     package func waitsForMemory() async throws -> Bool { try await arrivalOfMemory() == .postcopyPaused }

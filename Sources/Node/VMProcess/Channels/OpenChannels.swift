@@ -25,7 +25,9 @@ package actor OpenChannels {
     }
 
     /// - Parameter explain: Why QEMU ended the connection.
-    package func open(_ kind: MachineChannelKind, explain: @escaping @Sendable () async -> ChannelEnding) async throws(APIError) -> any MachineChannel {
+    package func open(
+        _ kind: MachineChannelKind, explain: @escaping @Sendable () async -> ChannelEnding
+    ) async throws(APIError) -> any MachineChannel {
         guard channels.values.count(where: { $0.kind == kind }) + opening[kind, default: 0] < Self.mostOpen else {
             throw APIError(
                 .busy, "The \(kind.noun) of \(machine) already has the maximum of \(Self.mostOpen) connections. Close one and try again.")

@@ -227,9 +227,9 @@ extension MigrationHandle {
         }
         try await endQEMU()
         show(
-.lost,
-note: "The memory state of the VM was lost during post-copy: \(reason) Its disks are intact. Start it with: "
-            + "apus vm start \(name)")
+            .lost,
+            note: "The memory state of the VM was lost during post-copy: \(reason) Its disks are intact. Start it with: "
+                + "apus vm start \(name)")
     }
 
     /// Ends a half-received machine and forgets it; never one that this node owns.

@@ -120,8 +120,8 @@ extension MigrationHandle {
                     "the owner no longer needs the local copy of the VM", metadata: ["vm": "\(name)", "reason": "\(error.message)"])
             } catch {
                 show(
-nil,
-note: "\(record.owner) owns the VM and does not respond. This node keeps the migration state until the owner responds.")
+                    nil,
+                    note: "\(record.owner) owns the VM and does not respond. This node keeps the migration state until the owner responds.")
                 return
             }
             remember(

@@ -134,7 +134,8 @@ actor MachineMaker: MachinePart {
     private func thinRoom(for definition: VMDefinition, _ sources: [String: DiskSource]) async throws(APIError) -> [String: UInt64]? {
         let thin = definition.disks.filter { $0.isThin == true }
         guard !thin.isEmpty else { return nil }
-        try registry.requireReplication(or: error(.invalid, "Thin disks are not supported with a fixed list of nodes, because disks cannot grow. Omit thin."))
+        try registry.requireReplication(
+            or: error(.invalid, "Thin disks are not supported with a fixed list of nodes, because disks cannot grow. Omit thin."))
         var room: [String: UInt64] = [:]
         for disk in thin {
             do { room[disk.name] = try await sources[disk.name]?.thinRoom(for: disk) } catch {
