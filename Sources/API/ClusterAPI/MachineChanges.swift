@@ -71,13 +71,26 @@ public struct MoveDisksRequest: Hashable, Sendable, Codable {
 
 public struct SnapshotRequest: Hashable, Sendable, Codable {
     public var name: SnapshotName
-    public init(name: SnapshotName) { self.name = name }
+    /// One line of text; nil for none.
+    public var description: String?
+    /// Whether the snapshot also stores the memory; nil for false.
+    public var includesMemory: Bool?
+    /// Creates a request for a snapshot.
+    public init(name: SnapshotName, description: String? = nil, includesMemory: Bool? = nil) {
+        (self.name, self.description, self.includesMemory) = (name, description, includesMemory)
+    }
 }
 
 /// What a machine's disks were at an earlier time.
 public struct MachineSnapshot: Hashable, Sendable, Codable {
     public var name: SnapshotName
     public var takenAt: Date
+    /// The user's description; nil for none.
+    public var description: String?
+    /// The size of the stored memory; nil if the snapshot has only disks.
+    public var memoryByteCount: UInt64?
+    /// The hardware that has changed since the snapshot, which prevents restoring its memory; nil for none.
+    public var changedHardware: [String]?
     /// The disks that it has, by their names: those that there were then, also if they were taken out of the machine since. Older versions do
     /// not say it.
     public var disks: [String]?
@@ -98,6 +111,7 @@ public struct MachineSnapshot: Hashable, Sendable, Codable {
         let sentences = [
             newer.isEmpty ? nil : "Disks that are not in snapshot \(name) are not reverted: \(newer.joined(separator: ", ")).",
             absent.isEmpty ? nil : "Disks that were detached from \(machine.name) are not reverted: \(absent.joined(separator: ", ")).",
+            changedHardware.map { "The memory is not restored because this hardware has changed: \($0.joined(separator: ", "))." },
         ]
         let all = sentences.compactMap(\.self)
         return all.isEmpty ? nil : all.joined(separator: " ")

@@ -38,6 +38,23 @@ public struct ThinImage: Sendable {
         try await ImageTool.convert(room, Self.driver, to: disk, "raw") { progress(Double($0) / total) }
     }
 
+    /// The size of an image with the content of a raw disk. Reads the entire disk, because a volume does not record which blocks are zero.
+    ///
+    /// - Parameter progress: The bytes that have been read.
+    public static func neededByteCount(for disk: any ImageBytes, progress: (UInt64) -> Void) async throws -> UInt64 {
+        let cluster = 64 << 10
+        // The metadata takes at most ten bytes per cluster, and a few tables.
+        var used = disk.byteCount / 6_000 + (4 << 20)
+        for offset in stride(from: 0, to: disk.byteCount, by: disk.sequentialReadSize) {
+            let bytes = try await disk.read(at: offset, count: Int(min(UInt64(disk.sequentialReadSize), disk.byteCount - offset)))
+            for start in stride(from: 0, to: bytes.count, by: cluster) where !Array(bytes[start...].prefix(cluster)).isAllZero {
+                used += UInt64(cluster)
+            }
+            progress(offset)
+        }
+        return used
+    }
+
     /// The size of an image with nothing but what the disk holds now.
     public func neededByteCount() async throws -> UInt64 { try await ImageTool.thinByteCount(of: room, Self.driver) }
 

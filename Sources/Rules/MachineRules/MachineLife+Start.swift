@@ -14,6 +14,7 @@ extension MachineLife {
     public var onStartRequest: StartAction {
         switch qemu {
         case nil: .boot
+        case _ where isSaved: .boot
         case .running, .sending, .receiving, .received: .rejectAsRunning
         case _ where isLeaving, .switchingOver, .sent, .postCopySource: .rejectAsMigrating
         case .paused: isOutdated ? .boot : .resume

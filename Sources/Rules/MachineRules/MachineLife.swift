@@ -27,6 +27,8 @@ public struct MachineLife: Hashable, Sendable {
     /// What the operator wants it to be, as far as is known here.
     public var shouldRun = true
     public var crashPolicy = CrashPolicy.restart
+    /// A user has asked for a restart, and the guest is taking long to shut down.
+    public var isRestarting = false
 
     public struct Log: Hashable, Sendable {
         /// nil when it was deleted.
@@ -76,7 +78,7 @@ public struct MachineLife: Hashable, Sendable {
         switch standing {
         case .undecided: return .wait
         // Another node may own a VM that is leaving or arriving, and the lease says nothing about that.
-        case .isolated: return isHeldForQuorum && qemu == .paused && !isLeaving && !isArriving ? .resume : .wait
+        case .isolated: return isHeldForQuorum && qemu == .paused && !isLeaving && !isArriving && mayExecute ? .resume : .wait
         case .lost: return runs ? .pause : .wait
         case .givenUp(let seconds): return qemu == nil ? .wait : .end("This node has been without quorum for \(seconds) s.")
         case .open: break
@@ -112,22 +114,23 @@ public struct MachineLife: Hashable, Sendable {
         guard let log, let epoch, log.machine?.belongs(to: log.node, since: epoch) == true else {
             return .end("This node lost ownership of the VM while it had no quorum.")
         }
-        return qemu == .paused ? .resume : .care
+        return qemu == .paused && mayExecute ? .resume : .care
     }
 
     /// Its log and its record name this node.
     private var asOwner: MachineStep {
+        if isSaved { return whileSaved }
         let isStartedAgain = shouldRun && crashPolicy == .restart
         if isFirstLook, !isWanted, !isArriving, !isLeaving, qemu != nil { return .rest }
         if hasStoodStill, isOutdated {
             return .end("The VM was paused on this node while another node owned it, so its memory is older than its disk.")
         }
         switch qemu {
-        case .running: return .care
+        case .running: return isPaused ? .pause : .care
         // Else it stays as it is, for the operator to look at.
         case .broken: return isStartedAgain ? .start : .care
-        case .paused: return shouldRun ? .resume : .care
-        case .ioError: return shouldRun ? .retryDisk : .care
+        case .paused: return shouldRun && !isPaused ? .resume : .care
+        case .ioError: return shouldRun && !isPaused ? .retryDisk : .care
         // The service that led the transfer is gone.
         case .sending, .switchingOver: return .cancelTransfer
         // Post-copy can only go on; its other end may be waiting for the record to name it.
@@ -135,12 +138,19 @@ public struct MachineLife: Hashable, Sendable {
         case .received: return .runReceived
         // Ownership is committed only after everything was received; half a machine that is ours can only be thrown away.
         case .receiving: return isStartedAgain ? .start : .leaveCrashed
-        case .shutdown: return .rest
+        case .shutdown: return isRestarting && shouldRun ? .start : .rest
         case nil:
             guard shouldRun else { return .rest }
             return isStartedAgain ? .start : .leaveCrashed
         }
     }
+
+    /// A QEMU that an interrupted save or restore left behind never runs. Both steps end it, and `start` loads the saved state.
+    private var whileSaved: MachineStep { shouldRun && log?.machine?.desired == .running ? .start : .rest }
+
+    private var isPaused: Bool { log?.machine?.isPaused == true }
+    var isSaved: Bool { log?.machine?.savedState != nil }
+    private var mayExecute: Bool { !isPaused && !isSaved }
 
     /// They name another node.
     private var asStranger: MachineStep {
@@ -183,7 +193,7 @@ public struct MachineLife: Hashable, Sendable {
         switch record {
         case .unreadable:
             // A QEMU that runs was started under a record that was read. Nothing is set going blindly.
-            let isSetGoing = isWanted && (qemu == nil || qemu == .paused)
+            let isSetGoing = isWanted && (qemu == nil || qemu == .paused && !isPaused)
             return isSetGoing
                 ? .disputed(.wait, "The VM cannot start because its ownership record is unreadable. See `apus disk list`.") : .ours
         case .empty: return .ours

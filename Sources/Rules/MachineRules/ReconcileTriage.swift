@@ -58,6 +58,8 @@ public struct ReconcileTriage: Hashable, Sendable {
     public var isStoppedForDrain = false
     /// Whether the VM should run, as far as this node knows.
     public var shouldRun = false
+    /// Whether a user has paused the VM.
+    public var isPaused = false
 
     /// Creates the facts for a node without quorum.
     public init() {}
@@ -72,7 +74,7 @@ public struct ReconcileTriage: Hashable, Sendable {
         case .unanswered, .awaitingSource: return .wait
         case .unreachable: return isSettled || isMigrating ? .wait : .decide(.running)
         case .absent: return isKnown && !shouldRun && !isMigrating ? .sleep : .decide(nil)
-        case .reported(.running) where isKnown && hasEpoch && !isArriving: return .care
+        case .reported(isPaused ? .paused : .running) where isKnown && hasEpoch && !isArriving: return .care
         case .reported(let condition): return .decide(condition)
         case .exited(let afterShutdown): return .decide(afterShutdown ? .shutdown : nil)
         }

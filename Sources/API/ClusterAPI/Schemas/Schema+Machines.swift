@@ -138,6 +138,8 @@ extension VMStatus: Described {
             "processID": .init(.integer(minimum: 1)),
             "guest": "What the running guest reports. The guest controls these values, so treat them as untrusted.",
             "note": "Reason for the current state.",
+            "savedAt": "Time of the saved state that the next start continues from. The state of a saved VM is `stopped`.",
+            "isPausedByUser": "True if a user has paused the VM. Otherwise absent.",
             "policy": "High availability policy. Absent for the default policy.",
             "planned": "Definition that takes effect at the next start.",
             "backedUpAt": "Point in time of the newest backup that a backup plan created.",
@@ -155,6 +157,7 @@ extension MachinePolicy: Described {
             "preferredOwners": "Preferred owner nodes, most preferred first.",
             "apart": "Anti-affinity group: VMs with the same value run on different nodes.",
             "together": "Affinity group: VMs with the same value run on the same node.",
+            "savesOnDrain": "With the departure `stop`: the VM is saved instead of shut down.",
             "failureLimit": .init(
                 .object([.init("count", .integer(minimum: 1)), .init("hours", .integer(minimum: 1))]),
                 "After this many failovers within this many hours, the VM stays stopped until an administrator acts."),

@@ -23,7 +23,8 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
     /// An administrator wants a lost node fenced, even if it is isolated or awaited. From level 10 on.
     case requestFence(node: NodeID)
     /// With `untilUp` only until it is up the next time; that is from level 2 on.
-    case pauseNode(node: NodeID, drain: Bool, reason: String, untilUp: Bool? = nil)
+    /// With `savesVMs`, VMs that stay on the node are saved instead of shut down; that is from level 14 on.
+    case pauseNode(node: NodeID, drain: Bool, reason: String, untilUp: Bool? = nil, savesVMs: Bool? = nil)
     /// An operator vouches that a lost node is off. From level 2 on.
     case confirmNodeOff(node: NodeID, reason: String)
     /// nil takes it away. From level 2 on.
@@ -65,6 +66,8 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
     case removeMachine(machine: VMName, epoch: UInt64)
     case startMachine(machine: VMName)
     case stopMachine(machine: VMName)
+    /// Rejected unless `epoch` is the VM's. From level 14 on.
+    case changePower(machine: VMName, epoch: UInt64, change: PowerChange)
     case changeOwner(change: OwnerChange)
     /// What a node found when it compared its QEMUs with the log.
     case recordReconciliation(node: NodeID, findings: [ReconciliationFinding])
@@ -139,10 +142,12 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
     /// ordered by nobody.
     public var level: Int {
         switch self {
+        case .changePower, .pauseNode(_, _, _, _, savesVMs: .some): ClusterState.operationsLevel
+        case .setPolicy(_, let policy) where policy.savesOnDrain != nil: ClusterState.operationsLevel
         case .setReceiver, .removeReceiver, .recordDeliveries: 3
         case .setPolicy, .raiseLevel, .nodeAwaited, .confirmNodeOff, .setFenceDevice, .setWatchdog, .setFencingOrder,
             .resumeNode(_, failback: .some),
-            .pauseNode(_, _, _, untilUp: .some):
+            .pauseNode(_, _, _, untilUp: .some, _):
             2
         case .setUser(let change): change.level
         case .removeUser, .addAccessToken, .removeAccessToken: 3

@@ -10,6 +10,12 @@ public struct ClusterMachine: Hashable, Sendable, Codable {
     /// How it came to its owner from another node. nil when it was never another's, or since before the cluster had level 6.
     public var arrival: Arrival?
     public var desired: DesiredState
+    /// True while a user keeps the guest paused; otherwise nil. From level 14 on.
+    public var isPaused: Bool?
+    /// The memory that the next start continues from. The guest must not run while it is set. From level 14 on.
+    public var savedState: MemoryImage?
+    /// The descriptions and memory of snapshots, by snapshot name; nil for none. From level 14 on.
+    public var snapshots: [String: SnapshotDetails]?
     /// What the owner last reported that keeps it from being as desired; a sentence.
     public var problem: String?
     /// nil for the defaults.

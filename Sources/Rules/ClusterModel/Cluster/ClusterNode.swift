@@ -10,6 +10,8 @@ public struct ClusterNode: Hashable, Sendable, Codable {
     public var certificate: CertificateFacts
     /// It was drained because its host goes off, and takes machines again as soon as it is up. nil for not.
     public var isRestarting: Bool?
+    /// True if the current drain saves the VMs that stay on the node; otherwise nil. From level 14 on.
+    public var savesVMs: Bool?
     /// It was paused before its host went off, and stays so. nil for not.
     public var staysPaused: Bool?
     /// The entry of the log that noted its last loss: who fenced it says for which loss that was.

@@ -4,6 +4,10 @@ public struct DeletedMachine: Hashable, Sendable, Codable {
     /// Of its last ownership record: the next one counts on from there.
     public var epoch: UInt64
     public var policy: MachinePolicy?
+    /// See ``ClusterMachine/savedState``.
+    public var savedState: MemoryImage?
+    /// See ``ClusterMachine/snapshots``.
+    public var snapshots: [String: SnapshotDetails]?
     public var deletedAt: WallTime
     /// Who asked for it; nil where that is not known.
     public var deletedBy: String?

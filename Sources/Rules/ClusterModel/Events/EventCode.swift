@@ -58,6 +58,16 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
     case vmPolicyUnrestricted = "vm-policy-unrestricted"
     case vmStarted = "vm-started"
     case vmStopped = "vm-stopped"
+    case vmPaused = "vm-paused"
+    case vmResumed = "vm-resumed"
+    case vmRestarted = "vm-restarted"
+    case vmReset = "vm-reset"
+    case vmSaved = "vm-saved"
+    case vmStateRestored = "vm-state-restored"
+    case vmStateDiscarded = "vm-state-discarded"
+    case snapshotCreated = "snapshot-created"
+    case snapshotDeleted = "snapshot-deleted"
+    case vmReverted = "vm-reverted"
     case vmMigrated = "vm-migrated"
     case vmFailedOver = "vm-failed-over"
     case vmReassigned = "vm-reassigned"
@@ -148,6 +158,9 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
             .machineChanged
         case .vmStarted: .machineStarted
         case .vmStopped: .machineStopped
+        case .vmPaused, .vmSaved: .machineStopped
+        case .vmResumed, .vmRestarted, .vmReset, .vmStateRestored: .machineStarted
+        case .vmStateDiscarded, .snapshotCreated, .snapshotDeleted, .vmReverted: .machineChanged
         case .vmMigrated, .vmFailedOver, .vmReassigned, .vmOwnerCorrected: .machineMoved
         case .vmOwnershipRenewed, .vmNote: .machineReconciled
         case .authorityRenewed, .certificateIssued, .nodeCertificateIssued, .corosyncKeyChanged: .certificateIssued

@@ -21,6 +21,7 @@ struct EventText {
 
     private var reason: String? {
         switch EventCode(rawValue: code) {
+        case .vmStateDiscarded where f["forced"] != nil: "Quorum was forced, so the disks may be newer than the saved state."
         case .nodeAwaited: "All nodes were off."
         case .nodeLate: "All nodes had lost quorum."
         case .nodeFailed: "Its storage heartbeat has stopped."
@@ -91,6 +92,16 @@ struct EventText {
         case .vmPolicyUnrestricted: "\(f.vm) can now run on any node, because its only possible owner, \(f.evictedNode), was evicted."
         case .vmStarted: "\(f.vm) started on \(f.node)."
         case .vmStopped: "\(f.vm) stopped."
+        case .vmPaused: "\(f.vm) was paused."
+        case .vmResumed: "\(f.vm) was resumed."
+        case .vmRestarted: "\(f.vm) was restarted on \(f.node)."
+        case .vmReset: "\(f.vm) was reset."
+        case .vmSaved: "\(f.vm) was saved on \(f.node)."
+        case .vmStateRestored: "\(f.vm) continued from its saved state on \(f.node)."
+        case .vmStateDiscarded: "The saved state of \(f.vm) was discarded."
+        case .snapshotCreated: "Snapshot \(f.snapshot) of \(f.vm) was created."
+        case .snapshotDeleted: "Snapshot \(f.snapshot) of \(f.vm) was deleted."
+        case .vmReverted: "\(f.vm) was reverted to snapshot \(f.snapshot)."
         case .vmMigrated: "\(f.vm) migrated from \(f.source) to \(f.node)."
         case .vmFailedOver: "\(f.vm) failed over from \(f.source) to \(f.node)."
         case .vmReassigned: "\(f.vm) was reassigned from \(f.source) to \(f.node). It remains stopped."

@@ -60,6 +60,8 @@ public struct MachinePolicy: Hashable, Sendable, Codable {
     public var failureLimit: FailureLimit?
     /// nil for never.
     public var failback: FailbackWindow?
+    /// True if ``Departure/stop`` saves the VM instead of shutting it down; otherwise nil. From level 14 on.
+    public var savesOnDrain: Bool?
     /// nil for live.
     public var departure: Departure?
 

@@ -76,7 +76,10 @@ public struct VirtualMachine: Hashable, Sendable, Codable {
         Set(extents.values.map(\.disk) + [firmwareVariables?.disk, ownershipSlot.disk].compactMap { $0 }).sorted()
     }
     /// What a disk is called on its volume.
-    public static func extentName(_ machine: VMName, _ disk: String) -> String { "\(machine)/\(disk)" }
+    public static func extentName(_ machine: VMName, _ disk: String) -> String {
+        // A partition name has at most 36 characters. The definition rules ensure that only for disks.
+        disk.hasPrefix(MemoryImage.extentPrefix) ? "\(machine.rawValue.prefix(max(35 - disk.count, 1)))/\(disk)" : "\(machine)/\(disk)"
+    }
     /// The disk part of the extent that holds UEFI variables; no disk may be called so.
     public static let firmwareVariablesName = "uefi-variables"
 }
@@ -135,6 +138,10 @@ public struct VMStatus: Hashable, Sendable, Codable {
     /// Counts changes of ownership.
     public var epoch: UInt64
     public var processID: Int32?
+    /// The time of the saved state that the next start continues from; nil if there is none.
+    public var savedAt: Date?
+    /// True if a user has paused the VM; otherwise nil.
+    public var isPausedByUser: Bool?
     /// What the guest reports; nil if the VM is not running.
     public var guest: GuestInfo?
     /// Why the state is what it is, when that is not obvious; a sentence.

@@ -136,6 +136,7 @@ extension NodeFacts {
         guard machine.desired == .running else { return nil }
         let (definition, needed) = (machine.machine.definition, machine.neededMemory)
         if let cpuObstacle { return cpuObstacle }
+        if let obstacle = machine.savedState?.obstacle(on: self) { return obstacle }
         if free < needed { return "has \(max(free, 0)) MiB of free memory, but the VM needs \(needed) MiB" }
         if !machineTypes.contains(definition.machineType) { return "does not support the machine type \(definition.machineType)" }
         if let lack = definition.interfaces.lazy.compactMap({ self.lack(for: $0) }).first { return lack }

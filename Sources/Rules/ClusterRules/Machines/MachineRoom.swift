@@ -4,7 +4,8 @@ extension ClusterMachine {
     /// The size up to which each disk needs its room: as it is, as it is to be, and as it was when it was taken out. A thin one needs all of it.
     private var neededByteCounts: [String: UInt64] {
         let disks = machine.definition.disks + (planned?.disks ?? []) + (machine.detached ?? [])
-        return Dictionary(disks.map { ($0.name, $0.isThin == true ? .max : $0.byteCount) }, uniquingKeysWith: max)
+        let sizes: [(String, UInt64)] = disks.map { ($0.name, $0.isThin == true ? .max : $0.byteCount) }
+        return Dictionary(sizes + memoryImages.map { ($0.extent, $0.byteCount) }, uniquingKeysWith: max)
     }
 
     /// The machine without room that nothing of it counts on: what is left when giving it a disk, or a larger one, broke off.

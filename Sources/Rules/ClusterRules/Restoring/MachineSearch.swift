@@ -62,7 +62,15 @@ struct MachineSearch {
         found.machine = volumes.place(of: machine)
         // It may have become whole after the backup.
         found.machine.partialSnapshot = nil
-        for disk in found.machine.extents.keys.sorted() { try follow(disk, of: &found) }
+        // The guest may have run since the backup. The owner frees the memory images that still exist.
+        (found.savedState, found.snapshots, found.isPaused) = (nil, nil, nil)
+        for (disk, extent) in found.machine.extents.sorted(by: { $0.key < $1.key }) {
+            if !disk.hasPrefix(MemoryImage.extentPrefix) {
+                try follow(disk, of: &found)
+            } else if !volumes.rooms(named: VirtualMachine.extentName(former.name, disk)).contains(where: { $0.named.extent == extent }) {
+                found.machine.place(disk, at: [])
+            }
+        }
         if let variables = found.machine.firmwareVariables {
             let name = VirtualMachine.extentName(former.name, VirtualMachine.firmwareVariablesName)
             guard volumes.rooms(named: name).contains(where: { $0.named.extent == variables }) else {

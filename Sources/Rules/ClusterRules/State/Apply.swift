@@ -41,8 +41,9 @@ public func apply(
     case .nodeLate(let node): try state.nodeLate(node, at: place)
     case .setIsolated(let node, let loss, let isIsolated): try state.setIsolated(node, isIsolated, loss: loss, at: place)
     case .requestFence(let node): try state.requestFence(node, at: place)
-    case .pauseNode(let node, let drain, let reason, let untilUp):
+    case .pauseNode(let node, let drain, let reason, let untilUp, let savesVMs):
         try state.pauseNode(node, drain: drain, untilUp: untilUp, reason, at: place)
+        state.nodes[node]?.savesVMs = savesVMs
     case .confirmNodeOff(let node, let reason): try state.confirmNodeOff(node, reason, at: place)
     case .setFenceDevice(let node, let device): try state.setFenceDevice(device, of: node, at: place)
     case .setWatchdog(let node, let seconds): try state.setWatchdog(of: node, seconds)
@@ -73,6 +74,7 @@ public func apply(
     case .removeMachine(let name, let epoch): try state.removeMachine(name, epoch: epoch, at: place)
     case .startMachine(let name): try state.startMachine(name, at: place)
     case .stopMachine(let name): try state.stopMachine(name, at: place)
+    case .changePower(let name, let epoch, let change): try state.changePower(change, of: name, epoch: epoch, at: place)
     case .changeOwner(let change): try state.changeOwner(change, at: place)
     case .setPolicy(let name, let policy): try state.setPolicy(policy, of: name, at: place)
     case .planMachine(let name, let definition): try state.planMachine(definition, of: name, at: place)

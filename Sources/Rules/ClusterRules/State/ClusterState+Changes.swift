@@ -38,11 +38,10 @@ extension ClusterState {
         guard machine.desired == .stopped else { throw .machineNotStopped(name) }
         guard machine.machine.isIncomplete != true else { throw .machineIncomplete(name) }
         machines[name] = nil
-        deletedMachines =
-            (deletedMachines ?? []) + [
-                DeletedMachine(
-                    machine: machine.machine, epoch: epoch, policy: machine.policy, deletedAt: place.time, deletedBy: place.requestedBy)
-            ]
+        var deleted = DeletedMachine(
+            machine: machine.machine, epoch: epoch, policy: machine.policy, deletedAt: place.time, deletedBy: place.requestedBy)
+        (deleted.savedState, deleted.snapshots) = (machine.savedState, machine.snapshots)
+        deletedMachines = (deletedMachines ?? []) + [deleted]
         recordEvent(.vmDeleted, node: machine.owner, vm: name, at: place)
     }
 
@@ -69,6 +68,8 @@ extension ClusterState {
         machine.definition.emptyDrives { images?[$0]?.digest == nil }
         machines[name] = ClusterMachine(machine: machine, owner: owner, epoch: deleted.epoch + 1, desired: .stopped, policy: deleted.policy)
         recordNaming(of: name, at: place)
+        machines[name]?.snapshots = deleted.snapshots
+        if deleted.savedState?.changedHardware(in: machine.definition).isEmpty == true { machines[name]?.savedState = deleted.savedState }
         dropDeletedMachines { $0.machine.definition.id == id }
         recordEvent(.vmUndeleted, node: owner, vm: name, with: ["macAddresses": replaced.isEmpty ? nil : replaced.eventField], at: place)
     }

@@ -48,6 +48,7 @@ extension ClusterState {
             throw .machineChangesIdentity(new.name)
         }
         try checkDisks(of: new)
+        try old.checkMemoryImages(against: new)
         if new.namedExtents != old.machine.namedExtents { try checkRoom(of: new) }
         if new.isIncomplete == true, old.desired == .running { throw .machineNotStopped(new.name) }
         if new.definition.cdroms != old.machine.definition.cdroms { try checkImages(of: new.definition) }
@@ -89,6 +90,7 @@ extension ClusterState {
         let machine = try machine(name)
         if machine.desired != .stopped {
             machines[name]?.desired = .stopped
+            machines[name]?.isPaused = nil
             recordEvent(.vmStopped, node: machine.owner, vm: name, at: place)
         }
     }

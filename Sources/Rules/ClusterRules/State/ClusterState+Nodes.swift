@@ -164,6 +164,7 @@ extension ClusterState {
         let node = try member(id)
         guard node.service == .draining else { throw .notDraining(node.name) }
         nodes[id]?.service = .paused
+        nodes[id]?.savesVMs = nil
         recordEvent(.nodeDrained, node: id, at: place)
     }
 
@@ -171,6 +172,7 @@ extension ClusterState {
         let node = try member(id)
         guard node.service != .active || node.quarantinedAt != nil else { throw .notPaused(node.name) }
         nodes[id]?.service = .active
+        nodes[id]?.savesVMs = nil
         nodes[id]?.isRestarting = nil
         nodes[id]?.staysPaused = nil
         for machine in machines.values where machine.drainedFrom == id {

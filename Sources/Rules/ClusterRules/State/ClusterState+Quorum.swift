@@ -54,6 +54,7 @@ extension ClusterState {
         forcedQuorum = ForcedQuorum(by: who, at: place.time, reason: reason, nodes: present.sorted())
         let names = present.sorted().map { name(of: $0) }.joined(separator: ", ")
         recordEvent(.quorumForced, .error, node: place.proposer, with: ["nodes": names], reason: reason, at: place)
+        discardSavedStates(at: place)
     }
 
     mutating func setWitness(_ witness: Witness, number: UInt64, at place: CommandPlace) throws(CommandRejection) {

@@ -102,6 +102,10 @@ struct LegacyEventText {
         case .vmPolicyUnrestricted: "\(f.vm) may run on every node now: \(f.evictedNode) was its only possible owner."
         case .vmStarted: "\(f.vm) is to run on \(f.node)."
         case .vmStopped: "\(f.vm) is to be stopped."
+        // These events exist only at levels that store codes.
+        case .vmPaused, .vmResumed, .vmRestarted, .vmReset, .vmSaved, .vmStateRestored, .vmStateDiscarded, .snapshotCreated,
+            .snapshotDeleted, .vmReverted:
+            code.rawValue
         case .vmMigrated: "\(f.vm) moved from \(f.source) to \(f.node)."
         case .vmFailedOver: "\(f.vm) failed over from \(f.source) to \(f.node)."
         case .vmReassigned: "\(f.vm) failed over from \(f.source) to \(f.node)."

@@ -1,0 +1,82 @@
+/// The memory and device state of a VM, stored on a volume as a QEMU migration stream (decision 0048).
+public struct MemoryImage: Hashable, Sendable, Codable {
+    /// The key of its extent in ``VirtualMachine/extents``.
+    public var extent: String
+    /// The length of the stream.
+    public var byteCount: UInt64
+    /// The checksum of the stream, with the name of the algorithm.
+    public var checksum: String
+    /// When the guest was stopped for the image.
+    public var savedAt: WallTime
+    /// The ``VMDefinition/hardware`` of the guest.
+    public var hardware: [String: String]
+    /// The raw value of the guest's ``HardwareLayout``.
+    public var layout: Int
+    /// The accelerator that the guest ran with.
+    public var acceleration: Acceleration
+    /// The vendor of the host's CPU; nil without KVM.
+    public var cpuVendor: String?
+
+    /// Describes a complete image.
+    public init(
+        extent: String, byteCount: UInt64, checksum: String, savedAt: WallTime, hardware: [String: String], layout: Int,
+        acceleration: Acceleration, cpuVendor: String?
+    ) {
+        (self.extent, self.byteCount, self.checksum, self.savedAt) = (extent, byteCount, checksum, savedAt)
+        (self.hardware, self.layout, self.acceleration, self.cpuVendor) = (hardware, layout, acceleration, cpuVendor)
+    }
+
+    /// The prefix of all ``extent`` keys. Disk names cannot contain a period.
+    public static let extentPrefix = "memory."
+
+    /// The space for the image of a VM: its memory, 8 bytes per page, and an allowance for video memory, firmware and devices.
+    public static func capacity(memoryMiB: Int) -> UInt64 { UInt64(memoryMiB + memoryMiB / 256 + 64) << 20 }
+
+    /// The parts of a definition that differ from the hardware of the image. The image can be loaded only if there are none.
+    public func changedHardware(in definition: VMDefinition) -> [String] {
+        let current = definition.hardware
+        return hardware.filter { current[$0.key] != $0.value }.keys.sorted()
+    }
+
+    /// Why a node cannot load the image, as a phrase that follows the node's name; nil if it can.
+    public func obstacle(on node: NodeFacts) -> String? {
+        if !(node.accelerations ?? [node.acceleration]).contains(acceleration) {
+            return "cannot use \(acceleration.rawValue), which the saved state needs"
+        }
+        if let cpuVendor, let other = node.cpuVendor, other != cpuVendor {
+            return "has \(other) CPUs, but the saved state needs \(cpuVendor) CPUs"
+        }
+        return node.layouts?.contains(layout) == false ? "does not support all devices of the saved state" : nil
+    }
+}
+
+/// The part of a snapshot that is not stored in the thin disks.
+public struct SnapshotDetails: Hashable, Sendable, Codable {
+    /// The user's description; nil for none.
+    public var description: String?
+    /// The memory at the time of the snapshot; nil if the snapshot has only disks.
+    public var memory: MemoryImage?
+
+    /// Creates the details of a snapshot.
+    public init(description: String? = nil, memory: MemoryImage? = nil) { (self.description, self.memory) = (description, memory) }
+}
+
+extension VMDefinition {
+    /// The virtual hardware that a memory image depends on, by part. Keys and values are stored: add keys, but never change one.
+    public var hardware: [String: String] {
+        let firmwareName =
+            switch firmware {
+            case .bios: "bios"
+            case .uefi: "uefi"
+            case .kernel(let path, let initrd, _): "kernel \(path) \(initrd ?? "")"
+            }
+        let adapters = zip(interfacePorts, interfaces).map { "\($0):\($1.mac):\($1.queues ?? 1)" }
+        let drives = zip(diskPorts, disks).map { "\($0):\($1.name):\($1.byteCount):\($1.isThin == true)" }
+        return [
+            "memory": "\(memoryMiB)", "vCPUs": "\(vcpus)", "CPU model": ([cpuModel] + (cpuFeatures ?? [])).joined(separator: ","),
+            "machine type": machineType, "firmware": firmwareName, "display": "\(vnc)", "guest OS": guest?.rawValue ?? "",
+            "cloud-init": "\(cloudInit != nil)", "CD-ROM drives": "\(cdroms?.count ?? 0)",
+            "disks": drives.sorted().joined(separator: ","), "network adapters": adapters.sorted().joined(separator: ","),
+        ]
+    }
+}
