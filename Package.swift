@@ -275,7 +275,7 @@ let package = Package(
         library(
             "Node/NodeService",
             [
-                "ClusterAPI", "ClusterAdmin", "ClusterModel", "Executors", "Failover", "Membership", "NodeClient", "NodeContext",
+                "ClusterAPI", "ClusterAdmin", "ClusterModel", "Executors", "Failover", "Membership", "NodeContext",
                 "NodeHost", "NodeMonitoring", "NodeStorage", "NodeUsers", "QEMU", "SharedDisks", "VMBackup", "VMRuntime",
                 "ValidationReport", lifecycle, logging,
             ]),
@@ -359,8 +359,8 @@ let package = Package(
         tests(
             "NodeServerTests",
             [
-                "apus", "ClusterAPI", "ClusterModel", "NodeClient", "NodeIdentity", "NodeServer", "Validation", argumentParser, lifecycle,
-                logging, subprocess,
+                "apus", "ClusterAPI", "ClusterModel", "NodeClient", "NodeIdentity", "NodeServer", "NodeService", "NodeValidation",
+                "Validation", argumentParser, lifecycle, logging, subprocess,
             ]),
         // A process of its own, to be killed and traced by the tests.
         program("Tests/StoreWriter", ["ClusterModel", "ClusterStore", "SeededRandom"]),

@@ -18,7 +18,7 @@ struct AccessTableTests {
             case .root: role = .administrator
             case .peers, .joiners, .browsers: return nil
             }
-            return (role, "| \(role.rawValue) | \(endpoint.summary) | `\(endpoint)` | \(endpoint.isForSomeMachines ? "yes" : "") |")
+            return (role, "| \(role.rawValue) | \(endpoint.summary) | `\(endpoint)` | \(endpoint.allowsTagLimitedUsers ? "yes" : "") |")
         }
         let lines = UserRole.allCases.flatMap { role in calls.filter { $0.role == role }.map(\.line) }
         return (["| Minimum role | Operation | Endpoint | Allowed for tag-limited users |", "|---|---|---|---|"] + lines).joined(

@@ -186,7 +186,7 @@ struct CommandLineTests {
             #expect(run.status == 1)
             #expect(run.errors.contains("Canceling the migration"), "\(run.errors)")
             #expect(run.errors.hasSuffix("apus: The migration was cancelled; web runs on n1.\n"), "\(run.errors)")
-            #expect(await server.node.asked.last == "cancelMigration(of:)")
+            #expect(await server.node.asked.last == "DELETE /v1/machines/{name}/migration")
         }
     }
 
@@ -196,7 +196,7 @@ struct CommandLineTests {
             let run = await CommandRun.apus(
                 ["vm", "migrate", "web", "--to", "n2"], socket: server.socketPath, interruptAfter: "pass 2", "Canceling the migration")
             #expect(run.status == 1)
-            #expect(await server.node.asked.last == "cancelMigration(of:)", "\(run)")
+            #expect(await server.node.asked.last == "DELETE /v1/machines/{name}/migration", "\(run)")
         }
     }
 
@@ -209,7 +209,7 @@ struct CommandLineTests {
             await server.node.take(.zero)
             let (_, _, errors) = await run
             #expect(errors.hasSuffix("apus: The migration was cancelled; web runs on n1.\n"), "\(errors)")
-            #expect(await server.node.asked.contains("cancelMigration(of:)"))
+            #expect(await server.node.asked.contains("DELETE /v1/machines/{name}/migration"))
         }
     }
 
@@ -261,7 +261,7 @@ struct CommandLineTests {
             #expect(run.status == 1)
             #expect(run.errors.isEmpty)
             for text in ["about 900 ms", "The migration would be rejected:", "n2 has no bridge br0."] { #expect(run.output.contains(text)) }
-            #expect(await server.node.asked == ["planMigration(_:)"])
+            #expect(await server.node.asked == ["POST /v1/machines/{name}/migration-plan"])
         }
     }
 

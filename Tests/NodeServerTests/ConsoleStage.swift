@@ -126,7 +126,7 @@ enum ConsoleStage {
             try Data("import '/lib/novnc/core/rfb.js'".utf8).write(to: URL(filePath: pages + "/main.js"))
             let (ports, port) = AsyncStream.makeStream(of: Int.self)
             let server = ConsoleServer(
-                node: Samples.n1, parts: NodeParts(node), validation: node, authority: authority, key: key,
+                node: Samples.n1, routes: node.routes, authority: authority, key: key,
                 endedSessions: state.map { $0 + "/ended-sessions" },
                 listener: .init(address: "127.0.0.1", port: 0, files: pages, identity: identity), version: "0",
                 limits: limits, logger: RunningServer.logger,

@@ -11,7 +11,7 @@ import Testing
 extension Routes {
     fileprivate static var withFakeNode: Routes {
         Routes(
-            node: NodeParts(FakeNode()), validation: FakeNode(), version: "", limits: ServerLimits(),
+            node: FakeNode().routes, version: "", limits: ServerLimits(),
             callers: CallerRegister(identity: nil, refusal: { _ in nil }), roster: nil)
     }
 }
@@ -33,6 +33,15 @@ struct EndpointTableTests {
     func routesMatchTable() {
         let routes = Routes.withFakeNode.router().routes.map { "\($0.method.rawValue) \($0.path.description)" }
         #expect(routes.sorted() == Endpoints.all.map(\.description).sorted())
+    }
+
+    @Test("Every declared endpoint has a route")
+    func declarationsHaveRoutes() throws {
+        let folder = URL(filePath: #filePath).appending(path: "../../../Sources/API/ClusterAPI/Endpoints").standardized
+        let files = try FileManager.default.contentsOfDirectory(at: folder, includingPropertiesForKeys: nil)
+        let source = try files.map { try String(contentsOf: $0, encoding: .utf8) }.joined()
+        let declared = source.matches(of: /\.(get|post|delete),\s+"([^"]+)"/).map { "\($0.1.uppercased()) \($0.2)" }
+        #expect(Set(declared).symmetricDifference(Endpoints.all.map(\.description)) == [])
     }
 
     @Test("Every endpoint is described, and nothing else")

@@ -1,12 +1,17 @@
 import ClusterAPI
 import ClusterModel
 import Foundation
+import NodeService
+import NodeValidation
 import Validation
 
 /// Stands for the node service behind the API: answers with samples and remembers what it was asked.
-actor FakeNode: NodeOperations, ValidationOperations {
+actor FakeNode {
+    /// The endpoints that were called, such as `GET /v1/machines`.
     private(set) var asked: [String] = []
+    /// The body of each call, or its last path parameter if it has no body.
     private var bodies: [any Hashable & Sendable] = []
+    private(set) var calls: [APICall<any Sendable>] = []
     /// What the next calls fail with.
     var failure: APIError?
     /// How long every call takes.
@@ -41,322 +46,119 @@ actor FakeNode: NodeOperations, ValidationOperations {
     private var holdsEvents = false
     func holdEvents() { holdsEvents = true }
 
-    private func answer<Value: Sendable>(
-        _ value: Value, _ body: (any Hashable & Sendable)? = nil, _ name: String = #function
-    ) async throws(APIError) -> Value {
-        asked.append(name)
+    /// The error for requests that create a VM.
+    private var refusal: APIError?
+    func refuseMachines(with error: APIError?) { refusal = error }
+    /// Whether a backup is waiting to be canceled; nil if backups finish immediately.
+    private var heldBackup: Bool?
+    func holdBackups() { heldBackup = false }
+    /// The status for clients that follow a migration after it was canceled.
+    private var cancelled: MigrationStatus?
+    private(set) var channels: [FakeChannel] = []
+    /// Whether VMs print endlessly.
+    private var isFlooding = false
+    func floodChannels() { isFlooding = true }
+    private var report = Samples.report
+    /// Makes the node lose quorum.
+    func closePartition() { report.isOpen = false }
+    /// The requester of each change to a user.
+    private(set) var requesters: [String?] = []
+    /// The notes in the event log, with their authors.
+    private(set) var notes: [String] = []
+
+    /// The endpoints of the real components.
+    static let endpoints = NodeService.routes.map(\.endpoint) + ValidationService.routes.map(\.endpoint)
+
+    /// Each endpoint returns the first sample of its reply type, unless it has a route in ``scripted``.
+    nonisolated var routes: RouteTable {
+        let calls = Self.endpoints.filter { $0.replyForm != .webSocket }.map { endpoint in
+            Route<FakeNode>(untyped: endpoint) { try await $0.answer($1) }
+        }
+        return RouteTable(calls + Route.channels { try await $0.openChannel($1, of: $2, isPassedOn: $3) }, of: self)
+    }
+
+    private static let scripted: [Route<FakeNode>] = [
+        Route(Endpoints.backUpMachine) { try await $0.backUp($1.name()) },
+        Route(Endpoints.cancelBackup) { try await $0.cancelBackup(of: $1.name()) },
+        Route(Endpoints.cancelMigration) { node, _ in await node.cancelMigration() },
+        Route(Endpoints.clusterStatus) { node, _ in await node.report },
+        Route(Endpoints.setSignOn) { SignOnReport(provider: $1.body.provider) },
+        Route(Endpoints.validationOffer) { node, _ in await node.offered },
+        Route(Endpoints.startValidation) { node, _ in await node.validation },
+        Route(Endpoints.cancelValidation) { node, _ in await node.cancelValidation() },
+        Route(streaming: Endpoints.followValidation) { node, _ in await node.followValidation() },
+        Route(streaming: Endpoints.followMigration) { node, _ in await node.followMigration() },
+        Route(streaming: Endpoints.followChange) { _, _ in stream(of: [Samples.change, Samples.endedChange]) },
+        Route(streaming: Endpoints.followEvents) { node, _ in await stream(of: Samples.events, staysOpen: node.holdsEvents) },
+    ]
+
+    private func answer(_ call: APICall<any Sendable>) async throws -> any Sendable {
+        if call.body is CreateMachineRequest, let refusal { throw refusal }
+        if call.body is UserRequest { requesters.append(Requester.name) }
+        if let note = call.body as? NoteEventRequest { notes.append("\(note.sentence) By: \(Requester.name ?? "root").") }
+        let parameters = try call.endpoint.parameters.map { parameter -> any Hashable & Sendable in
+            if parameter == "name", call.endpoint.machineParameter != nil { return try call.name() as VMName }
+            if parameter == "id" { return try call.uuid(parameter) }
+            return call.text(parameter)
+        }
+        calls.append(call)
+        let body: (any Hashable & Sendable)? = call.body as? any Hashable & Described
+        try await record(call.endpoint, call.body is NoContent ? parameters.last : body)
+        if let route = Self.scripted.first(where: { $0.endpoint.description == call.endpoint.description }) {
+            return try await route.handle(call, in: self)
+        }
+        return try Samples.first(of: call.endpoint.reply)
+    }
+
+    private func record(_ endpoint: EndpointDescription, _ body: (any Hashable & Sendable)?) async throws(APIError) {
+        asked.append(endpoint.description)
         if let body { bodies.append(body) }
         if delay > .zero {
             do { try await Task.sleep(for: delay) } catch { throw APIError(.failed, "cancelled") }
         }
         if let failure { throw failure }
-        return value
     }
 
-    func nodes() async throws(APIError) -> [NodeStatus] { try await answer(Samples.nodeStatuses) }
-    func machines() async throws(APIError) -> [VMStatus] { try await answer([Samples.vmStatus]) }
-    func machine(_ name: VMName) async throws(APIError) -> VMStatus { try await answer(Samples.vmStatus, name) }
-    func createMachine(_ request: CreateMachineRequest) async throws(APIError) -> VMStatus {
-        if let refusal { throw refusal }
-        return try await answer(Samples.vmStatus, request)
-    }
-    /// What new machines are refused with.
-    private var refusal: APIError?
-    func refuseMachines(with error: APIError?) { refusal = error }
-    func deleteMachine(_ name: VMName) async throws(APIError) { try await answer((), name) }
-    func changeMachine(_ name: VMName, _ request: ChangeMachineRequest) async throws(APIError) -> VMStatus {
-        try await answer(Samples.vmStatus, request)
-    }
-    func backUpMachine(_ name: VMName, _ request: BackupRequest) async throws(APIError) -> MachineBackup {
-        let backup = try await answer(Samples.backup, request)
-        guard heldBackup != nil else { return backup }
-        heldBackup = true
-        while heldBackup == true {
-            do { try await Task.sleep(for: .milliseconds(5)) } catch { throw APIError(.failed, "cancelled") }
+    private static func stream<Value: Sendable>(of values: [Value], staysOpen: Bool = false) -> AsyncThrowingStream<Value, any Error> {
+        AsyncThrowingStream { stream in
+            for value in values { stream.yield(value) }
+            if !staysOpen { stream.finish() }
         }
+    }
+
+    private func backUp(_ name: VMName) async throws -> MachineBackup {
+        guard heldBackup != nil else { return Samples.backup }
+        heldBackup = true
+        while heldBackup == true { try await Task.sleep(for: .milliseconds(5)) }
         throw APIError(.refused, "The backup of \(name) was ended by anna.")
     }
-    /// Whether one goes on, until it is cancelled; nil: they end at once.
-    private var heldBackup: Bool?
-    func holdBackups() { heldBackup = false }
-    func cancelBackup(of name: VMName) async throws(APIError) {
-        try await answer((), name)
+
+    private func cancelBackup(of name: VMName) throws(APIError) {
         if heldBackup == false { throw APIError(.refused, "\(name) is not being backed up.") }
         heldBackup = heldBackup.map { _ in false }
     }
-    func moveDisks(of name: VMName, _ request: MoveDisksRequest) async throws(APIError) -> VMStatus {
-        try await answer(Samples.vmStatus, request)
+
+    private func cancelMigration() -> MigrationStatus {
+        cancelled = Samples.cancelledMigration
+        finishStreams(with: Samples.cancelledMigration)
+        return Samples.cancelledMigration
     }
-    func snapshots(of name: VMName) async throws(APIError) -> [MachineSnapshot] { try await answer([Samples.snapshot], name) }
-    func takeSnapshot(of name: VMName, _ request: SnapshotRequest) async throws(APIError) -> MachineSnapshot {
-        try await answer(Samples.snapshot, request)
-    }
-    func deleteSnapshot(_ snapshot: SnapshotName, of name: VMName) async throws(APIError) { _ = try await answer(true, snapshot) }
-    func revertMachine(_ name: VMName, to snapshot: SnapshotName) async throws(APIError) -> VMStatus {
-        try await answer(Samples.vmStatus, snapshot)
-    }
-    func deletedMachines() async throws(APIError) -> [DeletedMachineStatus] { try await answer([Samples.deletedMachine]) }
-    func restoreMachine(_ id: UUID, _ request: RestoreMachineRequest) async throws(APIError) -> VMStatus {
-        try await answer(Samples.vmStatus, request)
-    }
-    func discardMachine(_ id: UUID) async throws(APIError) { try await answer((), id) }
-    func beginUpload(_ request: UploadRequest) async throws(APIError) -> FileUpload { try await answer(Samples.upload, request) }
-    func addToUpload(_ id: UUID, from offset: UInt64, _ piece: BinaryContent) async throws(APIError) -> FileUpload {
-        try await answer(Samples.upload, piece)
-    }
-    func endUpload(_ id: UUID) async throws(APIError) { try await answer((), id) }
-    func images() async throws(APIError) -> [ImageStatus] { try await answer([Samples.image]) }
-    func addImage(_ request: AddImageRequest) async throws(APIError) -> ImageStatus { try await answer(Samples.image, request) }
-    func removeImage(_ name: ImageName) async throws(APIError) { try await answer((), name) }
-    func changeRoom(_ order: RoomOrder) async throws(APIError) -> RoomGrant { try await answer(Samples.roomGrant, order) }
-    func setPolicy(of name: VMName, _ policy: MachinePolicy) async throws(APIError) -> VMStatus {
-        try await answer(Samples.vmStatus, policy)
-    }
-    func balance() async throws(APIError) -> [BalanceMove] { try await answer([Samples.balanceMove]) }
-    func startMachine(_ name: VMName) async throws(APIError) -> VMStatus { try await answer(Samples.vmStatus, name) }
-    func stopMachine(_ name: VMName, force: Bool) async throws(APIError) -> VMStatus {
-        try await answer(Samples.vmStatus, StopMachineRequest(force: force))
-    }
-    func planMigration(_ order: MigrationOrder) async throws(APIError) -> MigrationPlan { try await answer(Samples.plan, order) }
-    func planMigrations(of name: VMName, _ request: PlanMigrationsRequest) async throws(APIError) -> [DestinationPlan] {
-        try await answer(Samples.plans, request)
-    }
-    func startMigration(_ order: MigrationOrder) async throws(APIError) -> MigrationStatus { try await answer(Samples.migration, order) }
-    /// What whoever follows a migration only then is told.
-    private var cancelled: MigrationStatus?
-    func cancelMigration(of vm: VMName) async throws(APIError) -> MigrationStatus {
-        let status = try await answer(Samples.cancelledMigration, vm)
-        cancelled = status
-        finishStreams(with: status)
-        return status
-    }
-    func migrations() async throws(APIError) -> [MigrationStatus] { try await answer([Samples.endedMigration]) }
-    private(set) var channels: [FakeChannel] = []
-    /// Whether machines print without end.
-    private var isFlooding = false
-    func floodChannels() { isFlooding = true }
-    func openChannel(_ kind: MachineChannelKind, of name: VMName, isPassedOn: Bool) async throws(APIError) -> any MachineChannel {
-        let channel = try await answer(FakeChannel(isFlooding: isFlooding), "\(kind) of \(name)\(isPassedOn ? ", passed on" : "")")
+
+    private func openChannel(_ kind: MachineChannelKind, of name: VMName, isPassedOn: Bool) async throws(APIError) -> any MachineChannel {
+        try await record(kind.endpoint, "\(kind) of \(name)\(isPassedOn ? ", passed on" : "")")
+        let channel = FakeChannel(isFlooding: isFlooding)
         channels.append(channel)
         return channel
     }
-    func disks() async throws(APIError) -> [SharedDiskStatus] { try await answer([Samples.diskStatus]) }
-    func initializeDisk(_ request: InitializeDiskRequest) async throws(APIError) -> SharedDiskStatus {
-        try await answer(Samples.diskStatus, request)
-    }
 
-    func growVolume(_ request: VolumeRequest) async throws(APIError) -> SharedDiskStatus { try await answer(Samples.diskStatus, request) }
-    func drainVolume(_ request: DrainVolumeRequest) async throws(APIError) -> SharedDiskStatus {
-        try await answer(Samples.diskStatus, request)
-    }
-    func resumeVolume(_ request: VolumeRequest) async throws(APIError) -> SharedDiskStatus { try await answer(Samples.diskStatus, request) }
-    func removeVolume(_ request: VolumeRequest) async throws(APIError) { _ = try await answer(NoContent(), request) }
-    func performVolumeStep(_ request: VolumeStepRequest) async throws(APIError) { _ = try await answer(NoContent(), request) }
-
-    func facts() async throws(APIError) -> NodeFacts { try await answer(Samples.facts) }
-    func ownMachines() async throws(APIError) -> [VMStatus] { try await answer([Samples.vmStatus]) }
-    func ownMigrations() async throws(APIError) -> [MigrationStatus] { try await answer([Samples.migration]) }
-    func load() async throws(APIError) -> NodeLoad { try await answer(Samples.load) }
-    func metrics() async throws(APIError) -> MetricsPage { try await answer(Samples.metrics) }
-    func allocate(_ request: AllocationRequest) async throws(APIError) -> VirtualMachine { try await answer(Samples.machine, request) }
-    func release(_ machine: VirtualMachine) async throws(APIError) { try await answer((), machine) }
-    func checkIncoming(_ offer: IncomingOffer) async throws(APIError) -> IncomingCheck { try await answer(Samples.check, offer) }
-    func prepareIncoming(_ offer: IncomingOffer) async throws(APIError) -> IncomingReady { try await answer(Samples.ready, offer) }
-    func resumeIncoming(_ request: ResumeRequest) async throws(APIError) -> ResumeReply { try await answer(Samples.resumed, request) }
-    func deliverFrames(_ request: FrameDelivery) async throws(APIError) -> FrameReply { try await answer(Samples.delivered, request) }
-    func recoverIncoming(_ migration: UUID) async throws(APIError) -> IncomingReady { try await answer(Samples.ready, migration) }
-    func discardIncoming(_ migration: UUID, reason: String) async throws(APIError) {
-        try await answer((), DiscardRequest(reason: reason))
-    }
-    func incomingState(_ migration: UUID) async throws(APIError) -> IncomingState { try await answer(Samples.incoming, migration) }
-    func fence(_ order: FenceOrder) async throws(APIError) -> FenceReply { try await answer(Samples.fenceReply, order) }
-    func openLinkTest() async throws(APIError) -> LinkTestReady { try await answer(Samples.linkTest) }
-
-    func membership() async throws(APIError) -> Membership { try await answer(Samples.membership) }
-    func makeToken(_ request: TokenRequest) async throws(APIError) -> TokenReply { try await answer(Samples.tokenReply, request) }
-    func createCluster(_ request: CreateClusterRequest) async throws(APIError) -> ClusterChange {
-        try await answer(Samples.change, request)
-    }
-    func addNode(_ request: AddNodeRequest) async throws(APIError) -> ClusterChange { try await answer(Samples.change, request) }
-    func evictNode(_ node: NodeName, _ request: ForceRequest) async throws(APIError) -> ClusterChange {
-        try await answer(Samples.change, request)
-    }
-    func stopNode(_ node: NodeName, _ request: ForceRequest) async throws(APIError) -> ClusterChange {
-        try await answer(Samples.change, request)
-    }
-    func startNode(_ node: NodeName) async throws(APIError) -> ClusterChange { try await answer(Samples.change, node) }
-    func pauseNode(_ node: NodeName, _ request: PauseNodeRequest) async throws(APIError) -> ClusterChange {
-        try await answer(Samples.change, request)
-    }
-    func resumeNode(_ node: NodeName, _ request: ResumeNodeRequest) async throws(APIError) -> ClusterChange {
-        try await answer(Samples.change, request)
-    }
-    func fenceNode(_ node: NodeName) async throws(APIError) -> ClusterChange { try await answer(Samples.change, node) }
-    func confirmNodeOff(_ node: NodeName) async throws(APIError) -> ClusterChange { try await answer(Samples.change, node) }
-    func shutDownCluster() async throws(APIError) -> ClusterChange { try await answer(Samples.change) }
-    func updateCluster(_ request: UpdateClusterRequest) async throws(APIError) -> ClusterUpdateStatus {
-        try await answer(Samples.updateStatus, request)
-    }
-    func updateStatus() async throws(APIError) -> ClusterUpdateStatus { try await answer(Samples.updateStatus) }
-    func cancelUpdate() async throws(APIError) -> ClusterUpdateStatus { try await answer(Samples.updateStatus) }
-    func hostUpdate() async throws(APIError) -> HostUpdate { try await answer(Samples.hostUpdate) }
-    func work(_ order: HostWork) async throws(APIError) { try await answer((), order) }
-    func destroyCluster(_ request: DestroyClusterRequest) async throws(APIError) -> ClusterChange {
-        try await answer(Samples.change, request)
-    }
-    /// A change that goes on, then the same when it ended.
-    func followChange(_ id: UUID) async throws(APIError) -> AsyncThrowingStream<ClusterChange, any Error> {
-        _ = try await answer((), id)
-        return AsyncThrowingStream { stream in
-            stream.yield(Samples.change)
-            stream.yield(Samples.endedChange)
-            stream.finish()
-        }
-    }
-
-    private var report = Samples.report
-    /// The node sees no majority.
-    func closePartition() { report.isOpen = false }
-    func clusterStatus() async throws(APIError) -> ClusterStatusReport { try await answer(report) }
-    func backUpCluster() async throws(APIError) -> ClusterBackupFile { try await answer(Samples.clusterBackup) }
-    func restoreCluster(_ request: RestoreClusterRequest) async throws(APIError) -> ClusterChange {
-        try await answer(Samples.change, request)
-    }
-    func backupPlans() async throws(APIError) -> [BackupPlanStatus] { try await answer([Samples.backupPlan]) }
-    func setBackupPlan(_ request: SetBackupPlanRequest) async throws(APIError) -> [BackupPlanStatus] {
-        try await answer([Samples.backupPlan], request)
-    }
-    func removeBackupPlan(_ name: BackupPlanName) async throws(APIError) -> [BackupPlanStatus] { try await answer([], name) }
-    func runBackupPlan(_ name: BackupPlanName) async throws(APIError) -> [BackupPlanStatus] {
-        try await answer([Samples.backupPlan], name)
-    }
-    func backupKey() async throws(APIError) -> BackupKey { try await answer(BackupKey(key: Secret("fir-tree"))) }
-    func keptBackups(of machine: VMName) async throws(APIError) -> [KeptBackup] { try await answer([Samples.keptBackup], machine) }
-    func restoreBackup(_ request: RestoreBackupRequest) async throws(APIError) -> VMStatus { try await answer(Samples.vmStatus, request) }
-    func restoreFiles(_ request: RestoreFilesRequest) async throws(APIError) -> RestoredFiles {
-        try await answer(Samples.restoredFiles, request)
-    }
-    func verifyBackup(_ request: VerifyBackupRequest) async throws(APIError) -> BackupVerification {
-        try await answer(Samples.verification, request)
-    }
-    func lastVerification(of machine: VMName) async throws(APIError) -> BackupVerification {
-        try await answer(Samples.verification, machine)
-    }
-    func repositories() async throws(APIError) -> [RepositoryStatus] { try await answer([Samples.repository]) }
-    func previewBackupPlan(_ request: SetBackupPlanRequest) async throws(APIError) -> BackupPlanPreview {
-        try await answer(Samples.planPreview, request)
-    }
-    func selectBackup(_ selection: BackupSelection) async throws(APIError) -> KeptBackup {
-        try await answer(Samples.keptBackup, selection)
-    }
-    func addRepository(_ access: RepositoryAccess) async throws(APIError) -> RepositoryStatus {
-        try await answer(Samples.repository, access)
-    }
-    func removeRepository(_ request: RemoveRepositoryRequest) async throws(APIError) -> [RepositoryStatus] {
-        try await answer([Samples.repository], request)
-    }
-    func checkRepository(_ request: CheckRepositoryRequest) async throws(APIError) -> RepositoryStatus {
-        try await answer(Samples.repository, request)
-    }
-    func recoverCluster(_ request: RecoverClusterRequest) async throws(APIError) -> ClusterChange {
-        try await answer(Samples.change, request)
-    }
-    func probeRepository(_ access: RepositoryAccess) async throws(APIError) -> RepositoryProbe {
-        try await answer(Samples.repositoryProbe, access)
-    }
-    func networks() async throws(APIError) -> [NetworkStatus] { try await answer([Samples.network]) }
-    func setNetwork(_ network: ClusterNetwork) async throws(APIError) -> [NetworkStatus] { try await answer([Samples.network], network) }
-    func removeNetwork(_ name: NetworkName) async throws(APIError) -> [NetworkStatus] { try await answer([], name) }
-    func changeHostNetwork(_ request: HostNetworkRequest) async throws(APIError) -> HostNetworkReport {
-        try await answer(Samples.hostNetwork, request)
-    }
-    func backUp(_ machine: VMName, by plan: BackupPlanName) async throws(APIError) { try await answer((), plan) }
-    func setMemory(_ request: SetMemoryRequest) async throws(APIError) -> ClusterStatusReport {
-        try await answer(Samples.report, request)
-    }
-    func setQuorum(_ request: SetQuorumRequest) async throws(APIError) -> ClusterStatusReport {
-        try await answer(Samples.report, request)
-    }
-    func forceQuorum(_ request: ForceQuorumRequest) async throws(APIError) -> ClusterStatusReport {
-        try await answer(Samples.report, request)
-    }
-    func setWitness(_ request: SetWitnessRequest) async throws(APIError) -> ClusterChange {
-        try await answer(Samples.change, request)
-    }
-    func events(after: UInt64) async throws(APIError) -> [ClusterEvent] { try await answer(Samples.events, after) }
-    func fencing() async throws(APIError) -> FencingReport { try await answer(Samples.fencing) }
-    func setFencingOrder(_ request: FencingOrderRequest) async throws(APIError) -> FencingReport {
-        try await answer(Samples.fencing, request)
-    }
-    func setFenceDevice(of node: NodeName, _ request: FenceDeviceRequest) async throws(APIError) -> FencingReport {
-        try await answer(Samples.fencing, request)
-    }
-    func testFenceDevice(of node: NodeName) async throws(APIError) -> [FenceDeviceAnswer] { try await answer(Samples.fenceAnswers, node) }
-    func fenceAgent(_ name: String) async throws(APIError) -> FenceAgentFacts { try await answer(FenceAgentFacts(options: ["ip"]), name) }
-    func askFenceDevice(of node: NodeName) async throws(APIError) -> FenceDeviceAnswer { try await answer(Samples.fenceAnswers[0], node) }
-    func events(before: UInt64) async throws(APIError) -> [ClusterEvent] { try await answer(Samples.events, before) }
-    func loads() async throws(APIError) -> [NodeLoad] { try await answer([Samples.load]) }
-    func loadHistory(of subject: String, hours: UInt64) async throws(APIError) -> LoadHistory { try await answer(Samples.history) }
-    func ownLoadHistory(of id: UUID, hours: UInt64) async throws(APIError) -> LoadHistory { try await answer(Samples.history) }
-    func capacity() async throws(APIError) -> [CapacityWarning] { try await answer([Samples.capacity]) }
-    func evidence() async throws(APIError) -> [HostEvidence] { try await answer([Samples.evidence]) }
-    func ownEvidence() async throws(APIError) -> HostEvidence { try await answer(Samples.evidence) }
-    func tasks() async throws(APIError) -> [ClusterTask] { try await answer([Samples.task]) }
-    func ownTasks() async throws(APIError) -> [ClusterTask] { try await answer([Samples.task]) }
-    func users() async throws(APIError) -> [UserStatus] { try await answer([Samples.user]) }
-    func setUser(_ name: UserName, _ request: UserRequest) async throws(APIError) -> UserStatus {
-        requesters.append(Requester.name)
-        return try await answer(Samples.user, request)
-    }
-    func removeUser(_ name: UserName) async throws(APIError) { try await answer((), name) }
-    func setSecondFactor(of name: UserName, _ request: SecondFactorRequest) async throws(APIError) -> RecoveryWords {
-        try await answer(Samples.recoveryWords, request)
-    }
-    func removeSecondFactor(of name: UserName) async throws(APIError) { try await answer((), name) }
-    func makeAccessToken(of name: UserName, _ request: AccessTokenRequest) async throws(APIError) -> AccessTokenReply {
-        try await answer(Samples.tokenOfUser, request)
-    }
-    func removeAccessToken(_ label: TokenLabel, of name: UserName) async throws(APIError) { try await answer((), label) }
-    func signOn() async throws(APIError) -> SignOnReport { try await answer(SignOnReport(provider: Samples.provider)) }
-    func setSignOn(_ request: SignOnRequest) async throws(APIError) -> SignOnReport {
-        try await answer(SignOnReport(provider: request.provider), request)
-    }
-    func doors() async throws(APIError) -> [ConsoleDoor] { try await answer([Samples.door]) }
-    /// For whom users were changed.
-    private(set) var requesters: [String?] = []
-    func receivers() async throws(APIError) -> [ReceiverStatus] { try await answer(Samples.receivers) }
-    func setReceiver(_ request: SetReceiverRequest) async throws(APIError) -> [ReceiverStatus] {
-        try await answer(Samples.receivers, request)
-    }
-    func removeReceiver(_ name: ReceiverName) async throws(APIError) -> [ReceiverStatus] { try await answer(Samples.receivers, name) }
-    func testReceiver(_ name: ReceiverName) async throws(APIError) -> [ReceiverAnswer] { try await answer(Samples.receiverAnswers, name) }
-    func tryReceiver(_ name: ReceiverName) async throws(APIError) -> ReceiverAnswer { try await answer(Samples.receiverAnswers[0], name) }
-    func noteEvent(_ request: NoteEventRequest) async throws(APIError) {
-        notes.append("\(request.sentence) By: \(Requester.name ?? "root").")
-        try await answer((), request)
-    }
-    /// What stands in the history since, with who asked.
-    private(set) var notes: [String] = []
-    func followEvents(after: UInt64) async throws(APIError) -> AsyncThrowingStream<ClusterEvent, any Error> {
-        _ = try await answer((), after)
-        return AsyncThrowingStream { stream in
-            for event in Samples.events { stream.yield(event) }
-            if !holdsEvents { stream.finish() }
-        }
-    }
-
-    func validationOffer() async throws(APIError) -> ValidationOffer { try await answer(offered) }
-    func startValidation(_ request: StartValidationRequest) async throws(APIError) -> ValidationStatus {
-        try await answer(validation, request)
-    }
-    func followValidation(_ id: UUID) async throws(APIError) -> AsyncThrowingStream<ValidationStatus, any Error> {
-        _ = try await answer((), id)
+    private func followValidation() -> AsyncThrowingStream<ValidationStatus, any Error> {
         let (stream, continuation) = AsyncThrowingStream<ValidationStatus, any Error>.makeStream()
         continuation.yield(validation)
         if heldValidation == nil { continuation.finish() } else { validationStreams.append(continuation) }
         return stream
     }
-    func cancelValidation(_ id: UUID) async throws(APIError) -> ValidationStatus {
+
+    private func cancelValidation() -> ValidationStatus {
         if heldValidation == .endsWhenCancelled {
             validation.phase = .ended
             validation.verdict = .cancelled
@@ -365,25 +167,11 @@ actor FakeNode: NodeOperations, ValidationOperations {
                 stream.finish()
             }
         }
-        return try await answer(validation, id)
+        return validation
     }
-    func validationReport(_ id: UUID) async throws(APIError) -> ValidationRun { try await answer(Samples.validationRun, id) }
-    func keptReports() async throws(APIError) -> [KeptReport] { try await answer(Samples.keptReports) }
-    func fetchReports(_ notice: ReportNotice) async throws(APIError) { try await answer((), notice) }
-    func probe(_ request: ProbeRequest) async throws(APIError) -> ProbeReply { try await answer(Samples.probeReply, request) }
-    func probeFree(_ request: FreeProbeRequest) async throws(APIError) -> ProbeReply { try await answer(Samples.probeReply, request) }
-
-    func corosyncFiles() async throws(APIError) -> CorosyncFilesReply { try await answer(Samples.corosyncFiles) }
-    func changeMembership(_ order: MemberOrder) async throws(APIError) { try await answer((), order) }
-    func prepareJoin(_ request: JoinPreparation) async throws(APIError) -> JoinOffer { try await answer(Samples.joinOffer, request) }
-    func deliverMembership(_ request: MembershipDelivery) async throws(APIError) { try await answer((), request) }
-    func activateMembership(_ request: JoinOrder) async throws(APIError) { try await answer((), request) }
-    func joinState(_ request: JoinOrder) async throws(APIError) -> JoinState { try await answer(Samples.joinState, request) }
-    func abortJoin(_ request: JoinOrder) async throws(APIError) { try await answer((), request) }
 
     /// Sends one status at once; the rest when the test says so.
-    func followMigration(_ id: UUID) async throws(APIError) -> AsyncThrowingStream<MigrationStatus, any Error> {
-        _ = try await answer((), id)
+    private func followMigration() -> AsyncThrowingStream<MigrationStatus, any Error> {
         let (stream, continuation) = AsyncThrowingStream<MigrationStatus, any Error>.makeStream()
         continuation.onTermination = { [weak self] _ in
             Task { await self?.followerEnded() }
@@ -417,5 +205,15 @@ actor FakeNode: NodeOperations, ValidationOperations {
     func waitForEndedFollowers(_ count: Int) async -> Bool {
         for _ in 0..<500 where endedFollowers < count { try? await Task.sleep(for: .milliseconds(10)) }
         return endedFollowers >= count
+    }
+}
+
+extension Samples {
+    /// Returns the first sample of a request or reply type.
+    static func first(of wanted: any Described.Type) throws(APIError) -> any Described {
+        guard let sample = (all + [NoContent()]).first(where: { type(of: $0) == wanted }) else {
+            throw APIError(.failed, "Samples.all has no value of \(wanted).")
+        }
+        return sample
     }
 }

@@ -39,7 +39,7 @@ struct ImportCommandTests {
             let edited = await CommandRun.apus(
                 ["vm", "create", definition, "--image", "vda=\(server.folder)/web.qcow2"], socket: server.socketPath)
             #expect(edited.status == 0, "\(edited.errors)")
-            #expect(await server.node.asked == ["createMachine(_:)", "createMachine(_:)"])
+            #expect(await server.node.asked == ["POST /v1/machines", "POST /v1/machines"])
         }
     }
 }

@@ -155,7 +155,7 @@ struct ImportOverSSHTests {
             try host.during(#"rm HERE/during; sh -c "$3"; printf ran | dd of=DISK conv=notrunc,fsync status=none; exit"#)
             let torn = await host.run("--yes")
             #expect(torn.status == 1 && torn.errors.contains("changed on the source host during the copy"), "\(torn)")
-            #expect(await !host.server.node.asked.contains("createMachine(_:)"))
+            #expect(await !host.server.node.asked.contains("POST /v1/machines"))
             try await host.requireWholeCopy()
         }
     }

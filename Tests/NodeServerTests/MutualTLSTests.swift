@@ -44,7 +44,7 @@ struct MutualTLSTests {
             #expect(try await client.machines() == [Samples.vmStatus])
             let error = await #expect(throws: APIError.self) { try await client.resumeIncoming(Samples.resume) }
             #expect(error?.code == .forbidden)
-            #expect(await server.node.asked == ["machines()"])
+            #expect(await server.node.asked == ["GET /v1/machines"])
 
             let command = await CommandRun.apus(
                 ["vm", "list", "--node", "127.0.0.1:\(port)", "--identity", certificates.administrator], socket: "")
@@ -189,7 +189,7 @@ struct MutualTLSTests {
             let folder = try RunningServer.makeFolder()
             defer { try? FileManager.default.removeItem(atPath: folder) }
             let server = NodeServer(
-                node: NodeParts(FakeNode()), validation: FakeNode(), socketPath: folder + "/s",
+                routes: FakeNode().routes, socketPath: folder + "/s",
                 cluster: .init(address: "192.0.2.1", port: 0, identity: certificates.n1), version: "", logger: RunningServer.logger)
             let running = Task { try await server.run() }
             while !FileManager.default.fileExists(atPath: folder + "/s") { try await Task.sleep(for: .milliseconds(10)) }
@@ -205,7 +205,7 @@ struct MutualTLSTests {
             let folder = try RunningServer.makeFolder()
             defer { try? FileManager.default.removeItem(atPath: folder) }
             let second = NodeServer(
-                node: NodeParts(FakeNode()), validation: FakeNode(), socketPath: folder + "/s",
+                routes: FakeNode().routes, socketPath: folder + "/s",
                 cluster: .init(address: "127.0.0.1", port: port, identity: certificates.n1), version: "", logger: RunningServer.logger)
             let error = await #expect(throws: NodeServerError.self) { try await second.run() }
             #expect(error?.description.contains("127.0.0.1:\(port)") == true, "\(String(describing: error))")

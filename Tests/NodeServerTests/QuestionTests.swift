@@ -6,7 +6,7 @@ import Testing
 @Suite("Questions before something that cannot be taken back", .timeLimit(.minutes(1)))
 struct QuestionTests {
     private static func deletions(_ server: RunningServer) async -> Int {
-        await server.node.asked.count { $0 == "deleteMachine(_:)" }
+        await server.node.asked.count { $0 == "DELETE /v1/machines/{name}" }
     }
 
     @Test(
@@ -27,7 +27,7 @@ struct QuestionTests {
             let run = await CommandRun.shell(line, socket: server.socketPath)
             #expect(await Self.deletions(server) == deleted, "\(run)")
             #expect((run.status == 0) == (deleted == 1), "\(run)")
-            #expect(await !server.node.asked.contains("destroyCluster(_:)"))
+            #expect(await !server.node.asked.contains("POST /v1/cluster/destroy"))
         }
     }
 
@@ -74,7 +74,7 @@ struct QuestionTests {
         try await RunningServer.with { server in
             await server.node.closePartition()
             let run = await CommandRun.shell("apus cluster start --force-quorum --reason fire \(input)", socket: server.socketPath)
-            #expect(await server.node.asked.count { $0 == "forceQuorum(_:)" } == forced, "\(run)")
+            #expect(await server.node.asked.count { $0 == "POST /v1/cluster/quorum/force" } == forced, "\(run)")
             #expect((run.status == 0) == (forced == 1), "\(run)")
         }
     }
@@ -84,7 +84,7 @@ struct QuestionTests {
             let run = await TerminalRun.apus(
                 ["validate"], socket: server.socketPath, redirected: [2], [.init("- Before You Begin", ""), .init("quit:", "q\n")])
             #expect(run.status == 2 && run.done == 2, "\(run)")
-            #expect(await server.node.asked == ["validationOffer()"])
+            #expect(await server.node.asked == ["GET /v1/validations/offer"])
         }
     }
 }

@@ -18,7 +18,7 @@ struct ReaderTests {
             #expect(run.output.hasSuffix("141\n") && run.errors.isEmpty, "\(run)")
             #expect(ContinuousClock.now - start < .seconds(10))
             // What was followed goes on.
-            #expect(await !server.node.asked.contains { $0.hasPrefix("cancel") })
+            #expect(await !server.node.asked.contains { $0.hasPrefix("DELETE") })
         }
     }
 

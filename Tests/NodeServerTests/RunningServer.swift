@@ -24,7 +24,7 @@ struct RunningServer: Sendable {
         let node = FakeNode()
         let (listening, report) = AsyncStream.makeStream(of: NodeServer.Listening.self)
         let server = NodeServer(
-            node: NodeParts(node), validation: node, socketPath: folder + "/apusd.sock",
+            routes: node.routes, socketPath: folder + "/apusd.sock",
             cluster: shown.map { .init(address: "127.0.0.1", port: 0, identity: $0) }
                 ?? identity.map { .init(address: "127.0.0.1", port: 0, identity: $0) }, version: "0.0.0-test", limits: limits,
             logger: logger, onListening: { report.yield($0) })

@@ -51,7 +51,7 @@ struct SomeMachinesTests {
                 }
                 let reply = try await browser.ask(path, options)
                 #expect(reply.status != 500, "\(endpoint): \(reply)")
-                if endpoint.isForSomeMachines {
+                if endpoint.allowsTagLimitedUsers {
                     answered += reply.status < 300 ? 1 : 0
                 } else {
                     #expect(reply.status == 403, "\(endpoint)")
@@ -153,7 +153,7 @@ struct SomeMachinesTests {
             await browser.node.holdEvents()
             #expect(try await browser.signIn("tom", "mot").status == 200)
             async let events = browser.ask("/v1/cluster/events/0/follow", "--max-time", "15")
-            for _ in 0..<500 where await !browser.node.asked.contains("followEvents(after:)") {
+            for _ in 0..<500 where await !browser.node.asked.contains("GET /v1/cluster/events/{after}/follow") {
                 try await Task.sleep(for: .milliseconds(10))
             }
             browser.authority.show(Self.sight(seesWeb: false))

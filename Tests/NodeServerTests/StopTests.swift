@@ -33,7 +33,7 @@ struct StopTests {
             let (listening, report) = AsyncStream.makeStream(of: NodeServer.Listening.self)
             let node = FakeNode()
             let server = NodeServer(
-                node: NodeParts(node), validation: node, socketPath: folder + "/apusd.sock",
+                routes: node.routes, socketPath: folder + "/apusd.sock",
                 cluster: .init(address: "127.0.0.1", port: 0, identity: certificates.n1), version: "0.0.0-test",
                 logger: RunningServer.logger, onListening: { report.yield($0) })
             let group = ServiceGroup(

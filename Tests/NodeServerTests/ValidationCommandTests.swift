@@ -64,7 +64,7 @@ struct ValidationCommandTests {
             #expect(await server.node.received([Self.order(command, .skipped), Samples.id]))
             let both = await CommandRun.apus(command + ["--skip-validation", "--ignore-failures"], socket: server.socketPath)
             #expect(both.status == 64 || both.status == 2, "\(both)")
-            #expect(await server.node.asked.count(where: { $0.hasPrefix("createCluster") || $0.hasPrefix("addNode") }) == 1)
+            #expect(await server.node.asked.count(where: { $0 == "POST /v1/cluster" || $0 == "POST /v1/nodes" }) == 1)
         }
     }
 
@@ -76,7 +76,7 @@ struct ValidationCommandTests {
             await server.node.validate(with: Self.ended(.failure))
             let run = await TerminalRun.apus(Self.create, socket: server.socketPath, [.init("Continue anyway? [y/N]", typed)])
             #expect(run.done == 1 && (run.status == 0) == goesOn, "\(run)")
-            #expect(await server.node.asked.contains { $0.hasPrefix("createCluster") } == goesOn, "\(run)")
+            #expect(await server.node.asked.contains { $0 == "POST /v1/cluster" } == goesOn, "\(run)")
         }
     }
 
@@ -89,7 +89,7 @@ struct ValidationCommandTests {
                 ["validate", "--yes"], socket: server.socketPath, interruptAfter: Self.begun)
             #expect(run.status == 2, "\(run)")
             #expect(run.errors.contains("Canceling the validation"), "\(run)")
-            #expect(await server.node.asked.contains { $0.hasPrefix("cancelValidation") })
+            #expect(await server.node.asked.contains { $0 == "DELETE /v1/validations/{id}" })
         }
     }
 
@@ -100,7 +100,7 @@ struct ValidationCommandTests {
                 ["validate", "--yes"], socket: server.socketPath, interruptAfter: Self.begun, "Canceling the validation")
             #expect(run.status == 2, "\(run)")
             #expect(run.errors.contains("apus: Stopped waiting."), "\(run)")
-            #expect(await server.node.asked.contains { $0.hasPrefix("cancelValidation") })
+            #expect(await server.node.asked.contains { $0 == "DELETE /v1/validations/{id}" })
         }
     }
 
@@ -147,7 +147,7 @@ struct ValidationCommandTests {
             steps[2 * page + 1].typed = typed
             let run = await TerminalRun.apus(["validate"], socket: server.socketPath, steps)
             #expect(run.status == 2 && run.done == steps.count && run.text.contains("Nothing was tested."), "\(run)")
-            #expect(await server.node.asked == ["validationOffer()"])
+            #expect(await server.node.asked == ["GET /v1/validations/offer"])
         }
     }
 
@@ -161,7 +161,7 @@ struct ValidationCommandTests {
                     .init("[1]:", "2\n"), .init("all):", junk), .init("all):", "q\n"),
                 ])
             #expect(run.status == 2 && run.done == 8, "\(run)")
-            #expect(await server.node.asked == ["validationOffer()"])
+            #expect(await server.node.asked == ["GET /v1/validations/offer"])
         }
     }
 }

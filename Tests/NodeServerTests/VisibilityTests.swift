@@ -66,11 +66,13 @@ struct VisibilityTests {
 
 extension EndpointDescription {
     /// With values that ``FakeNode`` knows.
-    var samplePath: String {
+    var samplePath: String { path(sampleParameters) }
+
+    var sampleParameters: [String] {
         let values = [
             "name": "web", "after": "0", "event": "9", "agent": "fence_ipmilan", "user": "anna", "label": "grafana", "snapshot": "before",
             "from": "0", "hours": "24", "subject": "n1", "plan": "nightly",
         ]
-        return path(parameters.map { values[$0] ?? Samples.id.uuidString })
+        return parameters.map { values[$0] ?? Samples.id.uuidString }
     }
 }

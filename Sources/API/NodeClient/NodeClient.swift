@@ -60,11 +60,10 @@ public struct NodeClient: EndpointCaller, NodeOperations, ValidationOperations {
 
     public func openAPI() async throws(APIError) -> OpenAPIDocument { try await call(Endpoints.openAPI) }
 
-    public func call<Body, Reply>(
-        _ endpoint: Endpoint<Body, Reply>, _ parameters: [String], body: Body?
-    ) async throws(APIError) -> Reply {
+    /// Sends a request over HTTP. Prefer `call`, which converts the path parameters.
+    public func send<Body, Reply>(_ endpoint: Endpoint<Body, Reply>, _ parameters: [String], body: Body) async throws(APIError) -> Reply {
         let data: Data?
-        do { data = try (body as? BinaryContent)?.data ?? body.map(APICoding.encoder.encode) } catch {
+        do { data = try body is NoContent ? nil : (body as? BinaryContent)?.data ?? APICoding.encoder.encode(body) } catch {
             throw APIError(.invalid, "Cannot encode the request as JSON: \(error).")
         }
         return try await link.call(endpoint.description, parameters, body: data, deadline: deadline)
@@ -72,9 +71,9 @@ public struct NodeClient: EndpointCaller, NodeOperations, ValidationOperations {
 
     /// The stream ends with an ``APIError`` when the node falls silent or goes away; ending the iteration ends the request.
     public func follow<Value>(
-        _ endpoint: Endpoint<NoContent, Value>, _ parameter: String
+        _ endpoint: Endpoint<NoContent, Value>, _ parameter: any PathParameter
     ) async throws(APIError) -> AsyncThrowingStream<Value, any Error> {
-        try await link.follow(endpoint, parameter, deadline: deadline)
+        try await link.follow(endpoint, parameter.description, deadline: deadline)
     }
 
     /// Opens the way to a machine's screen or serial port. ``waiting(_:)`` counts until it is open.
@@ -85,16 +84,7 @@ public struct NodeClient: EndpointCaller, NodeOperations, ValidationOperations {
     }
 }
 
-/// Has what a node does as calls of its endpoints: ``NodeClient`` makes them over a network, others refuse them.
-public protocol EndpointCaller: Sendable {
-    /// - Parameter parameters: Of the path, in their order.
-    func call<Body, Reply>(_ endpoint: Endpoint<Body, Reply>, _ parameters: [String], body: Body?) async throws(APIError) -> Reply
-    func follow<Value>(
-        _ endpoint: Endpoint<NoContent, Value>, _ parameter: String
-    ) async throws(APIError) -> AsyncThrowingStream<Value, any Error>
-}
-
-extension EndpointCaller {
+extension NodeClient {
     // MARK: Operators
 
     public func nodes() async throws(APIError) -> [NodeStatus] { try await call(Endpoints.nodes) }
@@ -386,14 +376,5 @@ extension EndpointCaller {
     public func probe(_ request: ProbeRequest) async throws(APIError) -> ProbeReply { try await call(Endpoints.probe, body: request) }
     public func probeFree(_ request: FreeProbeRequest) async throws(APIError) -> ProbeReply {
         try await call(Endpoints.probeFree, body: request)
-    }
-
-    // MARK: Calls
-
-    func call<Reply>(_ endpoint: Endpoint<NoContent, Reply>, _ parameters: String...) async throws(APIError) -> Reply {
-        try await call(endpoint, parameters, body: nil)
-    }
-    private func call<Body, Reply>(_ endpoint: Endpoint<Body, Reply>, _ parameters: String..., body: Body) async throws(APIError) -> Reply {
-        try await call(endpoint, parameters, body: body)
     }
 }

@@ -10,15 +10,15 @@ final class AccessTrail: Sendable {
         var untold = 0
         var toldAt: ContinuousClock.Instant?
     }
-    private let operations: any ClusterOperations
+    private let node: RouteTable
     private let deadlines: RequestDeadlines
     private let refusals = Mutex(Refusals())
     /// Whoever guesses passwords must not drive everything else out of the history.
     private static let leastPause = Duration.seconds(600)
     private static let patience = Duration.seconds(3)
 
-    init(_ operations: any ClusterOperations, _ deadlines: RequestDeadlines) {
-        self.operations = operations
+    init(_ node: RouteTable, _ deadlines: RequestDeadlines) {
+        self.node = node
         self.deadlines = deadlines
     }
 
@@ -71,11 +71,11 @@ final class AccessTrail: Sendable {
     }
 
     private func note(_ sentence: String, _ severity: ClusterEvent.Severity, by user: String?, _ logger: Logger) async {
-        let operations = operations
+        let node = node
         do {
             _ = try await deadlines.run(within: Self.patience) {
                 try await Requester.$name.withValue(user) {
-                    try await operations.noteEvent(NoteEventRequest(sentence: sentence, severity: severity))
+                    try await node.call(Endpoints.noteEvent, body: NoteEventRequest(sentence: sentence, severity: severity))
                 }
             }
         } catch { logger.debug("failed to write to the event log", metadata: ["sentence": "\(sentence)", "reason": "\(error)"]) }

@@ -63,7 +63,7 @@ enum Caller: Hashable, Sendable, CustomStringConvertible {
         case (.browsers, _), (_, .visitor): false
         case (.root, .user(_, let role, _)): role == .administrator
         case (.root, _): self == .root
-        case (.operators, .user(_, let role, let sight)): role >= endpoint.role && (sight == nil || endpoint.isForSomeMachines)
+        case (.operators, .user(_, let role, let sight)): role >= endpoint.role && (sight == nil || endpoint.allowsTagLimitedUsers)
         // Root may make peer calls too: who is root on a node can use the node's key anyway, and it helps to look into things.
         case (.operators, .root), (.operators, .node), (.operators, .administrator), (.peers, .root), (.peers, .node): true
         // Peer calls decide where a machine runs; a person has no business there.

@@ -48,8 +48,7 @@ public struct NodeServer: Service {
         public var port: Int?
     }
 
-    let node: NodeParts
-    let validation: any ValidationOperations
+    let node: RouteTable
     let socketPath: String
     let cluster: ClusterListener?
     let version: String
@@ -60,21 +59,19 @@ public struct NodeServer: Service {
     let orders: OrderBook
 
     /// - Parameters:
-    ///   - node: Carries out what is asked of the node.
-    ///   - validation: Carries out validations.
+    ///   - routes: The handlers of the node.
     ///   - socketPath: Of the Unix socket, at most 107 bytes (unix(7)). What a dead server left there is replaced.
     ///   - cluster: nil offers the socket only.
     ///   - version: Of Apus, for `/openapi.json`.
     ///   - orders: Keeps what is ordered here, for the list of tasks. It ends with this server.
     ///   - refusal: Why the holder of a certificate of the cluster may call nothing all the same; asked at every request.
     public init(
-        node: NodeParts, validation: any ValidationOperations, socketPath: String, cluster: ClusterListener?,
+        routes: RouteTable, socketPath: String, cluster: ClusterListener?,
         version: String, limits: ServerLimits = ServerLimits(), logger: Logger, orders: OrderBook = OrderBook(),
         refusal: @escaping @Sendable (Holder) -> APIError? = { _ in nil },
         onListening: @escaping @Sendable (Listening) async -> Void = { _ in }
     ) {
-        self.node = node
-        self.validation = validation
+        node = routes
         self.socketPath = socketPath
         self.cluster = cluster
         self.version = version
@@ -167,7 +164,7 @@ public struct NodeServer: Service {
         if roster == nil { configuration.availableConnectionsDelegate = .maximum(limits.connections, logger: logger) }
         let application = Application(
             router: Routes(
-                node: node, validation: validation, version: version, limits: limits,
+                node: node, version: version, limits: limits,
                 callers: CallerRegister(identity: cluster?.identity, refusal: refusal), roster: roster, orders: orders
             ).router(), server: server,
             configuration: configuration,

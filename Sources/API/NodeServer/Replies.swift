@@ -20,6 +20,11 @@ extension Response {
     /// 204 for what says nothing but that it is done.
     static func reply(_ value: some Encodable, to caller: Caller) throws(APIError) -> Response {
         let value = try caller.visible(value)
+        if let page = value as? MetricsPage {
+            return Response(
+                status: .ok, headers: [.contentType: MetricsPage.contentType], body: ResponseBody(byteBuffer: ByteBuffer(string: page.text))
+            )
+        }
         return value is NoContent ? Response(status: .noContent) : try .json(value)
     }
 

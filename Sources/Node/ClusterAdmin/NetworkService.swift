@@ -91,3 +91,13 @@ package struct NetworkService: ClusterComponent, NetworkOperations {
         return all
     }
 }
+
+extension NetworkService {
+    /// The endpoints that this component handles.
+    package static let routes: [Route<NetworkService>] = [
+        Route(Endpoints.networks) { service, _ in try await service.networks() },
+        Route(Endpoints.setNetwork) { try await $0.setNetwork($1.body) },
+        Route(Endpoints.removeNetwork) { try await $0.removeNetwork($1.name()) },
+        Route(Endpoints.changeHostNetwork) { try await $0.changeHostNetwork($1.body) },
+    ]
+}

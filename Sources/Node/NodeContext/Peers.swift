@@ -86,12 +86,9 @@ package final class Peers: Sendable {
     package var isCoordinator: Bool { coordinator == node }
     package func address(of node: NodeName) -> NodeAddress? { nodes.first { $0.name == node } }
 
-    package func client(of node: NodeName) -> (any NodeOperations)? { nodeClient(of: node) }
+    package func client(of node: NodeName) -> NodeClient? { directory.withLock { $0.clients[node]?.client } }
     /// The same, with a deadline for every call.
-    package func client(of node: NodeName, waiting deadline: Duration) -> (any NodeOperations & ValidationOperations)? {
-        nodeClient(of: node)?.waiting(deadline)
-    }
-    private func nodeClient(of node: NodeName) -> NodeClient? { directory.withLock { $0.clients[node]?.client } }
+    package func client(of node: NodeName, waiting deadline: Duration) -> NodeClient? { client(of: node)?.waiting(deadline) }
 
     /// Asks every other node at the same time; one that does not answer costs `patience` at most.
     package func askAll<Reply: Sendable>(
@@ -112,7 +109,7 @@ package final class Peers: Sendable {
         _ question: @escaping @Sendable (Service) async throws(APIError) -> Reply
     ) async -> [NodeName: Result<Reply, APIError>] {
         await names.mapAtOnce { name in
-            let peer = name == self.node ? local : self.nodeClient(of: name).map { remote($0.waiting(deadline)) }
+            let peer = name == self.node ? local : self.client(of: name).map { remote($0.waiting(deadline)) }
             return await Result { () async throws(APIError) in
                 guard let peer else { throw APIError(.unreachable, "The address of \(name) is not known yet. Try again.") }
                 return try await question(peer)

@@ -168,3 +168,11 @@ package struct HostPackages: HostOperations {
         }
     }
 }
+
+extension HostPackages {
+    /// The endpoints that this component handles.
+    package static let routes: [Route<HostPackages>] = [
+        Route(Endpoints.hostUpdate) { service, _ in try await service.hostUpdate() },
+        Route(Endpoints.workOnHost) { try await $0.work($1.body) },
+    ]
+}

@@ -42,3 +42,11 @@ package struct SupportService: NodeComponent, SupportOperations {
         } catch { return "Not available: \(error)" }
     }
 }
+
+extension SupportService {
+    /// The endpoints that this component handles.
+    package static let routes: [Route<SupportService>] = [
+        Route(Endpoints.evidence) { service, _ in try await service.evidence() },
+        Route(Endpoints.ownEvidence) { service, _ in try await service.ownEvidence() },
+    ]
+}

@@ -19,16 +19,16 @@ package struct MonitoringService: NodeComponent, MonitoringOperations {
     let sampler: ClusterLoads
     /// The last inventory of the shared disks. The storage layer logs why it cannot be read.
     let disksSeen = RefreshingCache<[SharedDiskStatus]>()
-    private let cluster: any ClusterStatusOperations
+    private let clusterStatus: @Sendable () async throws -> ClusterStatusReport?
     private let hypervisor: Hypervisor
 
     package init(
-        environment: NodeEnvironment, context: ClusterContext?, cluster: any ClusterStatusOperations, machines: MachineService,
-        storage: StorageAccess, hypervisor: Hypervisor, otherWork: OtherWork
+        environment: NodeEnvironment, context: ClusterContext?, clusterStatus: @escaping @Sendable () async throws -> ClusterStatusReport?,
+        machines: MachineService, storage: StorageAccess, hypervisor: Hypervisor, otherWork: OtherWork
     ) {
         self.environment = environment
         self.context = context
-        self.cluster = cluster
+        self.clusterStatus = clusterStatus
         self.machines = machines
         self.storage = storage
         self.hypervisor = hypervisor
@@ -51,7 +51,7 @@ package struct MonitoringService: NodeComponent, MonitoringOperations {
     public func metrics() async throws(APIError) -> MetricsPage {
         let node = configuration.node
         // A node that is no member now, or not yet, has no report, and the rest to tell all the same.
-        let report = context == nil ? nil : try? await cluster.clusterStatus()
+        let report = try? await clusterStatus()
         let state = await registry.state
         var metrics = NodeMetrics(node: node, version: ApusVersion.current)
         if context?.member != nil { (metrics.isOpen, metrics.isIsolated) = (report?.isOpen ?? false, gate.isIsolated) }

@@ -20,8 +20,6 @@ import ValidationReport
 
 /// Creates the components of a node, connects them, and runs their background tasks.
 public struct NodeService: Service {
-    /// The components that answer API requests.
-    public let parts: NodeParts
     /// Tasks of components that are created outside of this service.
     package let otherWork = OtherWork()
     package let environment: NodeEnvironment
@@ -30,19 +28,23 @@ public struct NodeService: Service {
     package let storage: StorageAccess
     package let host: HostCapabilities
     package let networks: HostNetworks
-    private let machines: MachineService
-    private let volumes: VolumeService
+    let machines: MachineService
+    let volumes: VolumeService
     private let volumeMonitor: VolumeMonitor
-    private let monitoring: MonitoringService
+    let monitoring: MonitoringService
+    let packages: HostPackages
+    let support: SupportService
     private let hypervisorMonitor: HypervisorMonitor
     /// nil with a fixed list of nodes.
-    private let cluster: ClusterComponents?
+    let cluster: ClusterComponents?
 
     /// The components that need a replicated configuration.
-    private struct ClusterComponents {
+    struct ClusterComponents {
         let membership: MembershipService
         let users: UserService
         let backups: BackupService
+        let networks: NetworkService
+        let notifications: NotificationService
         let failover: FailoverCoordinator
         let notifier: Notifier
     }
@@ -86,7 +88,6 @@ public struct NodeService: Service {
         volumes = VolumeService(environment: environment, storage: storage, access: access, machines: machines)
         volumeMonitor = VolumeMonitor(environment: environment, storage: storage)
 
-        let replicated: NodeParts.Replicated
         if let context, let access {
             let backups = BackupService(
                 environment: environment, context: context, machines: machines, host: host, storage: storage, volumes: access)
@@ -97,26 +98,25 @@ public struct NodeService: Service {
             let users = UserService(environment: environment, context: context)
             cluster = ClusterComponents(
                 membership: membership, users: users, backups: backups,
+                networks: NetworkService(environment: environment, context: context, host: networks, storage: storage, machines: machines),
+                notifications: NotificationService(environment: environment, context: context),
                 failover: FailoverCoordinator(
                     environment: environment, context: context, machines: machines, storage: storage, volumes: access),
                 notifier: Notifier(context: context, logger: logger))
-            replicated = NodeParts.Replicated(
-                cluster: membership, users: users, backups: backups,
-                networks: NetworkService(environment: environment, context: context, host: networks, storage: storage, machines: machines),
-                notifications: NotificationService(environment: environment, context: context))
             context.delegate.use(storage, environment.gate)
             try await context.open(for: membership, machineGroup: host.machineUser.groupID, now: Date(), logger: logger)
         } else {
             cluster = nil
-            replicated = NodeParts.Replicated(FixedNodes(configuration: configuration))
         }
         monitoring = MonitoringService(
-            environment: environment, context: context, cluster: replicated.cluster, machines: machines, storage: storage,
-            hypervisor: host.hypervisor, otherWork: otherWork)
-        parts = NodeParts(
-            machines: machines, volumes: volumes, monitoring: monitoring, host: HostPackages(configuration),
-            support: SupportService(environment: environment), replicated: replicated)
+            environment: environment, context: context, clusterStatus: { [cluster] in try await cluster?.membership.clusterStatus() },
+            machines: machines, storage: storage, hypervisor: host.hypervisor, otherWork: otherWork)
+        packages = HostPackages(configuration)
+        support = SupportService(environment: environment)
     }
+
+    /// The VMs and disks of this node, for validation.
+    package var machineOperations: any MachineOperations { machines }
 
     /// Authenticates users of the web console; nil with a fixed list of nodes, which has no users.
     public var signInAuthority: (any SignInAuthority)? { cluster?.users }

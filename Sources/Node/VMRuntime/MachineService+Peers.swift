@@ -3,6 +3,7 @@ import ClusterModel
 import Foundation
 import Logging
 import MigrationRules
+import NodeClient
 import NodeContext
 import NodeHost
 import NodeStorage

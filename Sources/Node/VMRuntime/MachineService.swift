@@ -83,7 +83,7 @@ package struct MachineService: MachinePart, NodeComponent {
     }
 
     /// The node an operation on a machine belongs to; nil when it is this one.
-    func remoteOwner(of name: VMName) async throws(APIError) -> (any OperatorOperations & PeerOperations)? {
+    func remoteOwner(of name: VMName) async throws(APIError) -> NodeClient? {
         let controller = roster[name]
         let isOurs = await controller?.belongsHere == true
         if isOurs, await controller?.record != nil { return nil }

@@ -76,7 +76,9 @@ struct Apusd: AsyncParsableCommand {
         let validation = await ValidationService(
             of: NodeResources(
                 environment: node.environment, context: context, host: node.host, networks: node.networks, storage: node.storage,
-                machines: node.parts.machines), tasks: node.otherWork)
+                machines: node.machineOperations), tasks: node.otherWork)
+        var routes = RouteTable(NodeService.routes, of: node)
+        routes.add(ValidationService.routes, of: validation)
         let orders = OrderBook(of: configuration.node)
         node.otherWork.add { await orders.tasks }
         var fallbacks: [String] = []
@@ -84,7 +86,7 @@ struct Apusd: AsyncParsableCommand {
             fallbacks = [settings.addresses.cluster2, configuration.ownAddress.migration].compactMap(\.self)
         }
         let server = NodeServer(
-            node: node.parts, validation: validation, socketPath: configuration.directories.apiSocket,
+            routes: routes, socketPath: configuration.directories.apiSocket,
             cluster: .init(
                 address: configuration.ownAddress.cluster, fallbackAddresses: fallbacks, port: configuration.apiPort, identity: identity),
             version: ApusVersion.current, logger: logger, orders: orders, refusal: { [context] holder in context?.refusal(of: holder) },
@@ -93,7 +95,7 @@ struct Apusd: AsyncParsableCommand {
             .init(service: node), .init(service: validation), .init(service: server),
         ]
         if let settings = context?.settings,
-            let console = try Self.console(of: node, validation, orders, settings, showing: identity, logger)
+            let console = try Self.console(of: node, routes, orders, settings, showing: identity, logger)
         {
             services.append(.init(service: console))
         }
@@ -106,7 +108,7 @@ struct Apusd: AsyncParsableCommand {
 
     /// nil where node.yaml wants none.
     private static func console(
-        of node: NodeService, _ validation: ValidationService, _ orders: OrderBook, _ settings: NodeSettings,
+        of node: NodeService, _ routes: RouteTable, _ orders: OrderBook, _ settings: NodeSettings,
         showing shared: ListenerIdentity, _ logger: Logger
     ) throws -> ConsoleServer? {
         let console = settings.console
@@ -123,7 +125,7 @@ struct Apusd: AsyncParsableCommand {
             }
         }
         return ConsoleServer(
-            node: settings.node, parts: node.parts, validation: validation, authority: authority,
+            node: settings.node, routes: routes, authority: authority,
             key: try SessionKey.loadOrCreate(in: settings.directories.state), endedSessions: settings.directories.state + "/ended-sessions",
             listener: .init(
                 address: console.address, port: console.port, files: console.files, identity: identity, own: own,

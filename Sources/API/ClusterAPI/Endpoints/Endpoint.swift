@@ -12,18 +12,27 @@ public struct Endpoint<Request: Described, Reply: Described>: Sendable {
     ///     explanation arrives before the client gives up.
     ///   - role: What a user must be at least; nil for a reader where nothing changes, else an operator.
     ///   - isRepeatable: Asking twice does what asking once does; nil for what only reads.
-    ///   - mayBeLeft: Whether it can be asked for without waiting for it.
+    ///   - allowsTagLimitedUsers: See ``EndpointDescription/allowsTagLimitedUsers``.
+    ///   - task: Returns the title in the task list, given the request and the first path parameter; nil if the call is not a task.
+    ///   - taskSubject: Returns the name of the task's object, if it is not the first path parameter.
     init(
         _ method: EndpointDescription.Method, _ path: String, _ summary: String, for callers: EndpointDescription.Callers,
-        role: UserRole? = nil, deadline: Duration, isRepeatable: Bool? = nil, replies form: EndpointDescription.ReplyForm = .json,
-        maxRequestBytes: Int = 4 << 20, mayBeLeft: Bool = false
+        role: UserRole? = nil, allowsTagLimitedUsers: Bool = false, deadline: Duration, isRepeatable: Bool? = nil,
+        replies form: EndpointDescription.ReplyForm = .json, maxRequestBytes: Int = 4 << 20,
+        task: (@Sendable (Request, String) -> String)? = nil, taskSubject: (@Sendable (Request) -> String)? = nil
     ) {
-        description = EndpointDescription(
+        var description = EndpointDescription(
             method: method, path: path, summary: summary, callers: callers, role: role ?? (method == .get ? .reader : .operator),
-            deadline: deadline,
-            isRepeatable: isRepeatable ?? (method == .get),
+            allowsTagLimitedUsers: allowsTagLimitedUsers, deadline: deadline, isRepeatable: isRepeatable ?? (method == .get),
             request: Request.self == NoContent.self ? nil : Request.self, reply: Reply.self,
-            replyForm: Reply.self == NoContent.self && form == .json ? .none : form, maxRequestBytes: maxRequestBytes, mayBeLeft: mayBeLeft)
+            replyForm: Reply.self == NoContent.self && form == .json ? .none : form, maxRequestBytes: maxRequestBytes)
+        if let task {
+            description.task = { call in
+                let (request, name) = (call.endpoint.cast(call.body, to: Request.self), call.parameters.first ?? "")
+                return (taskSubject?(request) ?? name, task(request, name))
+            }
+        }
+        self.description = description
     }
 }
 
@@ -69,6 +78,9 @@ public struct EndpointDescription: Sendable, CustomStringConvertible {
     public var callers: Callers
     /// What a user who signed in must be at least, where ``callers`` are operators.
     public var role: UserRole
+    /// Whether users with a tag-limited role can call it. A VM in the path must have one of their tags, and ``Narrowed`` filters the reply.
+    /// Leave it false for operations on the whole cluster or on shared resources, such as creating and deleting VMs.
+    public var allowsTagLimitedUsers: Bool
     public var deadline: Duration
     /// Asking twice does what asking once does, so a client may ask again when the connection ended before the reply.
     public var isRepeatable: Bool
@@ -78,8 +90,16 @@ public struct EndpointDescription: Sendable, CustomStringConvertible {
     public var replyForm: ReplyForm
     /// Longer bodies are refused with HTTP 413.
     public var maxRequestBytes: Int
+    /// Describes a call in the task list; nil if calls are not tasks.
+    public var task: (@Sendable (APICall<any Sendable>) -> (subject: String, title: String))?
+
     /// Whoever sends the header `Prefer: respond-async` (RFC 7240) does not wait for it: it is a ``ClusterTask`` then, and HTTP 202.
-    public var mayBeLeft: Bool
+    public var mayBeLeft: Bool { task != nil }
+
+    /// The path parameter that identifies a VM by name or UUID; nil if there is none.
+    public var machineParameter: String? {
+        path.hasPrefix("/v1/machines/{name}") ? "name" : path.hasPrefix("/v1/load/{subject}") ? "subject" : nil
+    }
 
     public var description: String { "\(method.rawValue) \(path)" }
 

@@ -24,8 +24,9 @@ extension Endpoints {
         deadline: .seconds(120)
     )
     public static let restoreBackup = Endpoint<RestoreBackupRequest, VMStatus>(
-        .post, "/v1/cluster/backups/restore", "Restore a VM from a backup that a plan created", for: .operators,
-        role: .administrator, deadline: transferDeadline, mayBeLeft: true)
+        .post, "/v1/cluster/backups/restore", "Restore a VM from a backup that a plan created", for: .operators, role: .administrator,
+        deadline: transferDeadline, task: { request, _ in "Restoring \(request.machine) from a backup" },
+        taskSubject: { ($0.name ?? $0.machine).rawValue })
     public static let restoreFiles = Endpoint<RestoreFilesRequest, RestoredFiles>(
         .post, "/v1/cluster/backups/restore-files", "Restore files from a backup to a directory on this node", for: .operators,
         role: .administrator, deadline: transferDeadline)

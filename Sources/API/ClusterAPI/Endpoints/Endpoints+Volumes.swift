@@ -4,11 +4,11 @@ extension Endpoints {
     /// See ``VolumeOperations/growVolume(_:)``.
     public static let growVolume = Endpoint<VolumeRequest, SharedDiskStatus>(
         .post, "/v1/disks/grow", "Extend a volume to the size of its LUN", for: .operators, role: .administrator, deadline: .seconds(600),
-        mayBeLeft: true)
+        task: { request, _ in "Growing volume \(request.volume)" })
     /// See ``VolumeOperations/drainVolume(_:)``.
     public static let drainVolume = Endpoint<DrainVolumeRequest, SharedDiskStatus>(
         .post, "/v1/disks/drain", "Move all VMs, images and deleted VMs off a volume", for: .operators, role: .administrator,
-        deadline: .seconds(14 * 86_400), mayBeLeft: true)
+        deadline: .seconds(14 * 86_400), task: { request, _ in "Draining volume \(request.volume)" })
     /// See ``VolumeOperations/resumeVolume(_:)``.
     public static let resumeVolume = Endpoint<VolumeRequest, SharedDiskStatus>(
         .post, "/v1/disks/resume", "Stop the drain of a volume so that it accepts VMs and images again", for: .operators,

@@ -3,64 +3,68 @@ import Validation
 
 /// The endpoints of a node's HTTP API.
 ///
-/// To add one, declare it here, add its function to one of the protocols of ``NodeOperations`` and to `NodeClient`, and give it a route in
-/// `Routes`. Its request and reply types conform to `Described`. The OpenAPI document is generated from the routes.
+/// To add one, declare it in an extension of this type, and add a ``Route`` to the component that implements it. Its request and reply types
+/// conform to ``Described``. The OpenAPI document is generated from the routes.
 public enum Endpoints {
     public static let openAPI = Endpoint<NoContent, OpenAPIDocument>(
-        .get, "/openapi.json", "Get this OpenAPI description", for: .operators, deadline: .seconds(5))
+        .get, "/openapi.json", "Get this OpenAPI description", for: .operators, allowsTagLimitedUsers: true, deadline: .seconds(5))
     public static let ping = Endpoint<NoContent, NoContent>(
         .get, "/v1/ping", "Check that the node responds, and open a connection for later requests", for: .operators,
-        deadline: .seconds(5))
+        allowsTagLimitedUsers: true, deadline: .seconds(5))
 
     // Operators.
     public static let nodes = Endpoint<NoContent, [NodeStatus]>(
-        .get, "/v1/nodes", "List all configured nodes", for: .operators, deadline: .seconds(10))
+        .get, "/v1/nodes", "List all configured nodes", for: .operators, allowsTagLimitedUsers: true, deadline: .seconds(10))
     public static let machines = Endpoint<NoContent, [VMStatus]>(
-        .get, "/v1/machines", "List all VMs in the cluster, sorted by name", for: .operators, deadline: .seconds(10))
+        .get, "/v1/machines", "List all VMs in the cluster, sorted by name", for: .operators, allowsTagLimitedUsers: true,
+        deadline: .seconds(10))
     public static let createMachine = Endpoint<CreateMachineRequest, VMStatus>(
-        .post, "/v1/machines", "Create a VM without starting it", for: .operators, deadline: .seconds(3_600), mayBeLeft: true)
+        .post, "/v1/machines", "Create a VM without starting it", for: .operators, deadline: .seconds(3_600),
+        task: { request, _ in "\(request.copyOf == nil ? "Creating" : "Cloning") \(request.copyOf ?? request.definition.name)" },
+        taskSubject: { $0.definition.name.rawValue })
     public static let machine = Endpoint<NoContent, VMStatus>(
-        .get, "/v1/machines/{name}", "Get the status of a VM", for: .operators, deadline: .seconds(10))
+        .get, "/v1/machines/{name}", "Get the status of a VM", for: .operators, allowsTagLimitedUsers: true, deadline: .seconds(10))
     public static let changeMachine = Endpoint<ChangeMachineRequest, VMStatus>(
         .post, "/v1/machines/{name}/definition", "Change the definition of a VM (some changes take effect at the next start)",
-        for: .operators,
-        deadline: .seconds(600), mayBeLeft: true)
+        for: .operators, allowsTagLimitedUsers: true, deadline: .seconds(600), task: { "Changing \($1)" })
     public static let backUpMachine = Endpoint<BackupRequest, MachineBackup>(
         .post, "/v1/machines/{name}/backup", "Back up a running or stopped VM to files on its owner node", for: .operators,
-        role: .administrator, deadline: .seconds(36_000), mayBeLeft: true)
+        role: .administrator, deadline: .seconds(36_000), task: { "Backing up \($1) to \($0.folder)" })
     public static let cancelBackup = Endpoint<NoContent, NoContent>(
         .delete, "/v1/machines/{name}/backup", "Cancel a backup in progress and delete its partial data", for: .operators,
         deadline: .seconds(60))
     public static let moveDisks = Endpoint<MoveDisksRequest, VMStatus>(
         .post, "/v1/machines/{name}/move-disks", "Move the disks of a running or stopped VM to another volume", for: .operators,
-        deadline: .seconds(36_000), mayBeLeft: true)
+        deadline: .seconds(36_000), task: { "Moving disks of \($1) to \($0.volume)" })
     public static let snapshots = Endpoint<NoContent, [MachineSnapshot]>(
-        .get, "/v1/machines/{name}/snapshots", "List the snapshots of a VM, oldest first", for: .operators,
+        .get, "/v1/machines/{name}/snapshots", "List the snapshots of a VM, oldest first", for: .operators, allowsTagLimitedUsers: true,
         deadline: .seconds(60))
     public static let takeSnapshot = Endpoint<SnapshotRequest, MachineSnapshot>(
         .post, "/v1/machines/{name}/snapshots", "Create a snapshot of a VM (all its disks must be thin-provisioned)", for: .operators,
-        deadline: .seconds(60), mayBeLeft: true)
+        allowsTagLimitedUsers: true, deadline: .seconds(60), task: { "Taking the snapshot \($0.name) of \($1)" })
     public static let deleteSnapshot = Endpoint<NoContent, NoContent>(
-        .delete, "/v1/machines/{name}/snapshots/{snapshot}", "Delete a snapshot", for: .operators,
-        deadline: .seconds(600), mayBeLeft: true)
+        .delete, "/v1/machines/{name}/snapshots/{snapshot}", "Delete a snapshot", for: .operators, allowsTagLimitedUsers: true,
+        deadline: .seconds(600), task: { "Deleting a snapshot of \($1)" })
     public static let revertMachine = Endpoint<NoContent, VMStatus>(
         .post, "/v1/machines/{name}/snapshots/{snapshot}/revert",
-        "Revert a stopped VM to a snapshot and discard all later changes to its disks", for: .operators,
-        deadline: .seconds(600), mayBeLeft: true)
+        "Revert a stopped VM to a snapshot and discard all later changes to its disks", for: .operators, allowsTagLimitedUsers: true,
+        deadline: .seconds(600), task: { "Reverting \($1)" })
     public static let deletedMachines = Endpoint<NoContent, [DeletedMachineStatus]>(
-        .get, "/v1/deleted-machines", "List the deleted VMs that you can undelete, newest first", for: .operators, deadline: .seconds(5))
+        .get, "/v1/deleted-machines", "List the deleted VMs that you can undelete, newest first", for: .operators,
+        allowsTagLimitedUsers: true, deadline: .seconds(5))
     public static let restoreMachine = Endpoint<RestoreMachineRequest, VMStatus>(
-        .post, "/v1/deleted-machines/{id}/restore", "Undelete a VM without starting it", for: .operators,
-        deadline: .seconds(60), mayBeLeft: true)
+        .post, "/v1/deleted-machines/{id}/restore", "Undelete a VM without starting it", for: .operators, deadline: .seconds(60),
+        task: { request, _ in "Restoring \(request.name?.rawValue ?? "a VM")" })
     public static let discardMachine = Endpoint<NoContent, NoContent>(
-        .delete, "/v1/deleted-machines/{id}", "Permanently delete a deleted VM and free its space", for: .operators,
-        deadline: .seconds(60), mayBeLeft: true)
+        .delete, "/v1/deleted-machines/{id}", "Permanently delete a deleted VM and free its space", for: .operators, deadline: .seconds(60),
+        task: { _, _ in "Permanently deleting a VM" })
     public static let images = Endpoint<NoContent, [ImageStatus]>(
-        .get, "/v1/images", "List the images in the image library, sorted by name", for: .operators, deadline: .seconds(5))
+        .get, "/v1/images", "List the images in the image library, sorted by name", for: .operators, allowsTagLimitedUsers: true,
+        deadline: .seconds(5))
     public static let addImage = Endpoint<AddImageRequest, ImageStatus>(
         .post, "/v1/images", "Add an image to a volume from a file on this node or from a web server", for: .operators,
-        role: .administrator,
-        deadline: .seconds(3_600), mayBeLeft: true)
+        role: .administrator, deadline: .seconds(3_600), task: { request, _ in "Adding the image \(request.name)" },
+        taskSubject: { $0.name.rawValue })
     public static let beginUpload = Endpoint<UploadRequest, FileUpload>(
         .post, "/v1/uploads", "Start or resume the upload of an image file to this node", for: .operators,
         role: .administrator, deadline: .seconds(10), isRepeatable: true)
@@ -74,44 +78,43 @@ public enum Endpoints {
         deadline: .seconds(60))
     public static let deleteMachine = Endpoint<NoContent, NoContent>(
         .delete, "/v1/machines/{name}", "Delete a stopped VM (its disks are kept until their space is needed)", for: .operators,
-        deadline: .seconds(60), mayBeLeft: true)
+        deadline: .seconds(60), task: { "Deleting \($1)" })
     public static let startMachine = Endpoint<NoContent, VMStatus>(
-        .post, "/v1/machines/{name}/start", "Start a VM on its owner node", for: .operators, deadline: .seconds(60), mayBeLeft: true)
+        .post, "/v1/machines/{name}/start", "Start a VM on its owner node", for: .operators, allowsTagLimitedUsers: true,
+        deadline: .seconds(60), task: { "Starting \($1)" })
     public static let stopMachine = Endpoint<StopMachineRequest, VMStatus>(
-        .post, "/v1/machines/{name}/stop", "Shut down or power off a VM", for: .operators, deadline: .seconds(300),
-        mayBeLeft: true)
+        .post, "/v1/machines/{name}/stop", "Shut down or power off a VM", for: .operators, allowsTagLimitedUsers: true,
+        deadline: .seconds(300), task: { "\($0.force ? "Powering off" : "Shutting down") \($1)" })
     public static let setPolicy = Endpoint<MachinePolicy, VMStatus>(
         .post, "/v1/machines/{name}/policy", "Set the high availability policy of a VM", for: .operators,
         deadline: .seconds(30))
     public static let planMigration = Endpoint<MigrationOrder, MigrationPlan>(
         .post, "/v1/machines/{name}/migration-plan", "Estimate the duration and downtime of a migration without starting it",
-        for: .operators,
-        role: .reader, deadline: .seconds(60), maxRequestBytes: 64 << 10)
+        for: .operators, role: .reader, allowsTagLimitedUsers: true, deadline: .seconds(60), maxRequestBytes: 64 << 10)
     public static let planMigrations = Endpoint<PlanMigrationsRequest, [DestinationPlan]>(
         .post, "/v1/machines/{name}/migration-plans", "Estimate the duration and downtime of a migration to each other node",
-        for: .operators, role: .reader, deadline: .seconds(60), maxRequestBytes: 64 << 10)
+        for: .operators, role: .reader, allowsTagLimitedUsers: true, deadline: .seconds(60), maxRequestBytes: 64 << 10)
     public static let startMigration = Endpoint<MigrationOrder, MigrationStatus>(
         .post, "/v1/machines/{name}/migration", "Start a migration and respond when it is accepted or rejected", for: .operators,
-        deadline: .seconds(30))
+        allowsTagLimitedUsers: true, deadline: .seconds(30))
     public static let cancelMigration = Endpoint<NoContent, MigrationStatus>(
         .delete, "/v1/machines/{name}/migration", "Cancel the migration of a VM (rejected after the switchover has started)",
-        for: .operators, deadline: .seconds(30))
+        for: .operators, allowsTagLimitedUsers: true, deadline: .seconds(30))
     public static let migrations = Endpoint<NoContent, [MigrationStatus]>(
         .get, "/v1/migrations", "List the migrations in progress and the last 100 finished ones, newest first", for: .operators,
-        deadline: .seconds(10))
+        allowsTagLimitedUsers: true, deadline: .seconds(10))
     public static let followMigration = Endpoint<NoContent, MigrationStatus>(
         .get, "/v1/migrations/{id}/events", "Stream the status of a migration until it finishes", for: .operators,
-        deadline: .seconds(10), replies: .lines)
+        allowsTagLimitedUsers: true, deadline: .seconds(10), replies: .lines)
     public static let screen = Endpoint<NoContent, NoContent>(
         .get, "/v1/machines/{name}/screen", "Connect to the screen of a VM (VNC protocol)", for: .operators, role: .operator,
-        deadline: .seconds(10),
-        replies: .webSocket)
+        allowsTagLimitedUsers: true, deadline: .seconds(10), replies: .webSocket)
     public static let serial = Endpoint<NoContent, NoContent>(
         .get, "/v1/machines/{name}/serial", "Connect to the first serial port of a VM", for: .operators, role: .operator,
-        deadline: .seconds(10),
-        replies: .webSocket)
+        allowsTagLimitedUsers: true, deadline: .seconds(10), replies: .webSocket)
     public static let disks = Endpoint<NoContent, [SharedDiskStatus]>(
-        .get, "/v1/disks", "List the shared disks that this node can access", for: .operators, deadline: .seconds(30))
+        .get, "/v1/disks", "List the shared disks that this node can access", for: .operators, allowsTagLimitedUsers: true,
+        deadline: .seconds(30))
     public static let initializeDisk = Endpoint<InitializeDiskRequest, SharedDiskStatus>(
         .post, "/v1/disks/initialize", "Format a shared disk as a volume (Cluster Shared Volume)", for: .operators, role: .administrator,
         deadline: .seconds(120)
@@ -229,7 +232,7 @@ public enum Endpoints {
     // The cluster as a whole.
     public static let clusterStatus = Endpoint<NoContent, ClusterStatusReport>(
         .get, "/v1/cluster", "Get the cluster status as this node sees it: votes, witness and failure tolerance", for: .operators,
-        deadline: .seconds(5))
+        allowsTagLimitedUsers: true, deadline: .seconds(5))
     public static let setQuorum = Endpoint<SetQuorumRequest, ClusterStatusReport>(
         .post, "/v1/cluster/quorum", "Change the quorum settings", for: .operators, role: .administrator, deadline: .seconds(30))
     public static let setMemory = Endpoint<SetMemoryRequest, ClusterStatusReport>(
@@ -244,14 +247,13 @@ public enum Endpoints {
         deadline: .seconds(60))
     public static let events = Endpoint<NoContent, [ClusterEvent]>(
         .get, "/v1/cluster/events/{after}", "List the events after an event ID, oldest first (0 lists all retained events)",
-        for: .operators,
-        deadline: .seconds(5))
+        for: .operators, allowsTagLimitedUsers: true, deadline: .seconds(5))
     public static let followEvents = Endpoint<NoContent, ClusterEvent>(
         .get, "/v1/cluster/events/{after}/follow", "Stream the events after an event ID, then each new event", for: .operators,
-        deadline: .seconds(10), replies: .lines)
+        allowsTagLimitedUsers: true, deadline: .seconds(10), replies: .lines)
     public static let earlierEvents = Endpoint<NoContent, [ClusterEvent]>(
         .get, "/v1/cluster/events/before/{event}", "List up to 500 events before an event ID that this node has retained, oldest first",
-        for: .operators, deadline: .seconds(5))
+        for: .operators, allowsTagLimitedUsers: true, deadline: .seconds(5))
     public static let noteEvent = Endpoint<NoteEventRequest, NoContent>(
         .post, "/v1/cluster/events", "Add a note to the event log", for: .operators, deadline: .seconds(15), maxRequestBytes: 16 << 10)
 
@@ -266,9 +268,11 @@ public enum Endpoints {
 
     // For whoever keeps a copy of the cluster.
     public static let followCluster = Endpoint<NoContent, ClusterChanges>(
-        .get, "/v1/changes", "Stream the full cluster state, then each change", for: .operators, deadline: .seconds(10), replies: .lines)
+        .get, "/v1/changes", "Stream the full cluster state, then each change", for: .operators, allowsTagLimitedUsers: true,
+        deadline: .seconds(10), replies: .lines)
     public static let tasks = Endpoint<NoContent, [ClusterTask]>(
-        .get, "/v1/tasks", "List the running and recently finished tasks, newest first", for: .operators, deadline: .seconds(10))
+        .get, "/v1/tasks", "List the running and recently finished tasks, newest first", for: .operators, allowsTagLimitedUsers: true,
+        deadline: .seconds(10))
     public static let ownTasks = Endpoint<NoContent, [ClusterTask]>(
         .get, "/v1/peer/tasks", "List the tasks of this node", for: .peers, deadline: .seconds(5))
 
@@ -325,17 +329,17 @@ public enum Endpoints {
         .post, "/v1/session/second-factor", "Set up or replace your two-factor authentication", for: .browsers,
         deadline: .seconds(60), maxRequestBytes: 16 << 10)
     public static let doors = Endpoint<NoContent, [ConsoleDoor]>(
-        .get, "/v1/cluster/doors", "List the web console URLs of all nodes", for: .operators, deadline: .seconds(5))
+        .get, "/v1/cluster/doors", "List the web console URLs of all nodes", for: .operators, allowsTagLimitedUsers: true,
+        deadline: .seconds(5))
 
     // For programs that watch the cluster.
     public static let metrics = Endpoint<NoContent, MetricsPage>(
-        .get, "/metrics", "Get the Prometheus metrics of this node (text exposition format 0.0.4)", for: .operators, deadline: .seconds(10),
-        replies: .text)
+        .get, "/metrics", "Get the Prometheus metrics of this node (text exposition format 0.0.4)", for: .operators,
+        allowsTagLimitedUsers: true, deadline: .seconds(10), replies: .text)
 
     public static let loadHistory = Endpoint<NoContent, LoadHistory>(
         .get, "/v1/load/{subject}/{hours}", "Get the load history of a node or VM, or the usage history of a volume (up to 1440 hours)",
-        for: .operators,
-        deadline: .seconds(10))
+        for: .operators, allowsTagLimitedUsers: true, deadline: .seconds(10))
     public static let ownLoadHistory = Endpoint<NoContent, LoadHistory>(
         .get, "/v1/peer/load/{id}/{hours}", "Get the load history that this node measured", for: .peers, deadline: .seconds(5))
     public static let capacity = Endpoint<NoContent, [CapacityWarning]>(
@@ -347,7 +351,8 @@ public enum Endpoints {
     public static let ownEvidence = Endpoint<NoContent, HostEvidence>(
         .get, "/v1/peer/support", "Collect the logs and settings of this host", for: .peers, deadline: .seconds(45))
     public static let loads = Endpoint<NoContent, [NodeLoad]>(
-        .get, "/v1/load", "Get the current load of all nodes and their VMs", for: .operators, deadline: .seconds(10))
+        .get, "/v1/load", "Get the current load of all nodes and their VMs", for: .operators, allowsTagLimitedUsers: true,
+        deadline: .seconds(10))
 
     // How lost nodes are fenced.
     public static let fencing = Endpoint<NoContent, FencingReport>(

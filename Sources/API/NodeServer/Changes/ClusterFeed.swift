@@ -15,7 +15,7 @@ actor ClusterFeed {
         /// What it was told, within ``sight``.
         var picture: ClusterPicture?
     }
-    private let node: NodeParts
+    private let node: RouteTable
     private var followers: [UUID: Follower] = [:]
     private var looking: Task<Void, Never>?
     private var picture: ClusterPicture?
@@ -27,7 +27,7 @@ actor ClusterFeed {
     /// Lines for a browser that does not read. It could not do without one of them, so it has to begin anew when there are more.
     private static let mostWaiting = 256
 
-    init(_ node: NodeParts) { self.node = node }
+    init(_ node: RouteTable) { self.node = node }
 
     /// Everything at first, then what changes, until whoever reads goes away.
     func follow(within sight: MachineSight? = nil) -> Stream {

@@ -58,17 +58,19 @@ extension ClusterPicture {
     /// Asks a node for all of it.
     ///
     /// - Parameter last: What costs more to ask for is taken from there, unless it is old.
-    static func take(of node: NodeParts, after last: ClusterPicture?, withDisks: Bool) async throws(APIError) -> ClusterPicture {
-        async let status = Self.answer { () async throws(APIError) in try await node.replicated.cluster.clusterStatus() }
-        async let nodes = Self.answer { () async throws(APIError) in try await node.machines.nodes() }
-        async let machines = Self.answer { () async throws(APIError) in try await node.machines.machines() }
-        async let tasks = Self.answer { () async throws(APIError) in try await node.monitoring.tasks() }
-        async let loads = Self.answer { () async throws(APIError) in try await node.monitoring.loads() }
+    static func take(of node: RouteTable, after last: ClusterPicture?, withDisks: Bool) async throws(APIError) -> ClusterPicture {
+        async let status = Self.answer { () async throws(APIError) in try await node.call(Endpoints.clusterStatus) }
+        async let nodes = Self.answer { () async throws(APIError) in try await node.call(Endpoints.nodes) }
+        async let machines = Self.answer { () async throws(APIError) in try await node.call(Endpoints.machines) }
+        async let tasks = Self.answer { () async throws(APIError) in try await node.call(Endpoints.tasks) }
+        async let loads = Self.answer { () async throws(APIError) in try await node.call(Endpoints.loads) }
         let lastEvent = last?.events.last?.id ?? 0
-        async let events = Self.answer { () async throws(APIError) in try await node.replicated.cluster.events(after: lastEvent) }
+        async let events = Self.answer { () async throws(APIError) in try await node.call(Endpoints.events, lastEvent) }
         var disks = last?.disks
         // A SAN that is away is told by the machines and the warnings; what was known of its disks stays.
-        if withDisks || disks == nil, let found = try? await node.machines.disks() { disks = Dictionary(found.map { ($0.id, $0) }) { $1 } }
+        if withDisks || disks == nil, let found = try? await node.call(Endpoints.disks) {
+            disks = Dictionary(found.map { ($0.id, $0) }) { $1 }
+        }
         let history = (last?.events ?? []) + (try await events.get())
         return ClusterPicture(
             cluster: try await status.get(), nodes: Dictionary(try await nodes.get().map { ($0.name, $0) }) { $1 },

@@ -55,7 +55,7 @@ public struct ConsoleServer: Service {
     ///   - orders: That of the node's own server.
     ///   - onListening: Told the port, each time that it is opened.
     public init(
-        node: NodeName, parts: NodeParts, validation: any ValidationOperations, authority: any SignInAuthority, key: [UInt8],
+        node: NodeName, routes: RouteTable, authority: any SignInAuthority, key: [UInt8],
         endedSessions: String? = nil, listener: Listener, version: String, limits: ServerLimits = ServerLimits(), logger: Logger,
         orders: OrderBook = OrderBook(),
         onListening: @escaping @Sendable (Int) async -> Void = { _ in }
@@ -68,8 +68,8 @@ public struct ConsoleServer: Service {
         roster = ConnectionRoster(places: limits.connections)
         let sessions = ConsoleSessions(
             node: node, authority: authority, seal: SessionSeal(key: key), ended: EndedSessions(path: endedSessions, logger))
-        routes = Routes(
-            node: parts, validation: validation, version: version, limits: limits, callers: sessions,
+        self.routes = Routes(
+            node: routes, version: version, limits: limits, callers: sessions,
             roster: roster, sessions: sessions, orders: orders)
     }
 

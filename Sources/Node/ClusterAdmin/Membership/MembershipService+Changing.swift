@@ -5,6 +5,7 @@ import Executors
 import Foundation
 import Logging
 import Membership
+import NodeClient
 import NodeContext
 
 /// Nodes that come and go while the cluster runs.

@@ -76,3 +76,14 @@ package struct NotificationService: ClusterComponent, NotificationOperations {
         return record.receiver
     }
 }
+
+extension NotificationService {
+    /// The endpoints that this component handles.
+    package static let routes: [Route<NotificationService>] = [
+        Route(Endpoints.receivers) { service, _ in try await service.receivers() },
+        Route(Endpoints.setReceiver) { try await $0.setReceiver($1.body) },
+        Route(Endpoints.removeReceiver) { try await $0.removeReceiver($1.name()) },
+        Route(Endpoints.testReceiver) { try await $0.testReceiver($1.name()) },
+        Route(Endpoints.tryReceiver) { try await $0.tryReceiver($1.name()) },
+    ]
+}

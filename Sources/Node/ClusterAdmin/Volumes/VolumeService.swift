@@ -4,6 +4,7 @@ import ClusterRules
 import Executors
 import Foundation
 import Logging
+import NodeClient
 import NodeContext
 import NodeStorage
 import SharedDisks
@@ -165,4 +166,15 @@ package actor VolumeService: NodeComponent, VolumeOperations {
             logger.warning("cannot record an event", metadata: ["event": "\(message)", "error": "\(error)"])
         }
     }
+}
+
+extension VolumeService {
+    /// The endpoints that this component handles.
+    package static let routes: [Route<VolumeService>] = [
+        Route(Endpoints.growVolume) { try await $0.growVolume($1.body) },
+        Route(Endpoints.drainVolume) { try await $0.drainVolume($1.body) },
+        Route(Endpoints.resumeVolume) { try await $0.resumeVolume($1.body) },
+        Route(Endpoints.removeVolume) { try await $0.removeVolume($1.body) },
+        Route(Endpoints.performVolumeStep) { try await $0.performVolumeStep($1.body) },
+    ]
 }

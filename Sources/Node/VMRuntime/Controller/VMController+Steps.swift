@@ -7,6 +7,7 @@ import Logging
 import MachineRules
 import Membership
 import MigrationRules
+import NodeClient
 import NodeContext
 import NodeHost
 import NodeStorage

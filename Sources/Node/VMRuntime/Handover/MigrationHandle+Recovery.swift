@@ -4,6 +4,7 @@ import Foundation
 import Logging
 import MachineRules
 import MigrationRules
+import NodeClient
 import NodeContext
 import QMP
 import VMMigration

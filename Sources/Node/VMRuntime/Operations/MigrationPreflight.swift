@@ -2,6 +2,7 @@ import ClusterAPI
 import ClusterModel
 import Foundation
 import MigrationRules
+import NodeClient
 import NodeContext
 import NodeHost
 import QEMU

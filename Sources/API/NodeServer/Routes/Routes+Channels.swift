@@ -20,10 +20,10 @@ extension Routes {
         let caller = try await admit(head, context, to: kind.endpoint)
         try OriginCheck.require(request)
         guard let handshake = WebSocketHandshake(request) else { return WebSocketHandshake.missing }
-        let name: VMName = try PathValues(context, caller) { () async throws(APIError) in caller }.name()
+        let name: VMName = try context.call(kind.endpoint, by: caller).name()
         let isPassedOn = request.uri.queryParameters.has(PassedOn.parameter[...])
         let session: ChannelSession
-        do { session = ChannelSession(try await node.machines.openChannel(kind, of: name, isPassedOn: isPassedOn)) } catch {
+        do { session = ChannelSession(try await node.openChannel(kind, of: name, isPassedOn: isPassedOn)) } catch {
             throw caller.visible(error)
         }
 

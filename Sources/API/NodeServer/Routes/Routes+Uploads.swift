@@ -12,19 +12,15 @@ extension Routes {
     private static let pieceByteCount = 1 << 20
 
     func addUploadRoutes(to router: Router<APIContext>) {
-        let operations = node.machines
-        on(Endpoints.beginUpload, router) { request, _ in try await operations.beginUpload(request) }
-        on(Endpoints.endUpload, router) { _, path in try await operations.endUpload(path.uuid("id")) }
-        register(Endpoints.addToUpload.description, router) { request, path in
-            try .json(try await receive(request.body, of: try path.uuid("id"), from: try path.number("from"), path))
+        register(Endpoints.addToUpload.description, router) { request, scope in
+            try .json(try await receive(request.body, of: try scope.call.uuid("id"), from: try scope.call.number("from"), scope))
         }
     }
 
     /// Takes the body as it comes, however long that takes, unless it stands still or its sender may no more.
     private func receive(
-        _ body: RequestBody, of id: UUID, from start: UInt64, _ path: PathValues
+        _ body: RequestBody, of id: UUID, from start: UInt64, _ scope: RequestScope
     ) async throws -> FileUpload {
-        let (operations, limits) = (node.machines, limits)
         let sign = SignOfLife()
         do {
             return try await withThrowingTaskGroup(of: FileUpload.self) { group in
@@ -35,16 +31,16 @@ extension Routes {
                         sign.at.withLock { $0 = .now }
                         piece.writeImmutableBuffer(part)
                         guard piece.readableBytes >= Self.pieceByteCount else { continue }
-                        _ = try await operations.addToUpload(id, from: offset, BinaryContent(Data(buffer: piece)))
+                        try await node.call(Endpoints.addToUpload, id, offset, body: BinaryContent(Data(buffer: piece)))
                         offset += UInt64(piece.readableBytes)
                         piece.clear()
                     }
-                    return try await operations.addToUpload(id, from: offset, BinaryContent(Data(buffer: piece)))
+                    return try await node.call(Endpoints.addToUpload, id, offset, body: BinaryContent(Data(buffer: piece)))
                 }
                 group.addTask {
                     while true {
                         try await Task.sleep(for: limits.admission)
-                        _ = try await path.stillAdmitted()
+                        _ = try await scope.stillAdmitted()
                         guard sign.at.withLock({ .now - $0 }) < limits.body else {
                             throw APIError(
                                 .timeout, "No data was received for \(limits.body.components.seconds) seconds. Resume the upload.")

@@ -1,0 +1,47 @@
+import ClusterAPI
+import ClusterAdmin
+import ClusterModel
+import NodeContext
+import NodeHost
+import NodeMonitoring
+import NodeUsers
+import VMBackup
+import VMRuntime
+
+extension NodeService {
+    /// The endpoints of all components.
+    package static let routes: [Route<NodeService>] = {
+        var routes = [Route<NodeService>(Endpoints.membership) { service, _ in try await service.membership() }]
+        func add<Part>(_ added: [Route<Part>], _ part: @escaping @Sendable (NodeService) throws -> Part) {
+            routes += Route.group(added, part)
+        }
+        add(MachineService.routes) { $0.machines }
+        add(VolumeService.routes) { $0.volumes }
+        add(MonitoringService.routes) { $0.monitoring }
+        add(HostPackages.routes) { $0.packages }
+        add(SupportService.routes) { $0.support }
+        add(MembershipService.routes) { try $0.requireCluster().membership }
+        add(UserService.routes) { try $0.requireCluster().users }
+        add(BackupService.routes) { try $0.requireCluster().backups }
+        add(NetworkService.routes) { try $0.requireCluster().networks }
+        add(NotificationService.routes) { try $0.requireCluster().notifications }
+        return routes
+    }()
+
+    /// Rejects the request on a node with a fixed list of nodes, which has no replicated configuration.
+    private func requireCluster() throws(APIError) -> ClusterComponents {
+        if let cluster { return cluster }
+        let node = environment.configuration.node
+        throw APIError(
+            .refused,
+            "\(node) has a fixed list of nodes in its node.yaml. To create a cluster with a replicated configuration, remove "
+                + "cluster: and nodes:, set addresses:, and restart apusd.", node: node)
+    }
+
+    private func membership() async throws(APIError) -> Membership {
+        if let cluster { return try await cluster.membership.membership() }
+        return Membership(
+            node: environment.configuration.node, state: .fixed, cluster: environment.configuration.cluster, clusterID: nil,
+            note: "The nodes are listed in node.yaml. There is no replicated configuration.")
+    }
+}

@@ -1,0 +1,28 @@
+import ClusterAPI
+import ClusterModel
+
+extension BackupService {
+    /// The endpoints that this component handles.
+    package static let routes: [Route<BackupService>] = [
+        Route(Endpoints.backUpCluster) { service, _ in try await service.backUpCluster() },
+        Route(Endpoints.restoreCluster) { try await $0.restoreCluster($1.body) },
+        Route(Endpoints.backupPlans) { service, _ in try await service.backupPlans() },
+        Route(Endpoints.setBackupPlan) { try await $0.setBackupPlan($1.body) },
+        Route(Endpoints.removeBackupPlan) { try await $0.removeBackupPlan($1.name()) },
+        Route(Endpoints.runBackupPlan) { try await $0.runBackupPlan($1.name()) },
+        Route(Endpoints.backupKey) { service, _ in try await service.backupKey() },
+        Route(Endpoints.keptBackups) { try await $0.keptBackups(of: $1.name()) },
+        Route(Endpoints.restoreBackup) { try await $0.restoreBackup($1.body) },
+        Route(Endpoints.restoreFiles) { try await $0.restoreFiles($1.body) },
+        Route(Endpoints.verifyBackup) { try await $0.verifyBackup($1.body) },
+        Route(Endpoints.lastVerification) { try await $0.lastVerification(of: $1.name()) },
+        Route(Endpoints.repositories) { service, _ in try await service.repositories() },
+        Route(Endpoints.previewBackupPlan) { try await $0.previewBackupPlan($1.body) },
+        Route(Endpoints.selectBackup) { try await $0.selectBackup($1.body) },
+        Route(Endpoints.addRepository) { try await $0.addRepository($1.body) },
+        Route(Endpoints.removeRepository) { try await $0.removeRepository($1.body) },
+        Route(Endpoints.checkRepository) { try await $0.checkRepository($1.body) },
+        Route(Endpoints.recoverCluster) { try await $0.recoverCluster($1.body) },
+        Route(Endpoints.probeRepository) { try await $0.probeRepository($1.body) },
+    ]
+}

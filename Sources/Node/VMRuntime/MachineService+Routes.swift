@@ -1,0 +1,67 @@
+import ClusterAPI
+import ClusterModel
+
+extension MachineService {
+    /// The endpoints that this component handles.
+    package static let routes: [Route<MachineService>] = [
+        operatorRoutes,
+        peerRoutes,
+        Route.channels { try await $0.openChannel($1, of: $2, isPassedOn: $3) },
+    ].flatMap { (group: [Route<MachineService>]) in group }
+
+    private static let operatorRoutes: [Route<MachineService>] = [
+        Route(Endpoints.nodes) { service, _ in try await service.nodes() },
+        Route(Endpoints.machines) { service, _ in try await service.machines() },
+        Route(Endpoints.machine) { try await $0.machine($1.name()) },
+        Route(Endpoints.cancelBackup) { try await $0.cancelBackup(of: $1.name()) },
+        Route(Endpoints.snapshots) { try await $0.snapshots(of: $1.name()) },
+        Route(Endpoints.deletedMachines) { service, _ in try await service.deletedMachines() },
+        Route(Endpoints.images) { service, _ in try await service.images() },
+        Route(Endpoints.removeImage) { try await $0.removeImage($1.name()) },
+        Route(Endpoints.setPolicy) { try await $0.setPolicy(of: $1.name(), $1.body) },
+        Route(Endpoints.balance) { service, _ in try await service.balance() },
+        Route(Endpoints.planMigration) { try await $0.planMigration($1.body) },
+        Route(Endpoints.planMigrations) { try await $0.planMigrations(of: $1.name(), $1.body) },
+        Route(Endpoints.startMigration) { try await $0.startMigration($1.body) },
+        Route(Endpoints.cancelMigration) { try await $0.cancelMigration(of: $1.name()) },
+        Route(Endpoints.migrations) { service, _ in try await service.migrations() },
+        Route(Endpoints.disks) { service, _ in try await service.disks() },
+        Route(Endpoints.initializeDisk) { try await $0.initializeDisk($1.body) },
+        Route(streaming: Endpoints.followMigration) { try await $0.followMigration($1.uuid("id")) },
+        Route(Endpoints.createMachine) { try await $0.createMachine($1.body) },
+        Route(Endpoints.deleteMachine) { try await $0.deleteMachine($1.name()) },
+        Route(Endpoints.changeMachine) { try await $0.changeMachine($1.name(), $1.body) },
+        Route(Endpoints.backUpMachine) { try await $0.backUpMachine($1.name(), $1.body) },
+        Route(Endpoints.moveDisks) { try await $0.moveDisks(of: $1.name(), $1.body) },
+        Route(Endpoints.takeSnapshot) { try await $0.takeSnapshot(of: $1.name(), $1.body) },
+        Route(Endpoints.deleteSnapshot) { try await $0.deleteSnapshot($1.name("snapshot"), of: $1.name()) },
+        Route(Endpoints.revertMachine) { try await $0.revertMachine($1.name(), to: $1.name("snapshot")) },
+        Route(Endpoints.restoreMachine) { try await $0.restoreMachine($1.uuid("id"), $1.body) },
+        Route(Endpoints.discardMachine) { try await $0.discardMachine($1.uuid("id")) },
+        Route(Endpoints.addImage) { try await $0.addImage($1.body) },
+        Route(Endpoints.startMachine) { try await $0.startMachine($1.name()) },
+        Route(Endpoints.stopMachine) { try await $0.stopMachine($1.name(), force: $1.body.force) },
+        Route(Endpoints.beginUpload) { try await $0.beginUpload($1.body) },
+        Route(Endpoints.endUpload) { try await $0.endUpload($1.uuid("id")) },
+        Route(Endpoints.addToUpload) { try await $0.addToUpload($1.uuid("id"), from: $1.number("from"), $1.body) },
+    ]
+
+    private static let peerRoutes: [Route<MachineService>] = [
+        Route(Endpoints.facts) { service, _ in try await service.facts() },
+        Route(Endpoints.ownMachines) { service, _ in try await service.ownMachines() },
+        Route(Endpoints.ownMigrations) { service, _ in try await service.ownMigrations() },
+        Route(Endpoints.allocate) { try await $0.allocate($1.body) },
+        Route(Endpoints.release) { try await $0.release($1.body) },
+        Route(Endpoints.changeRoom) { try await $0.changeRoom($1.body) },
+        Route(Endpoints.checkIncoming) { try await $0.checkIncoming($1.body) },
+        Route(Endpoints.prepareIncoming) { try await $0.prepareIncoming($1.body) },
+        Route(Endpoints.incomingState) { try await $0.incomingState($1.uuid("migration")) },
+        Route(Endpoints.resumeIncoming) { try await $0.resumeIncoming($1.body) },
+        Route(Endpoints.deliverFrames) { try await $0.deliverFrames($1.body) },
+        Route(Endpoints.recoverIncoming) { try await $0.recoverIncoming($1.uuid("migration")) },
+        Route(Endpoints.discardIncoming) { try await $0.discardIncoming($1.uuid("migration"), reason: $1.body.reason) },
+        Route(Endpoints.fence) { try await $0.fence($1.body) },
+        Route(Endpoints.openLinkTest) { service, _ in try await service.openLinkTest() },
+        Route(Endpoints.backUpByPlan) { try await $0.backUp($1.name(), by: $1.name("plan")) },
+    ]
+}
