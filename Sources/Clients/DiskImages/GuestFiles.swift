@@ -1,5 +1,5 @@
 import Foundation
-import Subprocess
+import Processes
 
 /// The files on a guest's disks, read by a small guest of libguestfs: no file system that a stranger has written is ever mounted on the host.
 ///
@@ -53,24 +53,21 @@ public struct GuestFiles: Sendable {
         let groups = user.groups.isEmpty ? "--clear-groups" : "--groups=" + user.groups.map(String.init).joined(separator: ",")
         let becoming = ["setpriv", "--reuid=\(user.id)", "--regid=\(user.group)", groups, "--no-new-privs", "--inh-caps=-all", "--"]
         let disks = sockets.flatMap { ["--format=raw", "--add", "nbd://?socket=" + $0] }
-        var environment: [Environment.Key: String] = [
+        var environment = [
             "PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL": "C.UTF-8", "LIBGUESTFS_BACKEND": "direct",
         ]
-        for name in ["HOME", "TMPDIR", "XDG_RUNTIME_DIR"] as [Environment.Key] { environment[name] = scratch }
+        for name in ["HOME", "TMPDIR", "XDG_RUNTIME_DIR"] { environment[name] = scratch }
         if !hasKVM { environment["LIBGUESTFS_BACKEND_SETTINGS"] = "force_tcg" }
-        var options = PlatformOptions()
-        // Its guest ends with it.
-        options.teardownSequence = [.send(signal: .terminate, allowedDurationToNextStep: .seconds(5))]
-        let ended = try await Subprocess.run(
-            .name("env"),
-            arguments: Arguments(["--default-signal", "--chdir=" + folder] + becoming + ["guestfish", "--ro"] + disks + words),
-            environment: .custom(environment), platformOptions: options, output: .string(limit: 1 << 20), error: .string(limit: 16 << 20))
+        let arguments = ["--default-signal", "--chdir=" + folder] + becoming + ["guestfish", "--ro"] + disks + words
+        // SIGTERM also stops the libguestfs guest.
+        let ended = try await ChildProcess("env", arguments, environment: environment, cancellation: .terminate(grace: .seconds(5)))
+            .run(output: .collected(limit: 1 << 20), errors: .collected(limit: 16 << 20))
         try Task.checkCancellation()
-        if ended.terminationStatus.isSuccess { return ended.standardOutput }
-        if ended.terminationStatus == .exited(127) {
+        if ended.isSuccess { return ended.output }
+        if ended.isMissing {
             throw Failure("guestfish is not installed on this node. Install it: apt install guestfish")
         }
-        let first = ended.standardError.split(separator: "\n").first.map(String.init) ?? "guestfish failed: \(ended.terminationStatus)."
+        let first = ended.errors.split(separator: "\n").first.map(String.init) ?? "guestfish exited with code \(ended.exitCode)"
         var failure = Failure(Self.plain(first.replacing(#/^(libguestfs: error|guestfish): /#, with: "")) + ".")
         failure.isOfTheDisks = ["operating system", "not a file or directory", "o such file", "mount"].contains(where: first.contains)
         throw failure

@@ -1,7 +1,6 @@
 import ByteStreams
 import Foundation
-import Subprocess
-import SystemPackage
+import Processes
 
 /// `qemu-img`, which knows the formats of disk images, with nothing in reach but the images that it is given.
 ///
@@ -57,10 +56,9 @@ enum ImageTool {
     ///   - snapshot: A name; to go back to it, its number.
     static func change(_ image: any ImageBytes, _ driver: String, snapshot option: String, _ snapshot: String) async throws {
         try await serving(image) { input in
-            let result = try await Subprocess.run(
-                Confinement.configuration("qemu-img", ["snapshot", option, snapshot, name(.input, driver)]),
-                input: .fileDescriptor(input, closeAfterSpawningProcess: true), output: .discarded, error: .string(limit: 64 << 10))
-            guard result.terminationStatus.isSuccess else { throw Refusal(result.standardError) }
+            let result = try await Confinement.process("qemu-img", ["snapshot", option, snapshot, name(.input, driver)])
+                .run(input: .transferred(input))
+            guard result.isSuccess else { throw Refusal(result.errors) }
         }
         try await image.synchronize()
     }
@@ -84,12 +82,11 @@ enum ImageTool {
         _ image: any ImageBytes, _ arguments: [String], for answer: Answer.Type
     ) async throws -> Answer {
         let text = try await serving(image) { input in
-            let result = try await Subprocess.run(
-                Confinement.configuration("qemu-img", arguments), input: .fileDescriptor(input, closeAfterSpawningProcess: true),
-                output: .string(limit: 1 << 20), error: .string(limit: 64 << 10))
+            let result = try await Confinement.process("qemu-img", arguments)
+                .run(input: .transferred(input), output: .collected(limit: 1 << 20))
             // qemu-img(1): 3 is room that nothing uses.
-            guard [.exited(0), .exited(3)].contains(result.terminationStatus) else { throw Refusal(result.standardError) }
-            return result.standardOutput
+            guard [0, 3].contains(result.exitCode) else { throw Refusal(result.errors) }
+            return result.output
         }
         return try JSONDecoder().decode(Answer.self, from: Data(text.utf8))
     }
@@ -97,12 +94,10 @@ enum ImageTool {
     /// Whether all is there that an image says to have. Where an image was cut off, reading it gives zeros and no error.
     static func isWhole(_ image: any ImageBytes, _ driver: String) async throws -> Bool {
         try await serving(image) { input in
-            let result = try await Subprocess.run(
-                Confinement.configuration("qemu-img", ["check", "-q", name(.input, driver)]),
-                input: .fileDescriptor(input, closeAfterSpawningProcess: true), output: .string(limit: 64 << 10),
-                error: .string(limit: 1 << 20))
+            let result = try await Confinement.process("qemu-img", ["check", "-q", name(.input, driver)])
+                .run(input: .transferred(input), errors: .collected(limit: 1 << 20))
             // qemu-img(1): 3 is room that nothing uses, 63 a format that cannot be checked.
-            return [.exited(0), .exited(3), .exited(63)].contains(result.terminationStatus)
+            return [0, 3, 63].contains(result.exitCode)
         }
     }
 
@@ -120,10 +115,9 @@ enum ImageTool {
         // qemu-img writes nothing while it waits for a read, so the source's limit applies to both images.
         try await serving(image, silence: image.readTimeout, progress: progress) { input in
             try await serving(other, silence: image.readTimeout) { output in
-                let result = try await Subprocess.run(
-                    Confinement.configuration("qemu-img", arguments), input: .fileDescriptor(input, closeAfterSpawningProcess: true),
-                    output: .fileDescriptor(output, closeAfterSpawningProcess: true), error: .string(limit: 64 << 10))
-                guard result.terminationStatus.isSuccess else { throw Refusal(result.standardError) }
+                let result = try await Confinement.process("qemu-img", arguments)
+                .run(input: .transferred(input), output: .transferred(output))
+                guard result.isSuccess else { throw Refusal(result.errors) }
             }
         }
         try await other.synchronize()
@@ -151,13 +145,13 @@ enum ImageTool {
     /// - Throws: What went wrong with the image before anything that the program said of it.
     static func serving<Result: Sendable>(
         _ image: any ImageBytes, silence: Duration = silence, progress: @escaping @Sendable (UInt64) -> Void = { _ in },
-        _ body: @escaping @Sendable (FileDescriptor) async throws -> Result
+        _ body: @escaping @Sendable (Int32) async throws -> Result
     ) async throws -> Result {
         var ends: [Int32] = [0, 0]
         guard socketpair(AF_UNIX, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0, &ends) == 0 else {
             throw Refusal("cannot create a socket: " + FileBytes.systemMessage())
         }
-        let theirs = FileDescriptor(rawValue: ends[1])
+        let theirs = ends[1]
         let stream = try await ByteStream.adopt(ends[0])
         let server = ImageServer(image)
         do {

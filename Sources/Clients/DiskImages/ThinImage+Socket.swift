@@ -1,6 +1,5 @@
 import Foundation
-import Subprocess
-import SystemPackage
+import Processes
 
 extension ThinImage {
     /// Whom the program runs as that shows an image: see `Confinement`.
@@ -21,12 +20,9 @@ extension ThinImage {
         return try await ImageTool.serving(room, silence: .seconds(36_000)) { output in
             try await withThrowingTaskGroup(of: Result?.self) { group in
                 group.addTask {
-                    let ended = try await Subprocess.run(
-                        Confinement.configuration("sh", arguments),
-                        input: .fileDescriptor(FileDescriptor(rawValue: theirs), closeAfterSpawningProcess: true),
-                        output: .fileDescriptor(output, closeAfterSpawningProcess: true), error: .string(limit: 64 << 10))
+                    let ended = try await Confinement.process("sh", arguments).run(input: .transferred(theirs), output: .transferred(output))
                     try Task.checkCancellation()
-                    throw ImageProblem(path, "cannot be served: \(ImageTool.Refusal(ended.standardError).words).")
+                    throw ImageProblem(path, "cannot be served: \(ImageTool.Refusal(ended.errors).words).")
                 }
                 group.addTask { try await body() }
                 defer { group.cancelAll() }

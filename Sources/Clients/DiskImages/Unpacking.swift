@@ -1,6 +1,6 @@
 import Checksums
 import Foundation
-import Subprocess
+import Processes
 
 /// Unpacks what is compressed into a file without a name, which is gone with whoever has it open.
 enum Unpacking {
@@ -22,23 +22,12 @@ enum Unpacking {
     private static func run(
         _ program: String, on file: ReadFile, _ progress: @escaping @Sendable (UInt64) -> Void, _ append: ([UInt8]) async throws -> Void
     ) async throws {
-        let result = try await Subprocess.run(
-            Confinement.configuration(program, ["-dc"]), input: .inputWriter, output: .sequence, error: .string(limit: 64 << 10)
-        ) { execution in
-            let writer = execution.standardInputWriter
-            try await withThrowingTaskGroup(of: Void.self) { group in
-                group.addTask {
-                    // A program that ends early tells why itself.
-                    try? await feed(file, progress) { _ = try await writer.write($0) }
-                    try? await writer.finish()
-                }
-                for try await buffer in execution.standardOutput { try await append(buffer.withUnsafeBytes { [UInt8]($0) }) }
-                group.cancelAll()
-            }
-        }
-        guard result.terminationStatus.isSuccess else {
+        // A program that exits early, or receives incomplete input, reports the reason itself.
+        let result = try await Confinement.process(program, ["-dc"])
+            .filter(from: { write in try? await feed(file, progress, to: write) }, to: append)
+        guard result.isSuccess else {
             let words =
-                result.standardError.split(whereSeparator: \.isNewline).first.map(String.init)
+                result.errors.split(whereSeparator: \.isNewline).first.map(String.init)
                 ?? "\(program) exited without an error message"
             throw ImageProblem(file.path, "cannot be unpacked: \(words.replacing("\(program): ", with: "")). Copy it again.")
         }

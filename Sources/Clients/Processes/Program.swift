@@ -1,10 +1,9 @@
 import Foundation
-import Subprocess
 
 /// One run of a program of the host, with a deadline and collected output.
 ///
 /// `timeout(1)` enforces the deadline, so the program also ends if the calling process dies. Code that streams data through a child process
-/// uses `Subprocess` directly.
+/// uses ``ChildProcess``.
 public struct Program: Sendable {
     /// How the program ends at its deadline.
     public enum Termination: Hashable, Sendable {
@@ -44,30 +43,17 @@ public struct Program: Sendable {
     ///
     /// - Throws: If no process can be created, or if the output exceeds its limit.
     public func run(input: String = "") async throws -> ProgramResult {
-        var options = PlatformOptions()
-        let signalOption: String
-        switch termination {
-        case .graceful(let grace): signalOption = "--kill-after=\(grace)"
-        case .immediate:
-            signalOption = "--signal=KILL"
-            options.processGroupID = 0
-            options.teardownSequence = [.send(signal: .kill, toProcessGroup: true, allowedDurationToNextStep: .seconds(1))]
-        }
-        let variables = environment.map { Dictionary(uniqueKeysWithValues: $0.map { (Environment.Key(stringLiteral: $0.key), $0.value) }) }
-        let ended = try await Subprocess.run(
-            .name("timeout"), arguments: Arguments([signalOption, String(timeout / .seconds(1))] + arguments),
-            environment: variables.map { .custom($0) } ?? .inherit, platformOptions: options, input: .string(input),
-            output: .string(limit: outputLimit), error: .string(limit: 1 << 20))
-        let code: Int32 =
-            switch ended.terminationStatus {
-            case .exited(let code): code
-            case .signaled(let signal): 128 + signal
+        let command = [String(timeout / .seconds(1))] + arguments
+        let process =
+            switch termination {
+            case .graceful(let grace): ChildProcess("timeout", ["--kill-after=\(grace)"] + command, environment: environment)
+            case .immediate: ChildProcess("timeout", ["--signal=KILL"] + command, environment: environment, cancellation: .killGroup)
             }
-        return ProgramResult(exitCode: code, output: ended.standardOutput, errors: ended.standardError)
+        return try await process.run(input: .text(input), output: .collected(limit: outputLimit), errors: .collected(limit: 1 << 20))
     }
 }
 
-/// The exit code and the output of a ``Program``.
+/// The exit code and the output of a process.
 public struct ProgramResult: Hashable, Sendable {
     /// The exit code as a shell reports it: 128 plus the number of the signal, if a signal ended the program.
     public let exitCode: Int32

@@ -1,6 +1,5 @@
 import ClusterModel
 import Foundation
-import Subprocess
 
 /// A failure of restic, with the cause and the remedy.
 public struct ResticError: Error, Hashable, CustomStringConvertible {
@@ -27,14 +26,14 @@ public struct ResticError: Error, Hashable, CustomStringConvertible {
         self.kind = kind
     }
 
-    init(_ status: TerminationStatus, output: String, errors: String, location: String) {
+    init(_ status: Int32, output: String, errors: String, location: String) {
         let lines = errors.split(whereSeparator: \.isNewline).map(String.init).filter { !$0.allSatisfy(\.isWhitespace) }
         let words =
             lines.first { $0.hasPrefix("Fatal: ") }.map { String($0.dropFirst(7)) } ?? lines.last
-            ?? "no error message (\(status))"
+            ?? "no error message (exit code \(status))"
         let backend = RepositoryLocation(location).kind
         let badLogins = ["401 Unauthorized", "(401)", "Access Key Id you provided", "request signature we calculated"]
-        if status == .exited(127) {
+        if status == 127 {
             self.init("restic is not installed. Install it on every node: apt install restic fuse3")
         } else if badLogins.contains(where: { errors.contains($0) }) {
             self.init("The server \(location) rejected the login. Set the login with --user and --password-file.")
@@ -62,6 +61,6 @@ public struct ResticError: Error, Hashable, CustomStringConvertible {
             self.init("restic failed for the repository \(location): \(words)")
         }
         self.errors = errors
-        if status == .exited(3) { incompleteBackup = try? ResticSnapshot.id(inSummary: output) }
+        if status == 3 { incompleteBackup = try? ResticSnapshot.id(inSummary: output) }
     }
 }

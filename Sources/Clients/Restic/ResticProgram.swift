@@ -1,7 +1,7 @@
 import ClusterModel
 import Executors
 import Foundation
-import Subprocess
+import Processes
 import Synchronization
 import SystemPackage
 
@@ -96,7 +96,7 @@ struct ResticProgram: Sendable {
     ) async throws -> Data {
         for attempt in 1... {
             let (status, output, errors) = try await runOnce(arguments, in: place, limit, process)
-            if status == .exited(0) { return output }
+            if status == 0 { return output }
             let error = ResticError(status, output: String(decoding: output, as: UTF8.self), errors: errors, location: location)
             guard errors.contains("already locked"), attempt < Self.lockTries else { throw error }
             if try await removeStaleLocks() { continue }
@@ -107,13 +107,10 @@ struct ResticProgram: Sendable {
         preconditionFailure("the last attempt returns or throws")
     }
 
-    private typealias Ended = (status: TerminationStatus, output: Data, errors: String)
+    private typealias Ended = (status: Int32, output: Data, errors: String)
 
     private func runOnce(_ arguments: [String], in place: String, _ limit: Duration?, _ process: ProcessProgress?) async throws -> Ended {
-        var options = PlatformOptions()
-        // On Ctrl-C it takes its lock away, and what it has mounted.
-        options.teardownSequence = [.send(signal: .interrupt, allowedDurationToNextStep: .seconds(10))]
-        var environment: [Environment.Key: String] = [
+        var environment = [
             "PATH": "/usr/local/bin:/usr/bin:/bin", "LC_ALL": "C", "TZ": "UTC", "RESTIC_REPOSITORY": address,
             "RESTIC_PASSWORD": key.exposed,
             "RESTIC_CACHE_DIR": cache,
@@ -128,16 +125,16 @@ struct ResticProgram: Sendable {
         let words = weight + ["env", "--default-signal=INT", "--chdir=" + place, "restic"] + backendOptions + arguments
         // Into files: when it is ended it still says so, and would die of a pipe that nobody reads before it has tidied up.
         let (output, errors) = (try ProgramOutput(), try ProgramOutput())
-        let task = Task<Result<Ended, any Error>, Never> { [options, environment] in
+        // On SIGINT, restic removes its lock and its mounts.
+        let child = ChildProcess("nice", words, environment: environment, cancellation: .interrupt(grace: .seconds(10)))
+        let task = Task<Result<Ended, any Error>, Never> {
             await Result { () async throws in
-                let ended = try await Subprocess.run(
-                    .name("nice"), arguments: Arguments(words), environment: .custom(environment), platformOptions: options, input: .none,
-                    output: .fileDescriptor(output.descriptor, closeAfterSpawningProcess: false),
-                    error: .fileDescriptor(errors.descriptor, closeAfterSpawningProcess: false)
-                ) { execution in process?.watch(execution.processIdentifier.value) }
+                let ended = try await child.run(output: .shared(output.descriptor.rawValue), errors: .shared(errors.descriptor.rawValue)) {
+                    process?.watch($0)
+                }
                 // Some of its errors have the address as it got it.
                 let words = String(decoding: try errors.data(), as: UTF8.self).replacing(/:\/\/[^\s\/]*@/, with: "://")
-                return (ended.terminationStatus, try output.data(), words)
+                return (ended.exitCode, try output.data(), words)
             }
         }
         if let result = await task.value(until: limit.map { .now + $0 }) { return try result.get() }

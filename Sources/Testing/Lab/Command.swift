@@ -1,5 +1,5 @@
 import Foundation
-import Subprocess
+import Processes
 import Synchronization
 
 /// What a program left when it ended.
@@ -75,19 +75,10 @@ enum Command {
     static func run(
         _ words: [String], seconds: Int = 30, onStart: @escaping @Sendable (pid_t) -> Void = { _ in }
     ) async throws(LabError) -> CommandResult {
-        var options = PlatformOptions()
-        options.teardownSequence = [.send(signal: .terminate, allowedDurationToNextStep: .seconds(12))]
+        let process = ChildProcess("timeout", ["--kill-after=10", String(seconds)] + words, cancellation: .terminate(grace: .seconds(12)))
         do {
-            let ended = try await Subprocess.run(
-                .name("timeout"), arguments: Arguments(["--kill-after=10", String(seconds)] + words), platformOptions: options,
-                input: .none, output: .string(limit: 16 << 20), error: .string(limit: 1 << 20)
-            ) { execution in onStart(execution.processIdentifier.value) }
-            let code: Int32 =
-                switch ended.terminationStatus {
-                case .exited(let code): code
-                case .signaled(let signal): 128 + signal
-                }
-            return CommandResult(code: code, output: ended.standardOutput, errors: ended.standardError)
+            let ended = try await process.run(output: .collected(limit: 16 << 20), errors: .collected(limit: 1 << 20), onStart: onStart)
+            return CommandResult(code: ended.exitCode, output: ended.output, errors: ended.errors)
         } catch {
             throw .command(words: words, output: "cannot run the program: \(error)")
         }

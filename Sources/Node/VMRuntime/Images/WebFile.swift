@@ -1,5 +1,5 @@
 import Foundation
-import Subprocess
+import Processes
 import SystemPackage
 
 /// A file that a web server has, fetched by curl(1) as nobody.
@@ -17,13 +17,11 @@ struct WebFile: Sendable {
 
     /// As its server says; nil when it does not.
     func byteCount() async -> UInt64? {
-        let answer = try? await Subprocess.run(
-            Self.configuration(["--head", "--max-time", "30", "--url", address], mostBytes: 0), input: .none,
-            output: .string(limit: 64 << 10),
-            error: .discarded)
-        guard let answer, answer.terminationStatus.isSuccess else { return nil }
+        let answer = try? await Self.curl(["--head", "--max-time", "30", "--url", address], mostBytes: 0)
+            .run(output: .collected(limit: 64 << 10), errors: .discarded)
+        guard let answer, answer.isSuccess else { return nil }
         // Each server on the way has sent a head; the last one has the file.
-        let lengths = answer.standardOutput.matches(of: /(?mi)^content-length: *([0-9]{1,18})\s*$/)
+        let lengths = answer.output.matches(of: /(?mi)^content-length: *([0-9]{1,18})\s*$/)
         return lengths.last.flatMap { UInt64($0.1) }.flatMap { $0 > 0 ? $0 : nil }
     }
 
@@ -40,17 +38,18 @@ struct WebFile: Sendable {
                 try? file.close()
                 throw error
             }
-            let answer = try await Subprocess.run(
-                Self.configuration(["--continue-at", "\(start)", "--url", address], mostBytes: mostBytes), input: .none,
-                output: .fileDescriptor(file, closeAfterSpawningProcess: true), error: .string(limit: 64 << 10))
-            guard case .exited(let code) = answer.terminationStatus else { throw WebFileError.tooLong(mostBytes) }
+            let answer = try await Self.curl(["--continue-at", "\(start)", "--url", address], mostBytes: mostBytes)
+                .run(output: .transferred(file.rawValue))
+            let code = answer.exitCode
+            // The kernel ends curl with a signal at the size limit.
+            guard code <= 128 else { throw WebFileError.tooLong(mostBytes) }
             if code == 0 { return }
             attempt += 1
             let isBroken = Self.broken.contains(code)
             // It does not send a part, or the file is another one by now.
             if code == 33 || code == 22 && start > 0 { try Data().write(to: URL(filePath: path)) }
             guard attempt < Self.mostAttempts, isBroken || code == 33 else {
-                throw code == 23 ? WebFileError.tooLong(mostBytes) : .refused(Self.lastLine(answer.standardError))
+                throw code == 23 ? WebFileError.tooLong(mostBytes) : .refused(Self.lastLine(answer.errors))
             }
             try await Task.sleep(for: .seconds(2 * attempt))
         }
@@ -60,15 +59,12 @@ struct WebFile: Sendable {
     private static let broken: Set<Int32> = [6, 7, 18, 28, 35, 52, 55, 56, 92]
     private static let mostAttempts = 6
 
-    private static func configuration(_ arguments: [String], mostBytes: UInt64) -> Configuration {
-        let user = ["--reuid=65534", "--regid=65534", "--clear-groups", "--no-new-privs", "--inh-caps=-all", "--bounding-set=-all"]
+    private static func curl(_ arguments: [String], mostBytes: UInt64) -> ChildProcess {
         let manners = [
             "--fail", "--silent", "--show-error", "--location", "--proto", "=http,https", "--max-redirs", "10", "--connect-timeout", "20",
             "--speed-limit", "1", "--speed-time", "60",
         ]
-        return Configuration(
-            executable: .name("prlimit"),
-            arguments: Arguments(["--fsize=\(mostBytes)", "--core=0", "--", "setpriv"] + user + ["--", "curl"] + manners + arguments))
+        return .unprivileged("curl", manners + arguments, limits: ["--fsize=\(mostBytes)"])
     }
 
     private static func lastLine(_ text: String) -> String {

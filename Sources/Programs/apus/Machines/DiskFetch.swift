@@ -1,6 +1,6 @@
 import ClusterModel
 import Foundation
-import Subprocess
+import Processes
 import Synchronization
 import VMImport
 
@@ -106,11 +106,9 @@ final class DiskFetch: Sendable {
         // `sparse` leaves out zeros: what an earlier try wrote behind `offset` must be gone.
         let write =
             "truncate -s \(offset) \(shellWord(file)) && dd of=\(shellWord(file)) bs=1M iflag=fullblock status=none seek=\(offset >> 20) conv=notrunc,sparse,fsync"
-        let result = try await Subprocess.run(
-            .name("bash"), arguments: ["-o", "pipefail", "-c", "\(host.line(read)) | { \(write); }"], input: .none, output: .discarded,
-            error: .string(limit: 1 << 16))
-        guard !result.terminationStatus.isSuccess else { return }
-        throw OldHost.Problem(result.standardError.trimmingCharacters(in: .whitespacesAndNewlines), result.terminationStatus)
+        let result = try await ChildProcess("bash", ["-o", "pipefail", "-c", "\(host.line(read)) | { \(write); }"]).run()
+        guard !result.isSuccess else { return }
+        throw OldHost.Problem(result.errors.trimmingCharacters(in: .whitespacesAndNewlines), result.exitCode)
     }
 
     /// Once a machine has its disks.

@@ -3,7 +3,7 @@ import ClusterAPI
 import ClusterModel
 import Foundation
 import NodeClient
-import Subprocess
+import Processes
 import VMDefinitions
 
 struct EditMachine: RemoteCommand {
@@ -64,10 +64,9 @@ struct EditMachine: RemoteCommand {
         // Debian's link to whatever is installed; vi is everywhere else.
         let editor = chosen ?? (FileManager.default.isExecutableFile(atPath: "/usr/bin/editor") ? "/usr/bin/editor" : "vi")
         // A shell, because people give their editor options.
-        let result = try await Subprocess.run(
-            .name("sh"), arguments: ["-c", "\(editor) \"$1\"", "sh", file.path], input: .currentStandardInput,
-            output: .currentStandardOutput, error: .currentStandardError)
-        guard result.terminationStatus.isSuccess else { throw CommandFailure(message: "The editor \(editor) failed.") }
+        let result = try await ChildProcess("sh", ["-c", "\(editor) \"$1\"", "sh", file.path])
+            .run(input: .shared(STDIN_FILENO), output: .shared(STDOUT_FILENO), errors: .shared(STDERR_FILENO))
+        guard result.isSuccess else { throw CommandFailure(message: "The editor \(editor) failed.") }
     }
 }
 

@@ -1,6 +1,6 @@
 import ClusterModel
 import Foundation
-import Subprocess
+import Processes
 import VMImport
 
 /// A host with libvirt or Proxmox that a machine is taken from, by way of ssh(1). It is only read.
@@ -51,14 +51,13 @@ struct OldHost: Sendable {
     /// - Returns: What it wrote.
     func run(_ script: String) async throws(Problem) -> (output: String, errors: String) {
         do {
-            let result = try await Subprocess.run(
-                .name("ssh"), arguments: Arguments(options + destination + ["sh -s -- " + shellWord(machine)]), input: .string(script),
-                output: .string(limit: 16 << 20), error: .string(limit: 1 << 16))
-            let errors = result.standardError.trimmingCharacters(in: .whitespacesAndNewlines)
-            guard result.terminationStatus.isSuccess else {
-                throw Problem("\(address) cannot be read. \(errors)", result.terminationStatus)
+            let result = try await ChildProcess("ssh", options + destination + ["sh -s -- " + shellWord(machine)])
+                .run(input: .text(script), output: .collected(limit: 16 << 20))
+            let errors = result.errors.trimmingCharacters(in: .whitespacesAndNewlines)
+            guard result.isSuccess else {
+                throw Problem("\(address) cannot be read. \(errors)", result.exitCode)
             }
-            return (result.standardOutput, errors)
+            return (result.output, errors)
         } catch let problem as Problem { throw problem } catch { throw Problem("\(address) cannot be read: \(error)", nil) }
     }
 
@@ -68,10 +67,10 @@ struct OldHost: Sendable {
         /// Or there was none.
         var isConnectionLost = false
 
-        init(_ description: String, _ end: TerminationStatus?) {
+        init(_ description: String, _ exitCode: Int32?) {
             self.description = description
             // ssh(1) ends so when the connection does.
-            if case .exited(255) = end { isConnectionLost = true }
+            isConnectionLost = exitCode == 255
         }
     }
 }
