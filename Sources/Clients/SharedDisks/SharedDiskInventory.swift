@@ -79,16 +79,3 @@ public struct SharedDiskInventory: Sendable {
         }
     }
 }
-
-extension SharedDisk {
-    /// A line of the list of disks.
-    public func status() async throws(SharedDiskError) -> SharedDiskStatus {
-        let inspection = try await DiskInspection.inspectAtRest(self)
-        var status = SharedDiskStatus(
-            id: id, lun: lun.number, vendor: vendor, product: product, serial: serial, byteCount: inspection.table?.byteCount ?? byteCount,
-            blockByteCount: blockByteCount, content: inspection.content, freeByteCount: inspection.table?.freeByteCount,
-            extents: inspection.table?.namedExtents(on: id) ?? [])
-        if arrayByteCount > status.byteCount { status.grownByteCount = arrayByteCount }
-        return status
-    }
-}

@@ -93,4 +93,11 @@ public struct MembershipStanding: Hashable, Sendable {
         if log.isOpen, !hasQuorum { return "Corosync reports that this partition has no quorum." }
         return log.sentence(names: names)
     }
+
+    /// The epoch that is open, if this partition may act and this node has all of its log: only then does its state say what is so now.
+    package var currentEpoch: UInt64? {
+        guard mayAct, problem == nil, case .open(let epoch, _, false) = log.phase else { return nil }
+        return epoch
+    }
+    package var isCurrent: Bool { currentEpoch != nil }
 }

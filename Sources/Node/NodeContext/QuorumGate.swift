@@ -58,12 +58,3 @@ extension PartitionFacts {
         self.init(isQuorate: standing.hasQuorum, isRingDecided: standing.isRingCertain, isEpochOpen: standing.isCurrent)
     }
 }
-
-extension MembershipStanding {
-    /// The epoch that is open, if this partition may act and this node has all of its log: only then does its state say what is so now.
-    package var currentEpoch: UInt64? {
-        guard mayAct, problem == nil, case .open(let epoch, _, false) = log.phase else { return nil }
-        return epoch
-    }
-    package var isCurrent: Bool { currentEpoch != nil }
-}

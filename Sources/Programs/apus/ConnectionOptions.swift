@@ -104,6 +104,9 @@ struct ConnectionOptions: ParsableArguments {
         guard let port = Int(portText), (1...65_535).contains(port) else { throw complaint }
         return (String(host), port)
     }
+
+    /// An address as given, or a directory as an absolute path. An unknown kind of address is not mistaken for a directory.
+    func repositoryLocation(_ text: String) throws -> String { text.prefixMatch(of: /[a-z0-9]+:/) != nil ? text : try pathOnNode(text) }
 }
 
 /// A command that asks a node one thing.

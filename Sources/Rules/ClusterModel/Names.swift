@@ -80,6 +80,9 @@ public struct ImageName: OperatorName {
     public let rawValue: String
     public init(unchecked rawValue: String) { self.rawValue = rawValue }
     public static var noun: String { "image name" }
+
+    /// Under which an image stands among a machine's exports and attachments. No disk is called so: their names have no dot.
+    public var attachmentKey: String { "image.\(rawValue)" }
 }
 
 /// A word by which machines are found. Upper-case letters mean the same as lower-case ones, which are kept.

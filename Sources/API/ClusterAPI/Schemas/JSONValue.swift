@@ -1,3 +1,5 @@
+import Foundation
+
 /// A JSON document as a value, for documents whose shape is decided at run time.
 public indirect enum JSONValue: Hashable, Sendable, Codable, ExpressibleByStringLiteral, ExpressibleByBooleanLiteral {
     case null
@@ -56,5 +58,17 @@ public indirect enum JSONValue: Hashable, Sendable, Codable, ExpressibleByString
     public subscript(key: String) -> JSONValue? {
         guard case .object(let members) = self else { return nil }
         return members[key]
+    }
+}
+
+extension JSONValue {
+    /// The JSON form of a value.
+    public init(encoding value: some Encodable) throws {
+        self = try APICoding.decoder.decode(JSONValue.self, from: APICoding.encoder.encode(value))
+    }
+
+    /// The value of which this is the JSON form.
+    public func decoded<Value: Decodable>(as type: Value.Type) throws -> Value {
+        try APICoding.decoder.decode(Value.self, from: APICoding.encoder.encode(self))
     }
 }

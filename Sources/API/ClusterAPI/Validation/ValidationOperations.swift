@@ -112,15 +112,3 @@ public struct FreeProbeRequest: Hashable, Sendable, Codable {
         self.request = request
     }
 }
-
-extension JSONValue {
-    /// The JSON form of a value.
-    public init(encoding value: some Encodable) throws {
-        self = try APICoding.decoder.decode(JSONValue.self, from: APICoding.encoder.encode(value))
-    }
-
-    /// The value of which this is the JSON form.
-    public func decoded<Value: Decodable>(as type: Value.Type) throws -> Value {
-        try APICoding.decoder.decode(Value.self, from: APICoding.encoder.encode(self))
-    }
-}

@@ -91,9 +91,16 @@ extension QMPClient {
     }
 
     private enum NoGreeting: Error { case deadline, cancelled }
-}
 
-extension QMPGreeting {
-    /// Whether commands can overtake one that QEMU is busy with (qmp-spec.txt, section 2.3.1).
-    var offersOutOfBand: Bool { capabilities.contains("oob") }
+    /// Ends QEMU and waits until the connection has ended. QEMU may leave before its reply is read: that is success too.
+    public nonisolated func quit(within deadline: Duration = .seconds(5)) async throws(QMPError) {
+        do throws(QMPError) {
+            try await execute(.quit, within: deadline)
+        } catch {
+            guard case .disconnected(.closedByQEMU, _) = error else { throw error }
+            return
+        }
+        // The process tears its devices down now; the socket closes last.
+        _ = try await whenClosed(within: deadline)
+    }
 }

@@ -80,17 +80,3 @@ extension QMPCommand where Self == QMPCommands.Screendump {
 extension QMPCommand where Self == QMPCommands.HumanMonitorCommand {
     public static func humanMonitorCommand(_ commandLine: String) -> Self { Self(commandLine: commandLine) }
 }
-
-extension QMPClient {
-    /// Ends QEMU and waits until the connection has ended. QEMU may leave before its reply is read: that is success too.
-    public nonisolated func quit(within deadline: Duration = .seconds(5)) async throws(QMPError) {
-        do throws(QMPError) {
-            try await execute(.quit, within: deadline)
-        } catch {
-            guard case .disconnected(.closedByQEMU, _) = error else { throw error }
-            return
-        }
-        // The process tears its devices down now; the socket closes last.
-        _ = try await whenClosed(within: deadline)
-    }
-}

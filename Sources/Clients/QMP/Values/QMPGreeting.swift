@@ -8,6 +8,9 @@ public struct QMPGreeting: Hashable, Sendable, Decodable {
         self.version = version
         self.capabilities = capabilities
     }
+
+    /// Whether commands can overtake one that QEMU is busy with (qmp-spec.txt, section 2.3.1).
+    var offersOutOfBand: Bool { capabilities.contains("oob") }
 }
 
 /// Version of a QEMU, as the greeting gives it.

@@ -35,27 +35,3 @@ extension ClusterSharedVolume {
         } catch { throw .disk(error) }
     }
 }
-
-extension SharedDisk {
-    /// Clears everything by which a disk is recognised.
-    func clearMetadata() async throws(SharedDiskError) {
-        let count = DiskInspection.endCount(of: self)
-        let zeros = [UInt8](repeating: 0, count: count)
-        try await write(byteOffset: VolumeLayout.metadataOffset, bytes: [UInt8](zeros.prefix(Int(VolumeLayout.stride) * 2)), durable: true)
-        try await write(byteOffset: byteCount - UInt64(count), bytes: zeros, durable: true)
-        try await write(byteOffset: 0, bytes: zeros, durable: true)
-    }
-
-    fileprivate func prepareVolume(label: String, cluster: String) async throws(SharedDiskError) -> VolumeHeader {
-        var header = VolumeHeader(state: .preparing, sequence: 0, id: UUID(), epoch: 1, label: label, cluster: cluster)
-        let table = VolumeLayout.newTable(blockByteCount: blockByteCount, blockCount: capacity.blockCount)
-        let image = table.encoded()
-        try await zero(byteOffset: VolumeLayout.ownershipOffset, count: VolumeLayout.ownershipByteCount)
-        try await write(header: header)
-        try await writeBackup(image, table)
-        try await writePrimary(image)
-        header.state = .complete
-        try await write(header: header)
-        return header
-    }
-}

@@ -126,26 +126,3 @@ public actor ClusterSharedVolume {
         return found
     }
 }
-
-extension SharedDisk {
-    /// Writes both header slots, with higher sequences than any that is there: the older one first, so that one is always whole.
-    func write(header: VolumeHeader) async throws(SharedDiskError) {
-        let bytes = try await read(byteOffset: VolumeLayout.metadataOffset, count: Int(VolumeLayout.stride) * 2)
-        let slots = VolumeHeaderSlots(parsing: bytes)
-        let current = slots.slots.firstIndex { (try? $0.get()) == slots.header && slots.header != nil }
-        var next = header
-        next.sequence = max(header.sequence, slots.header?.sequence ?? 0) + 1
-        for slot in current == 0 ? [1, 0] : [0, 1] {
-            try await patient.write(structure: next.encoded(), byteOffset: VolumeLayout.headerOffset(slot: slot))
-        }
-    }
-
-    /// Writes one of our structures, durably, in one block.
-    func write(structure bytes: [UInt8], byteOffset: UInt64) async throws(SharedDiskError) {
-        try await write(byteOffset: byteOffset, bytes: block(bytes), durable: true)
-    }
-
-    func block(_ structure: [UInt8]) -> [UInt8] {
-        structure + [UInt8](repeating: 0, count: max(0, blockByteCount - structure.count))
-    }
-}

@@ -81,28 +81,3 @@ public struct HeartbeatSectors: Sendable {
         } catch { return nil }
     }
 }
-
-extension SharedDisk {
-    /// Finds a disk by its identity.
-    ///
-    /// - Parameter hint: The LUN to try first. Each process numbers the kernel's disks itself.
-    /// - Returns: nil if the transport does not offer the disk.
-    public static func find(
-        _ id: DiskID, hint: LogicalUnitNumber?, on transport: any SCSITransport, within limit: Duration
-    ) async throws(SharedDiskError) -> SharedDisk? {
-        let unit = LogicalUnit(transport: transport, lun: .zero, name: transport.name)
-        let luns = try unit.parse(ReportedLUNs.init, try await unit.run(.reportLUNs(), until: .now + limit)).luns
-        var failure: SharedDiskError?
-        for lun in luns.filter({ $0 == hint }) + luns.filter({ $0 != hint }) {
-            do throws(SharedDiskError) {
-                let disk = try await attach(lun, of: transport, within: limit)
-                if disk.id == id { return disk }
-            } catch {
-                if case .notADisk = error { continue }
-                failure = failure ?? error
-            }
-        }
-        if let failure { throw failure }
-        return nil
-    }
-}

@@ -45,13 +45,3 @@ enum WitnessLayout {
         return PartitionTable(diskID: UUID(), blockByteCount: blockByteCount, blockCount: blockCount, partitions: [partition])
     }
 }
-
-extension PartitionTable {
-    /// Whether this is the table of a witness disk: its one partition is where it has to be.
-    var isWitness: Bool {
-        guard partitions.count == 1, let only = partitions.first, only.type == WitnessLayout.partitionType else { return false }
-        let block = UInt64(blockByteCount)
-        return only.firstBlock == WitnessLayout.partitionOffset / block
-            && only.lastBlock + 1 >= (WitnessLayout.slotOffset + 2 * WitnessLayout.smallestSlot) / block
-    }
-}

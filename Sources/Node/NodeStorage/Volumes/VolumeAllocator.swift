@@ -2,6 +2,7 @@ import ClusterAPI
 import ClusterModel
 import ClusterRules
 import Foundation
+import Logging
 import Membership
 import NodeClient
 import NodeContext
@@ -88,6 +89,14 @@ package struct VolumeAllocator: NodeComponent {
             throw error(.unreachable, "The coordinator \(peers.coordinator) is not in the node list of this node.")
         }
         return client
+    }
+
+    /// Frees the space of an interrupted operation. The caller retries after a failure.
+    package func finish(_ what: String, _ name: String, _ order: RoomOrder) async {
+        do {
+            try await change(order)
+            logger.notice("removed \(what)", metadata: ["name": "\(name)"])
+        } catch { logger.info("cannot remove \(what) yet", metadata: ["name": "\(name)", "reason": "\(error)"]) }
     }
 }
 

@@ -332,26 +332,6 @@ enum MemberTests: TestFamily {
     }
 }
 
-extension StepContext {
-    /// Asked once a run; a node that says nothing is left out, which the runner, or the judge, makes a finding of.
-    func members() async throws -> ClusterEvidence {
-        try await shared.once("members") {
-            var evidence = await askMembers()
-            // When a node has just gone the others need a moment to decide among themselves.
-            for _ in 0..<16 where evidence.best?.isOpen != true {
-                try await Task.sleep(for: .milliseconds(250))
-                evidence = await askMembers()
-            }
-            return evidence
-        }
-    }
-
-    fileprivate func askMembers() async -> ClusterEvidence {
-        let replies = await askAll(MemberQuestion(), of: answering)
-        return ClusterEvidence(nodes: subject.nodes, members: replies.compactMapValues { try? $0.get() })
-    }
-}
-
 /// Reads the witness, as the node would if it had to take it over. It writes nothing and asks for no reservation.
 struct WitnessReadQuestion: ProbeQuestion {
     struct Evidence: Codable, Hashable, Sendable {

@@ -105,3 +105,44 @@ extension CollectedFacts {
         }
     }
 }
+
+/// The words and shapes that judges share.
+extension CollectedFacts {
+    /// One finding per node that answered: it passes when the value is the one that most nodes have.
+    ///
+    /// - Parameters:
+    ///   - what: The fact as a noun within a sentence: "kernel", "QEMU".
+    ///   - fact: Its name among unreadable facts; nil takes `what`.
+    ///   - verdict: Of a node that differs.
+    ///   - value: nil when the node does not know.
+    func compare(
+        _ what: String, fact: String? = nil, differs verdict: Verdict = .warning, item: String? = nil, cure: String? = nil,
+        _ value: (NodeInventory) -> String?
+    ) -> [ValidationFinding] {
+        let values = answers.map { (inventory: $0, value: value($0)) }
+        let common = Self.mostFrequent(values.compactMap(\.value))
+        let holders = values.filter { $0.value == common }.map(\.inventory.node)
+        return values.map { inventory, value in
+            let subject = FindingSubject.node(inventory.node, item: item)
+            guard let value else { return inventory.unknown(what, fact: fact ?? what, subject: subject) }
+            guard let common, value != common else { return .pass(subject, "\(what.capitalizedFirst): \(value).") }
+            return ValidationFinding(
+                verdict, subject,
+                reason: """
+                    The nodes differ in \(what): \(inventory.node) has \(value), but \(NodeList.text(holders)) \
+                    \(holders.count == 1 ? "has" : "have") \(common).
+                    """,
+                cure: cure)
+        }
+    }
+
+    /// The value that occurs most often; of several the one that comes first.
+    static func mostFrequent<Value: Hashable>(_ values: [Value]) -> Value? {
+        let counts = Dictionary(values.map { ($0, 1) }, uniquingKeysWith: +)
+        let most = counts.values.max()
+        return values.first { counts[$0] == most }
+    }
+
+    /// One finding for each node.
+    func eachNode(_ judge: (NodeInventory) -> ValidationFinding) -> [ValidationFinding] { answers.map(judge) }
+}

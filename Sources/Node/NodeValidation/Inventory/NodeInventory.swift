@@ -1,4 +1,5 @@
 import ClusterModel
+import Validation
 import ValidationReport
 
 /// Everything that a node found out about itself for a validation. Collected once a run; ``NodeTest/Work/facts(_:)`` judges it.
@@ -16,6 +17,20 @@ struct NodeInventory: Hashable, Sendable, Codable {
     var system = SystemFacts()
     var hypervisor = HypervisorFacts()
     var unreadable: [UnreadableFact] = []
+
+    /// That something is not known is told, and why; it is no pass.
+    func unknown(_ what: String, fact: String? = nil, subject: FindingSubject? = nil) -> ValidationFinding {
+        let reasons = unreadable.filter { $0.what == fact ?? what }.map(\.reason)
+        return .warning(
+            subject ?? .node(node),
+            reasons.isEmpty
+                ? "\(node) did not report its \(what)." : "\(node) could not determine its \(what). \(reasons.joined(separator: " "))",
+            // The same for all nodes, so that a report says it once.
+            cure: "Fix the reported problem on the node, then run this test again.")
+    }
+
+    func role(_ name: String) -> AddressRole? { network.roles.first { $0.role == name } }
+    func isBond(_ adapter: String) -> Bool { network.adapters.first { $0.name == adapter }?.kind == "bond" }
 }
 
 extension NodeInventory {

@@ -195,8 +195,3 @@ enum AddressTests: TestFamily {
             })
     }
 }
-
-extension NodeInventory {
-    func role(_ name: String) -> AddressRole? { network.roles.first { $0.role == name } }
-    func isBond(_ adapter: String) -> Bool { network.adapters.first { $0.name == adapter }?.kind == "bond" }
-}

@@ -52,6 +52,38 @@ struct StepContext: Sendable {
             return await group.reduce(into: [:]) { $0[$1.0] = $1.1 }
         }
     }
+
+    /// Has the scratch area of a disk borrowed for as long as the body takes. Every node may write there meanwhile.
+    func withScratch<Value>(on disk: DiskID, _ body: (ScratchArea) async throws -> Value) async throws -> Value {
+        guard let keeper = answering.first else { throw ProbeProblem("No node responds.") }
+        let lease = try await ask(ScratchQuestion(disk: disk), of: keeper)
+        let value: Value
+        do { value = try await body(lease.area) } catch {
+            // When this fails too, or the step was cancelled, the node puts it back at the end of the run.
+            _ = try? await ask(ScratchReturnQuestion(lease: lease.lease, disk: disk), of: keeper)
+            throw error
+        }
+        _ = try await ask(ScratchReturnQuestion(lease: lease.lease, disk: disk), of: keeper)
+        return value
+    }
+
+    /// Asked once a run; a node that says nothing is left out, which the runner, or the judge, makes a finding of.
+    func members() async throws -> ClusterEvidence {
+        try await shared.once("members") {
+            var evidence = await askMembers()
+            // When a node has just gone the others need a moment to decide among themselves.
+            for _ in 0..<16 where evidence.best?.isOpen != true {
+                try await Task.sleep(for: .milliseconds(250))
+                evidence = await askMembers()
+            }
+            return evidence
+        }
+    }
+
+    func askMembers() async -> ClusterEvidence {
+        let replies = await askAll(MemberQuestion(), of: answering)
+        return ClusterEvidence(nodes: subject.nodes, members: replies.compactMapValues { try? $0.get() })
+    }
 }
 
 /// A node that did not do its part of a test.

@@ -59,13 +59,3 @@ enum Deletion {
         try await vm.forget()
     }
 }
-
-extension VolumeAllocator {
-    /// Frees the space of an interrupted operation. The caller retries after a failure.
-    func finish(_ what: String, _ name: String, _ order: RoomOrder) async {
-        do {
-            try await change(order)
-            logger.notice("removed \(what)", metadata: ["name": "\(name)"])
-        } catch { logger.info("cannot remove \(what) yet", metadata: ["name": "\(name)", "reason": "\(error)"]) }
-    }
-}

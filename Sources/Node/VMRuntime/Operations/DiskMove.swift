@@ -229,7 +229,7 @@ extension StorageAccess {
     /// Waits until the data path has brought disks' new places up to date.
     ///
     /// - Parameter progress: Bytes of all of them.
-    func awaitCopies(of disks: Set<String>, _ machine: VirtualMachine, progress: (UInt64) -> Void) async throws {
+    fileprivate func awaitCopies(of disks: Set<String>, _ machine: VirtualMachine, progress: (UInt64) -> Void) async throws {
         let names = disks.map { DataPathFolder.exportName(machine.definition.id, disk: $0) }
         let whole = disks.reduce(0) { $0 + (machine.exportedByteCount(of: $1) ?? 0) }
         // The data path may be starting anew; QEMU finds it again within a second.
@@ -253,7 +253,7 @@ extension StorageAccess {
     }
 
     /// Waits until nothing that was copied can be written any more.
-    func awaitEndOfCopies(of disks: Set<String>, _ machine: UUID) async throws {
+    fileprivate func awaitEndOfCopies(of disks: Set<String>, _ machine: UUID) async throws {
         let names = disks.map { DataPathFolder.exportName(machine, disk: $0) }
         let end = ContinuousClock.now + .seconds(30)
         while try await !copies(of: names).isEmpty {

@@ -36,11 +36,6 @@ struct RepositoryCredentials: ParsableArguments {
     }
 }
 
-extension ConnectionOptions {
-    /// An address as given, or a directory as an absolute path. An unknown kind of address is not mistaken for a directory.
-    func repositoryLocation(_ text: String) throws -> String { text.prefixMatch(of: /[a-z0-9]+:/) != nil ? text : try pathOnNode(text) }
-}
-
 extension NodeClient {
     /// The known repository at a location. A trailing slash makes no difference.
     func repository(at location: String) async throws -> RepositoryStatus {

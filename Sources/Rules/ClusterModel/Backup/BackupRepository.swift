@@ -84,8 +84,3 @@ extension PlannedBackups {
     /// The IDs of the backups that the last check found damaged.
     public func damagedBackups(in location: String) -> Set<String> { Set(repositories?[location]?.check?.damaged.map(\.id) ?? []) }
 }
-
-extension WallTime {
-    /// Whether this time is too far after `now` for clock skew. A clock that was set wrong has recorded it.
-    public func isAhead(of now: WallTime) -> Bool { rawValue - 600_000 > now.rawValue }
-}

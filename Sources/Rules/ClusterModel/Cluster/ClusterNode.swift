@@ -101,6 +101,13 @@ public struct NodeAddresses: Hashable, Sendable, Codable {
         self.rings = rings
         self.migration = migration
     }
+
+    /// Where others reach the node of that name: the API is on the first ring.
+    public func address(of name: NodeName) -> NodeAddress {
+        NodeAddress(name: name, cluster: rings.first ?? "", migration: migration)
+    }
+    /// Every one of them, in order, each once.
+    public var all: [String] { (rings + [migration]).reduce(into: []) { if !$0.contains($1) { $0.append($1) } } }
 }
 
 /// A node that is no member any more. Remembered, so that it is told why it is refused when it comes back.

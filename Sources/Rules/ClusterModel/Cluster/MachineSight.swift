@@ -75,7 +75,3 @@ extension MachineSight: Hashable {
     public static func == (left: Self, right: Self) -> Bool { left.machines == right.machines && left.tags == right.tags }
     public func hash(into hasher: inout Hasher) { hasher.combine(machines) }
 }
-
-extension VMDefinition {
-    public func hasTag(among wanted: [MachineTag]) -> Bool { tags?.contains(where: wanted.contains) == true }
-}

@@ -25,6 +25,9 @@ public struct NodeID: RawRepresentable, Hashable, Sendable, Comparable, CustomSt
 
     public var description: String { "\(rawValue)" }
     public static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
+
+    /// The position of this node's heartbeat on a volume.
+    public var heartbeatSlot: Int { (Int(rawValue) - 1) % StorageHeartbeat.slotCount }
 }
 
 extension NodeID: Codable {

@@ -10,6 +10,9 @@ public struct WallTime: RawRepresentable, Hashable, Sendable, Codable, Comparabl
     public init(milliseconds: Int64) { rawValue = milliseconds }
 
     public static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
+
+    /// Whether this time is too far after `now` for clock skew. A clock that was set wrong has recorded it.
+    public func isAhead(of now: WallTime) -> Bool { rawValue - 600_000 > now.rawValue }
 }
 
 extension WallTime {

@@ -97,33 +97,3 @@ public struct NetworkReach: Hashable, Sendable, Codable {
         self.problem = problem
     }
 }
-
-extension VMInterface {
-    /// What it is plugged into, as `apus vm set` takes it: `br0`, `network:office`.
-    public var link: String {
-        get { network.map { Self.networkPrefix + $0.rawValue } ?? bridge }
-        set {
-            let name = newValue.hasPrefix(Self.networkPrefix) ? try? NetworkName(String(newValue.dropFirst(Self.networkPrefix.count))) : nil
-            (network, bridge) = (name, name == nil ? newValue : "")
-            if name == nil { vlans = nil }
-        }
-    }
-    private static let networkPrefix = "network:"
-
-    /// The same with the VLANs of a trunk, for people.
-    public var place: String { link + (vlans.map { " with VLANs " + $0.map(\.description).joined(separator: ",") } ?? "") }
-    public var taggedVLANs: Set<Int> { Set((vlans ?? []).flatMap(\.ids)) }
-}
-
-extension NodeFacts {
-    /// Why an adapter cannot be plugged in here, after the name of the node; nil when it can.
-    public func lack(for adapter: VMInterface) -> String? {
-        guard let network = adapter.network else { return bridges.contains(adapter.bridge) ? nil : "has no bridge \(adapter.bridge)" }
-        return networks?[network.rawValue]?.bridge == nil ? "is not connected to network \(network)" : nil
-    }
-
-    /// Whether the way out of the node that an adapter would have has no link now.
-    public func isUnlinked(_ adapter: VMInterface) -> Bool {
-        adapter.network.map { networks?[$0.rawValue]?.isUnlinked == true } ?? (unlinkedBridges?.contains(adapter.bridge) == true)
-    }
-}

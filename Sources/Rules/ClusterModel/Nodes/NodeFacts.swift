@@ -86,20 +86,22 @@ public struct NodeFacts: Hashable, Sendable, Codable {
         self.isCompared = isCompared
         self.layouts = layouts
     }
+
+    /// Why an adapter cannot be plugged in here, after the name of the node; nil when it can.
+    public func lack(for adapter: VMInterface) -> String? {
+        guard let network = adapter.network else { return bridges.contains(adapter.bridge) ? nil : "has no bridge \(adapter.bridge)" }
+        return networks?[network.rawValue]?.bridge == nil ? "is not connected to network \(network)" : nil
+    }
+
+    /// Whether the way out of the node that an adapter would have has no link now.
+    public func isUnlinked(_ adapter: VMInterface) -> Bool {
+        adapter.network.map { networks?[$0.rawValue]?.isUnlinked == true } ?? (unlinkedBridges?.contains(adapter.bridge) == true)
+    }
 }
 
 /// A Debian package without which machines of some kinds do not start.
 public enum HostPackage: String, Hashable, Sendable, Codable, CaseIterable {
     case ovmf, swtpm
-}
-
-extension VMDefinition {
-    public func needs(_ package: HostPackage) -> Bool {
-        switch package {
-        case .ovmf: firmware == .uefi
-        case .swtpm: isTrusted
-        }
-    }
 }
 
 extension NodeFacts {

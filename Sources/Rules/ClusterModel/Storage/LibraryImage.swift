@@ -28,8 +28,3 @@ public struct LibraryImage: Hashable, Sendable, Codable {
     /// So that the extent's name has room in a partition table.
     public static let maximumNameLength = 29
 }
-
-extension ImageName {
-    /// Under which an image stands among a machine's exports and attachments. No disk is called so: their names have no dot.
-    public var attachmentKey: String { "image.\(rawValue)" }
-}

@@ -28,11 +28,6 @@ public struct StorageHeartbeat: Hashable, Sendable {
     }
 }
 
-extension NodeID {
-    /// The position of this node's heartbeat on a volume.
-    public var heartbeatSlot: Int { (Int(rawValue) - 1) % StorageHeartbeat.slotCount }
-}
-
 /// The timing of storage heartbeats. Docs/decisions/0043-storage-heartbeat.md derives it.
 public enum HeartbeatTiming {
     /// Between two writes, and between two reads.
