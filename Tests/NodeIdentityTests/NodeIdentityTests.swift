@@ -102,13 +102,4 @@ struct NodeIdentityTests {
             try authority.issueNodeCertificate(node: "n1", addresses: [], now: end.addingTimeInterval(-60))
         }
     }
-
-    @Test("Renewal is advised in the last 30 days", arguments: [(31, false), (29, true), (0, true)])
-    func renewal(daysLeft: Int, advised: Bool) throws {
-        let folder = try TemporaryFolder()
-        try writeNode(to: folder.path)
-        let identity = try NodeIdentity.load(from: folder.path, node: "n1", now: issuedAt)
-        let now = identity.expires.addingTimeInterval(-Double(daysLeft) * 86_400 - 60)
-        #expect((identity.renewalAdvice(now: now) != nil) == advised)
-    }
 }

@@ -17,7 +17,6 @@ public struct CorosyncCode: RawRepresentable, Hashable, Sendable, CustomStringCo
     public static let noResources = CorosyncCode(CS_ERR_NO_RESOURCES)
     public static let notSupported = CorosyncCode(CS_ERR_NOT_SUPPORTED)
     public static let messageError = CorosyncCode(CS_ERR_MESSAGE_ERROR)
-    public static let noSections = CorosyncCode(CS_ERR_NO_SECTIONS)
 
     /// The name in corotypes.h, which is what Corosync's own tools and documentation use.
     public var description: String {

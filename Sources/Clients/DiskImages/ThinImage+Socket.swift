@@ -2,9 +2,6 @@ import Foundation
 import Processes
 
 extension ThinImage {
-    /// Whom the program runs as that shows an image: see `Confinement`.
-    public static let serverUser: uid_t = 65_534
-
     /// Shows the disk that it holds at a Unix socket, by NBD with an empty name and for reading alone, for as long as `body` runs.
     ///
     /// - Parameter path: At most 107 bytes; only root may connect. Gone afterwards.

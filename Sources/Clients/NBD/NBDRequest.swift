@@ -12,8 +12,6 @@ public struct NBDRequest: Hashable, Sendable {
         public static let isDurable = Flags(rawValue: 1)
         /// Zeros are to be written, not made by giving the room back.
         public static let keepsRoom = Flags(rawValue: 2)
-        /// Block status: no more than one extent.
-        public static let wantsOne = Flags(rawValue: 8)
     }
     public static let byteCount = 28
     private static let magic: UInt32 = 0x2560_9513

@@ -88,14 +88,6 @@ public struct NodeIdentity: Hashable, Sendable {
             node: node, cluster: api.holder.cluster, authorityPEM: try pem(api.authority),
             certificatePEM: try api.pair.certificatePEM(), keyPEM: api.pair.keyPEM, expires: expires, qemuFolder: qemu)
     }
-
-    /// A sentence for the operator when a certificate ends within 30 days of `now`; otherwise nil.
-    public func renewalAdvice(now: Date) -> String? {
-        let days = Int(expires.timeIntervalSince(now) / 86_400)
-        guard days < 30 else { return nil }
-        return "The certificates of node \(node) expire in \(max(days, 0)) day\(days == 1 ? "" : "s"). Issue new ones with the cluster's "
-            + "certificate authority (CA) before then."
-    }
 }
 
 /// An administrator's identity, for the CLI.

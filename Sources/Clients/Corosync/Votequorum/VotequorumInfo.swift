@@ -7,17 +7,9 @@ public struct VotequorumInfo: Hashable, Sendable, Codable {
         public init(rawValue: UInt32) { self.rawValue = rawValue }
         private init(_ flag: Int32) { rawValue = UInt32(bitPattern: flag) }
 
-        public static let twoNode = Flags(VOTEQUORUM_INFO_TWONODE)
         public static let quorate = Flags(VOTEQUORUM_INFO_QUORATE)
         public static let waitForAll = Flags(VOTEQUORUM_INFO_WAIT_FOR_ALL)
-        public static let lastManStanding = Flags(VOTEQUORUM_INFO_LAST_MAN_STANDING)
-        public static let autoTieBreaker = Flags(VOTEQUORUM_INFO_AUTO_TIE_BREAKER)
-        public static let allowDownscale = Flags(VOTEQUORUM_INFO_ALLOW_DOWNSCALE)
-        public static let deviceRegistered = Flags(VOTEQUORUM_INFO_QDEVICE_REGISTERED)
-        /// It voted within the device's `timeout`.
-        public static let deviceAlive = Flags(VOTEQUORUM_INFO_QDEVICE_ALIVE)
         public static let deviceVotes = Flags(VOTEQUORUM_INFO_QDEVICE_CAST_VOTE)
-        public static let deviceMasterWins = Flags(VOTEQUORUM_INFO_QDEVICE_MASTER_WINS)
     }
 
     public var node: CorosyncNodeID

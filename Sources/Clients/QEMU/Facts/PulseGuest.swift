@@ -9,8 +9,6 @@ public enum PulseGuest {
     public static let brokenSign: UInt8 = 0xff
     /// What it sends after a number.
     public static func successor(of sign: UInt8) -> UInt8 { (sign &+ 1) & 0x7f }
-    /// Nominal time between two signs, in milliseconds.
-    public static let periodMilliseconds = 1.0
 
     /// The image for `-kernel`, in the form of a Linux kernel of old (Documentation/arch/x86/boot.rst, protocol 2.00): a boot sector whose
     /// header says that one sector of real-mode code follows, then that sector, which QEMU's boot ROM jumps to, then a kernel that is

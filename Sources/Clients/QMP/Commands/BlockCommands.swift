@@ -15,14 +15,11 @@ public struct QMPBlockNode: Hashable, Sendable, Decodable {
         public var format: String
         /// Size that the guest sees.
         public var virtualSizeBytes: UInt64
-        /// Size on the storage; nil when the storage cannot tell.
-        public var actualSizeBytes: UInt64?
         /// nil for none.
         public var snapshots: [Snapshot]?
         enum CodingKeys: String, CodingKey {
             case filename, format, snapshots
             case virtualSizeBytes = "virtual-size"
-            case actualSizeBytes = "actual-size"
         }
     }
     /// What an image keeps of an earlier time.

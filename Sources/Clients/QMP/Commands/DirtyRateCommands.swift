@@ -25,12 +25,9 @@ public struct QMPDirtyRate: Hashable, Sendable, Decodable {
     /// Set once ``status`` is ``QMPDirtyRateStatus/measured``. QEMU calls the unit MB/s and counts in MiB.
     public var mebibytesPerSecond: Int64?
     public var mode: QMPDirtyRateMode
-    /// How long it measures.
-    public var measuringSeconds: Int64
     enum CodingKeys: String, CodingKey {
         case status, mode
         case mebibytesPerSecond = "dirty-rate"
-        case measuringSeconds = "calc-time"
     }
 }
 

@@ -69,8 +69,6 @@ public struct QMPMigrationInfo: Hashable, Sendable, Decodable {
         public var postcopyRequests: UInt64
         public var multifdBytes: UInt64
         public var precopyBytes: UInt64
-        /// Sent while the guest was paused.
-        public var downtimeBytes: UInt64
         public var postcopyBytes: UInt64
 
         /// ``dirtyPagesPerSecond`` in bytes; the highest number when it would not fit.
@@ -94,7 +92,6 @@ public struct QMPMigrationInfo: Hashable, Sendable, Decodable {
             case postcopyRequests = "postcopy-requests"
             case multifdBytes = "multifd-bytes"
             case precopyBytes = "precopy-bytes"
-            case downtimeBytes = "downtime-bytes"
             case postcopyBytes = "postcopy-bytes"
         }
     }

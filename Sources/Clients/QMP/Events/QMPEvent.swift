@@ -68,15 +68,12 @@ public struct QMPBlockIOError: Hashable, Sendable, Decodable {
     /// "read" or "write".
     public var operation: String
     public var action: QMPIOErrorAction
-    /// Whether the storage is full.
-    public var isNoSpace: Bool?
     /// The operating system's text, for people: "Operation not permitted", "Input/output error".
     public var reason: String
 
     enum CodingKeys: String, CodingKey {
         case device, operation, action, reason
         case nodeName = "node-name"
-        case isNoSpace = "nospace"
     }
 }
 

@@ -52,11 +52,6 @@ package struct ByteReader {
         guard count <= limit else { throw .outOfRange("a length of \(count)") }
         return Array(try take(count))
     }
-    /// All that was not read yet.
-    package mutating func readRest() -> [UInt8] {
-        defer { rest = [] }
-        return Array(rest)
-    }
     fileprivate mutating func take(_ count: Int) throws(CodingError) -> ArraySlice<UInt8> {
         guard rest.count >= count else { throw .truncated(at: rest.startIndex) }
         defer { rest = rest.dropFirst(count) }
