@@ -43,7 +43,7 @@ extension MachineService: PeerOperations {
     }
 
     public func fence(_ order: FenceOrder) async throws(APIError) -> FenceReply {
-        guard let volumes = follower.volumes else { throw error(.refused, "\(node) is not a member of a cluster.") }
+        guard let volumes else { throw error(.refused, "\(node) is not a member of a cluster.") }
         do { return FenceReply(proof: try await volumes.fence(order)) } catch {
             throw translate(error, while: "Fencing a node")
         }

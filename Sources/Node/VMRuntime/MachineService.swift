@@ -20,6 +20,8 @@ package struct MachineService: MachinePart, NodeComponent {
     let maker: MachineMaker
     let images: ImageLibrary
     let follower: ClusterFollower
+    /// nil with a static node list.
+    let volumes: VolumeAccess?
     private let heartbeat: HeartbeatSupervisor?
     let earlyDiscards = EarlyDiscards()
 
@@ -36,6 +38,7 @@ package struct MachineService: MachinePart, NodeComponent {
             heartbeat: HeartbeatProcess(
                 runtime: configuration.directories.runtime, usesKernelDisks: storage.usesKernelDisks, logger: logger))
         self.tools = tools
+        self.volumes = volumes
         maker = MachineMaker(tools: tools)
         images = ImageLibrary(environment: environment, storage: storage)
         follower = ClusterFollower(tools: tools, volumes: volumes, maker: maker, images: images)

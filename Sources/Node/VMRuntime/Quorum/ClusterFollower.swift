@@ -18,10 +18,13 @@ import NodeStorage
 actor ClusterFollower: MachinePart {
     nonisolated let tools: MachineTools
     /// nil with a fixed list of nodes.
-    nonisolated let volumes: VolumeAccess?
+    private nonisolated let volumes: (any VolumeRegistration)?
     nonisolated let maker: MachineMaker
     private nonisolated let images: ImageLibrary
-    private var standing = NodeStanding(now: .zero)
+    private var standing: NodeStanding
+    /// How long VMs stay paused without quorum. There is no limit until the configuration is known.
+    private var secondsUntilStop: Int?
+    private var nextComparison = Duration.zero
     /// Told when it is time to compare.
     private let comparisons = Inbox<Void>(keepsLast: true)
     /// An epoch has opened since machines were started last: all are due that are to run here.
@@ -34,11 +37,12 @@ actor ClusterFollower: MachinePart {
     /// Since when this node is drained.
     var drainedSince: ContinuousClock.Instant?
 
-    init(tools: MachineTools, volumes: VolumeAccess?, maker: MachineMaker, images: ImageLibrary) {
+    init(tools: MachineTools, volumes: (any VolumeRegistration)?, maker: MachineMaker, images: ImageLibrary) {
         self.tools = tools
         self.volumes = volumes
         self.maker = maker
         self.images = images
+        standing = NodeStanding(now: tools.clock.now)
     }
 
     /// Until cancelled.
@@ -50,7 +54,7 @@ actor ClusterFollower: MachinePart {
                 group.addTask { repeat { self.gate.changes.put(()) } while await pause(about: .seconds(1)) }
                 group.addTask { await self.followQuorum() }
                 group.addTask { await self.followEpochs() }
-                group.addTask { await self.followOwners() }
+                group.addTask { for await _ in self.gate.ownerChanges { await self.startAssignedVMs() } }
             }
             await group.waitForAll()
         }
@@ -59,39 +63,42 @@ actor ClusterFollower: MachinePart {
     // MARK: Quorum
 
     private func followQuorum() async {
-        let start = ContinuousClock.now
-        var nextComparison = start
-        // Until the configuration is known, no VM is stopped.
-        var secondsUntilStop: Int?
+        standing = NodeStanding(now: clock.now)
         // One that does not answer, or waits, must not hold up that the others stop.
         await withDiscardingTaskGroup { steps in
             for await _ in gate.changes {
-                guard registry.nodeID != nil else {
-                    _ = gate.open(nil, isAlone: true)
-                    continue
-                }
-                let view = await registry.view
-                // Without an engine nothing is known of quorum, which is not for long the same as having it.
-                var facts = PartitionFacts(view?.standing ?? MembershipStanding())
-                facts.isFenced = storage.dataPath?.isNodeFenced ?? false
-                if !facts.isOpen { facts.lease = tools.heartbeat.lease }
-                if let view, view.state.identity != nil { secondsUntilStop = view.state.pauseLimitSeconds }
-                let before = standing.phase
-                standing.step(facts, now: ContinuousClock.now - start, secondsUntilStop: secondsUntilStop)
-                let phase = standing.phase
-                gate.note(standing)
-                let hasChanged = gate.open(phase == .open ? view?.standing.currentEpoch : nil)
-                if hasChanged || ContinuousClock.now >= nextComparison {
-                    nextComparison = .now + .seconds(1)
-                    comparisons.put(())
-                }
-                if phase != before { logger.notice("the quorum state for local VMs changed", metadata: ["standing": "\(phase)"]) }
-                if phase == .open, before == .open, await !areHeld { continue }
-                for controller in roster.all.values { steps.addTask { await controller.follow(phase) } }
-                // Until all is well, time alone changes what is to be done.
-                if await pause(for: .milliseconds(phase == .isolated ? 50 : 20)) { gate.changes.put(()) }
+                if let delay = await applyQuorum(in: &steps), await clock.sleep(for: delay) { gate.changes.put(()) }
             }
         }
+    }
+
+    /// Updates the quorum state of the node, and passes it to the controllers.
+    ///
+    /// - Returns: The delay until the next round; nil if the node has quorum and no VM is paused for lack of it.
+    func applyQuorum(in steps: inout DiscardingTaskGroup) async -> Duration? {
+        guard registry.nodeID != nil else {
+            _ = gate.open(nil, isAlone: true)
+            return nil
+        }
+        let view = await registry.view
+        // Without an engine nothing is known of quorum, which is not for long the same as having it.
+        var facts = PartitionFacts(view?.standing ?? MembershipStanding())
+        facts.isFenced = storage.dataPath?.isNodeFenced ?? false
+        if !facts.isOpen { facts.lease = tools.heartbeat.lease }
+        if let view, view.state.identity != nil { secondsUntilStop = view.state.pauseLimitSeconds }
+        let before = standing.phase
+        standing.step(facts, now: clock.now, secondsUntilStop: secondsUntilStop)
+        let phase = standing.phase
+        gate.note(standing)
+        let hasChanged = gate.open(phase == .open ? view?.standing.currentEpoch : nil)
+        if hasChanged || clock.now >= nextComparison {
+            nextComparison = clock.now + .seconds(1)
+            comparisons.put(())
+        }
+        if phase != before { logger.notice("the quorum state for local VMs changed", metadata: ["standing": "\(phase)"]) }
+        if phase == .open, before == .open, await !areHeld { return nil }
+        for controller in roster.all.values { steps.addTask { await controller.follow(phase) } }
+        return .milliseconds(phase == .isolated ? 50 : 20)
     }
 
     private var areHeld: Bool { get async { await roster.askAll { await $0.isHeldForQuorum }.values.contains(true) } }
@@ -101,33 +108,36 @@ actor ClusterFollower: MachinePart {
     /// Whenever an epoch opens or ends, and every second.
     private func followEpochs() async {
         await withDiscardingTaskGroup { looks in
-            for await _ in comparisons {
-                guard let id = registry.nodeID else { continue }
-                guard let epoch = gate.openEpoch, await registry.state != nil else {
-                    // What runs here has to be known also without quorum: a service that was started again finds guests that are to be paused.
-                    for controller in roster.all.values { looks.addTask { await controller.reconcile() } }
-                    continue
-                }
-                let isNewEpoch = epoch != gate.comparedEpoch
-                await registerAtVolumes(id, isNewEpoch: isNewEpoch)
-                // Only now: other nodes changed owners while this one registered.
-                guard let state = await registry.state else { continue }
-                for inLog in state.machines(ownedBy: id) { await takeUp(inLog) }
-                await settle(&looks, in: state)
-                // When quorum was lost meanwhile all of it is compared anew, also when the same epoch goes on after a silence.
-                guard gate.openEpoch == epoch else { continue }
-                if isNewEpoch {
-                    gate.noteCompared(in: epoch)
-                    startsAll = true
-                }
-                // Not before: what had to be ended here may still want to write. Not later: a QEMU reads from its disks before it is ready.
-                await noting("serve VM disks") { try await volumes?.serve { try await self.endForeign() } }
-                await noting("resume suspended VMs") { try await tools.heartbeat.resumeGuests { _ = try await self.endForeign() } }
-                // Starts are not waited for here: they wait for what this loop decides.
-                gate.ownerChanges.put(())
-                await report(id)
-            }
+            for await _ in comparisons { await compareWithLog(in: &looks) }
         }
+    }
+
+    /// Registers with the volumes, reconciles the VMs with the log, and then allows VMs to start.
+    func compareWithLog(in looks: inout DiscardingTaskGroup) async {
+        guard let id = registry.nodeID else { return }
+        guard let epoch = gate.openEpoch, await registry.state != nil else {
+            // What runs here has to be known also without quorum: a service that was started again finds guests that are to be paused.
+            for controller in roster.all.values { looks.addTask { await controller.reconcile() } }
+            return
+        }
+        let isNewEpoch = epoch != gate.comparedEpoch
+        await registerAtVolumes(id, isNewEpoch: isNewEpoch)
+        // Only now: other nodes changed owners while this one registered.
+        guard let state = await registry.state else { return }
+        for inLog in state.machines(ownedBy: id) { await takeUp(inLog) }
+        await settle(&looks, in: state)
+        // When quorum was lost meanwhile all of it is compared anew, also when the same epoch goes on after a silence.
+        guard gate.openEpoch == epoch else { return }
+        if isNewEpoch {
+            gate.noteCompared(in: epoch)
+            startsAll = true
+        }
+        // Not before: what had to be ended here may still want to write. Not later: a QEMU reads from its disks before it is ready.
+        await noting("serve VM disks") { try await volumes?.serve { try await self.endForeign() } }
+        await noting("resume suspended VMs") { try await tools.heartbeat.resumeGuests { _ = try await self.endForeign() } }
+        // Starts are not waited for here: they wait for what this loop decides.
+        gate.ownerChanges.put(())
+        await report(id)
     }
 
     /// Brings machines and configuration together where that is due. One that waits for its disk does not hold up the others for long.
@@ -146,14 +156,14 @@ actor ClusterFollower: MachinePart {
                 done.put(true)
             }
         }
-        looks.addTask {
-            await pause(for: .seconds(2))
-            done.put(false)
-        }
-        var left = names.count
-        for await isLook in done {
-            left -= 1
-            if !isLook || left == 0 { return }
+        await withDiscardingTaskGroup { timer in
+            timer.addTask { if await pause(for: .seconds(2)) { done.put(false) } }
+            defer { timer.cancelAll() }
+            var left = names.count
+            for await isLook in done {
+                left -= 1
+                if !isLook || left == 0 { return }
+            }
         }
     }
 
@@ -180,20 +190,18 @@ actor ClusterFollower: MachinePart {
 
     /// Machines that were given to this node are started here, without waiting for the next look at all of them; so are all that are to run when an
     /// epoch has opened.
-    private func followOwners() async {
-        for await _ in gate.ownerChanges {
-            guard gate.mayStart, let id = registry.nodeID, let state = await registry.state else { continue }
-            var due: [VMName] = []
-            for inLog in state.machines(ownedBy: id) {
-                if inLog.desired == .running { await takeUp(inLog) }
-                guard let controller = roster[inLog.name] else { continue }
-                if inLog.desired == .running, await controller.isDue(by: inLog) { due.append(inLog.name) }
-            }
-            let areAllDue = startsAll
-            startsAll = false
-            if areAllDue { due = await roster.askAll { await $0.isToStart }.filter(\.value).map(\.key) }
-            await start(due)
+    func startAssignedVMs() async {
+        guard gate.mayStart, let id = registry.nodeID, let state = await registry.state else { return }
+        var due: [VMName] = []
+        for inLog in state.machines(ownedBy: id) {
+            if inLog.desired == .running { await takeUp(inLog) }
+            guard let controller = roster[inLog.name] else { continue }
+            if inLog.desired == .running, await controller.isDue(by: inLog) { due.append(inLog.name) }
         }
+        let areAllDue = startsAll
+        startsAll = false
+        if areAllDue { due = await roster.askAll { await $0.isToStart }.filter(\.value).map(\.key) }
+        await start(due)
     }
 
     /// As far as each is to run here. Those of the highest priority first, each rank side by side.
@@ -211,29 +219,32 @@ actor ClusterFollower: MachinePart {
     /// Each machine is looked at by itself: one whose QEMU does not answer holds up no other.
     private func careForever() async {
         await withDiscardingTaskGroup { looks in
-            repeat {
-                // Without quorum nothing is decided about machines; they are kept as they are, or paused.
-                guard gate.mayStart else { continue }
-                await shutDownForDraining()
-                await images.tidy()
-                let inLog = await registry.state?.machines ?? [:]
-                let making = await maker.creations
-                let due = await roster.askAll { await $0.due }.compactMapValues(\.self)
-                // What could not be tidied the last time may be possible now, also without news.
-                for (name, controller) in roster.all {
-                    let (isBeingMade, isDue) = (making[name] != nil, due[name] == .running)
-                    looks.addTask {
-                        // First: nothing is tidied in the middle of a look.
-                        if !isBeingMade { await controller.tidy(inLog[name]) }
-                        if isDue { await controller.reconcile() }
-                    }
-                }
-                let atRest = due.filter { $0.value == .atRest }.map(\.key)
-                if !atRest.isEmpty, !isLookingAtRest {
-                    isLookingAtRest = true
-                    looks.addTask { await self.lookAtRest(atRest) }
-                }
-            } while await pause(about: .milliseconds(500))
+            repeat { await reconcileDueVMs(in: &looks) } while await pause(about: .milliseconds(500))
+        }
+    }
+
+    /// Starts one round of reconciliation for each VM that is due.
+    func reconcileDueVMs(in looks: inout DiscardingTaskGroup) async {
+        // Without quorum nothing is decided about machines; they are kept as they are, or paused.
+        guard gate.mayStart else { return }
+        await shutDownForDraining()
+        await images.tidy()
+        let inLog = await registry.state?.machines ?? [:]
+        let making = await maker.creations
+        let due = await roster.askAll { await $0.due }.compactMapValues(\.self)
+        // What could not be tidied the last time may be possible now, also without news.
+        for (name, controller) in roster.all {
+            let (isBeingMade, isDue) = (making[name] != nil, due[name] == .running)
+            looks.addTask {
+                // First: nothing is tidied in the middle of a look.
+                if !isBeingMade { await controller.tidy(inLog[name]) }
+                if isDue { await controller.reconcile() }
+            }
+        }
+        let atRest = due.filter { $0.value == .atRest }.map(\.key)
+        if !atRest.isEmpty, !isLookingAtRest {
+            isLookingAtRest = true
+            looks.addTask { await self.lookAtRest(atRest) }
         }
     }
 
