@@ -31,15 +31,12 @@ extension FailoverCoordinator {
                     if await !devices.isConnected(to: disk) { facts.isLeaderBlind = true }
                 }
             }
-            let known = fences[id]?.assessment.flatMap { $0.loss == node.lossIndex ? $0 : nil }
-            var assessment = known ?? LostNodeAssessment(loss: node.lossIndex, at: now)
-            let verdict = assessment.verdict(on: node, facts, in: state, at: now, wallTime: clock.wallTime)
+            var assessment = fences[id]?.assessment
+            let next = LostNodeAssessment.advance(&assessment, of: node, facts, in: state, at: now, wallTime: clock.wallTime)
             fences[id]?.assessment = assessment
-            if let isIsolated = verdict.isIsolated, isIsolated != (node.isIsolated == true) {
-                // If this does not become an entry, the next round proposes it again.
-                _ = await log.submit(.setIsolated(node: id, loss: node.lossIndex, isIsolated: isIsolated))
-            }
-            if let reason = verdict.fence { return reason }
+            // If this does not become an entry, the next round proposes it again.
+            if let command = next.command { _ = await log.submit(command) }
+            if let reason = next.fence { return reason }
             guard await clock.sleep(for: .milliseconds(isLasting ? 250 : 10)) else { break }
         }
         return nil

@@ -94,9 +94,8 @@ extension VMController {
 
     /// Log and disk disagree, and this node's word is the next one.
     private func claim() async throws {
-        guard let id = registry.nodeID, let inLog = await registry.state?.machines[name], inLog.epoch < .max else { return }
-        let change = OwnerChange(machine: name, from: inLog.owner, to: id, epoch: inLog.epoch + 1, cause: .reconciliation)
-        if case .rejected(let reason) = await registry.order(.changeOwner(change: change)) { throw error(.refused, reason) }
+        guard let id = registry.nodeID, let claim = await registry.state?.machines[name]?.claim(by: id) else { return }
+        if case .rejected(let reason) = await registry.order(claim) { throw error(.refused, reason) }
     }
 
     private func retryDisk(_ local: LocalMachine) async throws {

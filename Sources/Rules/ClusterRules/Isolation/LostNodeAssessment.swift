@@ -53,6 +53,19 @@ public struct LostNodeAssessment: Hashable, Sendable {
         lostAt = now
     }
 
+    /// Continues an assessment, or starts a new one if it was about an earlier loss of the node.
+    ///
+    /// - Returns: The command that updates the node's isolation state in the log, and the reason to fence the node now.
+    public static func advance(
+        _ assessment: inout Self?, of node: ClusterNode, _ facts: Facts, in state: ClusterState, at now: Duration, wallTime: WallTime
+    ) -> (command: ClusterCommand?, fence: FenceReason?) {
+        var current = assessment.flatMap { $0.loss == node.lossIndex ? $0 : nil } ?? Self(loss: node.lossIndex, at: now)
+        let verdict = current.verdict(on: node, facts, in: state, at: now, wallTime: wallTime)
+        assessment = current
+        guard let isIsolated = verdict.isIsolated, isIsolated != (node.isIsolated == true) else { return (nil, verdict.fence) }
+        return (.setIsolated(node: node.id, loss: node.lossIndex, isIsolated: isIsolated), verdict.fence)
+    }
+
     /// Assesses the node again.
     public mutating func verdict(
         on node: ClusterNode, _ facts: Facts, in state: ClusterState, at now: Duration, wallTime: WallTime

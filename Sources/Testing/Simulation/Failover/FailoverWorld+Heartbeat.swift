@@ -146,15 +146,10 @@ extension FailoverWorld {
         let view = nodes[node].view
         var due: [NodeID] = []
         for lost in view.nodes.values.sorted(by: { $0.id < $1.id }) where lost.presence == .lost {
-            let known = nodes[node].heartbeat.assessments[lost.id].flatMap { $0.loss == lost.lossIndex ? $0 : nil }
-            var assessment = known ?? LostNodeAssessment(loss: lost.lossIndex, at: clock)
             let facts = LostNodeAssessment.Facts(observations: observations(of: lost.id, by: node))
-            let verdict = assessment.verdict(on: lost, facts, in: view, at: clock, wallTime: now)
-            nodes[node].heartbeat.assessments[lost.id] = assessment
-            if let isIsolated = verdict.isIsolated, isIsolated != (lost.isIsolated == true) {
-                propose(.setIsolated(node: lost.id, loss: lost.lossIndex, isIsolated: isIsolated), by: node)
-            }
-            if verdict.fence != nil { due.append(lost.id) }
+            let next = LostNodeAssessment.advance(&nodes[node].heartbeat.assessments[lost.id], of: lost, facts, in: view, at: clock, wallTime: now)
+            if let command = next.command { propose(command, by: node) }
+            if next.fence != nil { due.append(lost.id) }
         }
         return due
     }

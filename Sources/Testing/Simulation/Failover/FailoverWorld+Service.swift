@@ -3,7 +3,8 @@ import ClusterRules
 import MachineRules
 import SeededRandom
 
-/// What a node's service does: the order of its steps is that of `VolumeAccess`, `ClusterFollower` and `FailoverCoordinator`.
+/// A model of the node service that can be interrupted between any two SCSI commands. It takes its decisions and the sequence of its
+/// steps from the same rules as the service. `ServiceStormTests` runs the real actors (decision 0051).
 extension FailoverWorld {
     mutating func serve(_ node: Int) {
         if let job = nodes[node].job {
@@ -147,9 +148,7 @@ extension FailoverWorld {
             }
         case .rest, .end, .discard: nodes[node].end(machine)
         case .start: start(inLog, node)
-        case .claim:
-            let change = OwnerChange(machine: machine, from: inLog.owner, to: id, epoch: inLog.epoch + 1, cause: .reconciliation)
-            propose(.changeOwner(change: change), by: node)
+        case .claim: if let claim = inLog.claim(by: id) { propose(claim, by: node) }
         default: break
         }
     }
@@ -201,11 +200,7 @@ extension FailoverWorld {
         // Only one that has ended what is not its own any more: it would take an old guest for the machine that it is given back.
         for node in nodes
         where node.isHeard && !node.isServiceHung && node.isCompared && node.epoch == epoch && view.nodes[node.id]?.takesMachines == true {
-            facts[node.id] = NodeFacts(
-                node: NodeName(unchecked: "n\(node.id)"), apusVersion: "", qemuVersion: "", acceleration: .kvm, accelerationEvidence: "",
-                machineTypes: ["pc-q35-7.2"], cpuModels: ["Nehalem"], memoryTotalMiB: 8_192,
-                memoryAvailableMiB: 8_192 - 512 * node.guests.count, bridges: [], disks: [], machinesRunning: node.guests.count,
-                acceptsPostCopy: true)
+            facts[node.id] = ScenarioWorld.facts(of: node.id, guests: node.guests.count)
         }
         return facts
     }

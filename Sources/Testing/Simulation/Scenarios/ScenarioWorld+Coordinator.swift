@@ -63,7 +63,7 @@ extension ScenarioWorld {
     private mutating func stopCleanly(_ id: NodeID, _ ring: Set<NodeID>) {
         let current = state(of: ring)
         for machine in current.machines(ownedBy: id) where machine.desired == .running {
-            guard let destination = leastLoaded(ring, except: id) else { continue }
+            guard let destination = place([machine], on: destinations(in: ring)).nodes[machine.name] else { continue }
             let change = OwnerChange(machine: machine.name, from: id, to: destination, epoch: machine.epoch + 1, cause: .migration)
             guard propose(.changeOwner(change: change), on: ring), var moved = nodes[id]?.machines.removeValue(forKey: machine.name) else {
                 continue
@@ -87,21 +87,21 @@ extension ScenarioWorld {
 
     private mutating func failOver(_ ring: Set<NodeID>) {
         let current = state(of: ring)
-        for name in current.machines.keys.sorted() {
-            guard let machine = current.machines[name], machine.desired == .running, !ring.contains(machine.owner),
-                current.nodes[machine.owner]?.presence.isHarmless == true, let destination = leastLoaded(ring, except: machine.owner)
-            else { continue }
-            let change = OwnerChange(machine: name, from: machine.owner, to: destination, epoch: machine.epoch + 1, cause: .failover)
-            propose(.changeOwner(change: change), on: ring)
+        // Unlike `FailoverDuties`, this includes stopped nodes, because a node in a scenario can stop without a completed drain.
+        let orphans = current.machines.values.filter {
+            $0.desired == .running && !ring.contains($0.owner) && current.nodes[$0.owner]?.presence.isHarmless == true
         }
+        guard !orphans.isEmpty else { return }
+        let owners = NewOwners(of: orphans.sorted { $0.name < $1.name }, in: current, on: destinations(in: ring))
+        for change in owners.changes.joined() { propose(.changeOwner(change: change), on: ring) }
     }
 
-    private func leastLoaded(_ ring: Set<NodeID>, except node: NodeID) -> NodeID? {
+    /// The nodes that can accept VMs.
+    private func destinations(in ring: Set<NodeID>) -> [NodeID: NodeFacts] {
         let current = state(of: ring)
         return ring.filter {
-            $0 != node && current.nodes[$0]?.state == .up && nodes[$0]?.isStopping == false && nodes[$0]?.isCutFromSAN == false
-                && !fenced.contains($0)
-        }.min { (current.machines(ownedBy: $0).count, $0) < (current.machines(ownedBy: $1).count, $1) }
+            current.nodes[$0]?.state == .up && nodes[$0]?.isStopping == false && nodes[$0]?.isCutFromSAN == false && !fenced.contains($0)
+        }.reduce(into: [:]) { $0[$1] = Self.facts(of: $1, guests: current.machines(ownedBy: $1).count) }
     }
 
     // MARK: Machines
@@ -139,12 +139,7 @@ extension ScenarioWorld {
             nodes[id]?.machines[name]?.isRunning = false
             if life.standing != .open { nodes[id]?.machines[name]?.isHeldForQuorum = true }
         case .rest, .end, .discard: nodes[id]?.machines[name] = nil
-        case .claim:
-            guard let machine = log.machines[name] else { return }
-            propose(
-                .changeOwner(
-                    change: OwnerChange(machine: name, from: machine.owner, to: id, epoch: machine.epoch + 1, cause: .reconciliation)),
-                on: node.ring)
+        case .claim: if let claim = log.machines[name]?.claim(by: id) { propose(claim, on: node.ring) }
         default: return
         }
     }

@@ -171,6 +171,12 @@ extension ScenarioWorld {
             id: id, name: NodeName(unchecked: "n\(id)"), addresses: NodeAddresses(rings: ["10.0.1.\(id)"], migration: "10.0.2.\(id)"),
             certificate: CertificateFacts(serial: "\(id)", fingerprint: "\(id)", notAfter: WallTime(milliseconds: .max)))
     }
+    static func facts(of id: NodeID, guests: Int) -> NodeFacts {
+        NodeFacts(
+            node: NodeName(unchecked: "n\(id)"), apusVersion: "", qemuVersion: "", acceleration: .kvm, accelerationEvidence: "",
+            machineTypes: ["pc-q35-7.2"], cpuModels: ["Nehalem"], memoryTotalMiB: 8_192, memoryAvailableMiB: 8_192 - 512 * guests,
+            bridges: [], disks: [], machinesRunning: guests, acceptsPostCopy: true)
+    }
     static func machine(_ name: String, number: Int) -> VirtualMachine {
         VirtualMachine(
             definition: VMDefinition(
