@@ -98,7 +98,7 @@ let package = Package(
         library("Clients/DurableFiles"),
         library("Clients/UnixSockets"),
         library("Clients/Executors"),
-        library("Clients/Processes", [subprocess]),
+        library("Clients/Processes", [subprocess, systemPackage]),
         library("Clients/Corosync", ["CCorosync", "ClusterModel", "DurableFiles", "Executors", "Processes"]),
         library("Clients/QMP", ["UnixSockets", logging, nioCore, nioPosix]),
         library("Clients/QEMU", ["CProcess", "ClusterModel", "Executors", "Processes", "QMP", "UnixSockets"]),
@@ -126,9 +126,9 @@ let package = Package(
         library("Clients/CloudInitSeed", ["ClusterModel"]),
         // By which files are known whole, and what manifests say of them.
         library("Clients/Checksums", [crypto]),
-        library("Clients/DiskImages", ["ByteStreams", "Checksums", "NBD", "Processes", "UnixSockets", subprocess, systemPackage]),
+        library("Clients/DiskImages", ["ByteStreams", "Checksums", "NBD", "Processes", "UnixSockets"]),
         // Backups: repositories of restic, and disks as files that it copies.
-        library("Clients/Restic", ["ClusterModel", "DiskImages", "Executors", "NBDClient", crypto, subprocess, systemPackage]),
+        library("Clients/Restic", ["ClusterModel", "DiskImages", "Executors", "NBDClient", "Processes", crypto, systemPackage]),
         // Whether the host takes a user's password for right.
         library("Clients/PAM", ["CPAM"]),
         // The host's watchdog, and the quorum and leases by which it is fed.
@@ -235,8 +235,8 @@ let package = Package(
             [
                 "Checksums", "CloudInitSeed", "ClusterAPI", "ClusterModel", "ClusterRules", "DataPath", "DiskImages", "DurableFiles",
                 "Executors", "Heartbeat", "MachineRules", "Membership", "MigrationRules", "NBDClient", "NodeClient", "NodeContext",
-                "NodeHost", "NodeStorage", "QEMU", "QMP", "Restic", "SCSI", "SharedDisks", "SwitchoverFrames", "VMDefinitions",
-                "VMMigration", "VMProcess", "Validation", "Watchdog", crypto, logging, subprocess, systemPackage,
+                "NodeHost", "NodeStorage", "Processes", "QEMU", "QMP", "Restic", "SCSI", "SharedDisks", "SwitchoverFrames", "VMDefinitions",
+                "VMMigration", "VMProcess", "Validation", "Watchdog", crypto, logging, systemPackage,
             ]),
         library(
             "Node/VMBackup",
@@ -285,7 +285,7 @@ let package = Package(
             "Sources/Programs/apus",
             [
                 "ByteStreams", "ClusterAPI", "ClusterModel", "DurableFiles", "Executors", "Lab", "NodeClient", "Processes", "VMDefinitions",
-                "VMImport", "Validation", "ValidationReport", argumentParser, subprocess,
+                "VMImport", "Validation", "ValidationReport", argumentParser,
             ]),
         program(
             "Sources/Programs/apusd",
@@ -302,7 +302,7 @@ let package = Package(
         program("Sources/Programs/apus-watchdog", ["ClusterModel", "Watchdog", argumentParser]),
 
         // A data centre on one machine, a simulated one, and chance that replays.
-        library("Testing/Lab", ["ClusterAPI", "ClusterModel", "NodeClient", "NodeIdentity", "UnixSockets", subprocess]),
+        library("Testing/Lab", ["ClusterAPI", "ClusterModel", "NodeClient", "NodeIdentity", "Processes", "UnixSockets"]),
         program("Sources/Testing/LabClient", ["UnixSockets", argumentParser]),
         library("Testing/SeededRandom"),
         library("Testing/Simulation", ["ClusterModel", "ClusterRules", "MachineRules", "SeededRandom"]),
@@ -341,8 +341,8 @@ let package = Package(
         tests(
             "ControllerTests",
             [
-                "ClusterAPI", "ClusterModel", "ClusterRules", "Executors", "Failover", "MachineRules", "Membership", "NodeContext",
-                "NodeHost", "NodeStorage", "QEMU", "SharedDisks", "UnixSockets", "VMBackup", "VMMigration", "VMRuntime", logging,
+                "ClusterAPI", "ClusterModel", "ClusterRules", "Executors", "Failover", "Heartbeat", "MachineRules", "Membership", "NodeContext",
+                "NodeHost", "NodeStorage", "QEMU", "SeededRandom", "SharedDisks", "UnixSockets", "VMBackup", "VMMigration", "VMRuntime", "Watchdog", logging,
             ]),
         tests(
             "NodeServiceTests",
