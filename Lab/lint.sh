@@ -24,6 +24,7 @@ shell_scripts() {
 status=0
 "${SWIFT:-swift}" format lint --strict --parallel --recursive Package.swift Sources Tests || status=1
 Lab/check-tuples.sh || status=1
+Lab/check-extensions.sh || status=1
 tsc -p Web || status=1
 scripts=$(shell_scripts) || status=1
 grep -vxFf <(printf '%s\n' "${exempt[@]}") <<<"$scripts" | xargs -d '\n' shellcheck --external-sources --source-path=SCRIPTDIR || status=1
