@@ -341,8 +341,10 @@ let package = Package(
         tests(
             "ControllerTests",
             [
-                "ClusterAPI", "ClusterModel", "ClusterRules", "Executors", "Failover", "Heartbeat", "MachineRules", "Membership", "NodeContext",
-                "NodeHost", "NodeStorage", "QEMU", "SeededRandom", "SharedDisks", "UnixSockets", "VMBackup", "VMMigration", "VMRuntime", "Watchdog", logging,
+                "ClusterAPI", "ClusterModel", "ClusterRules", "Executors", "Failover", "Heartbeat", "MachineRules", "Membership",
+                "NodeContext",
+                "NodeHost", "NodeStorage", "QEMU", "SeededRandom", "SharedDisks", "UnixSockets", "VMBackup", "VMMigration", "VMRuntime",
+                "Watchdog", logging,
             ]),
         tests(
             "NodeServiceTests",

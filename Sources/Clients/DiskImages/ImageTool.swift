@@ -116,7 +116,7 @@ enum ImageTool {
         try await serving(image, silence: image.readTimeout, progress: progress) { input in
             try await serving(other, silence: image.readTimeout) { output in
                 let result = try await Confinement.process("qemu-img", arguments)
-                .run(input: .transferred(input), output: .transferred(output))
+                    .run(input: .transferred(input), output: .transferred(output))
                 guard result.isSuccess else { throw Refusal(result.errors) }
             }
         }

@@ -17,7 +17,8 @@ extension ThinImage {
         return try await ImageTool.serving(room, silence: .seconds(36_000)) { output in
             try await withThrowingTaskGroup(of: Result?.self) { group in
                 group.addTask {
-                    let ended = try await Confinement.process("sh", arguments).run(input: .transferred(theirs), output: .transferred(output))
+                    let ended = try await Confinement.process("sh", arguments).run(
+                        input: .transferred(theirs), output: .transferred(output))
                     try Task.checkCancellation()
                     throw ImageProblem(path, "cannot be served: \(ImageTool.Refusal(ended.errors).words).")
                 }

@@ -103,7 +103,8 @@ public struct ChildProcess: Sendable {
     ///   - consume: Receives standard output in chunks.
     /// - Throws: The error of `consume`, or if the process cannot be started.
     public func filter(
-        from produce: @escaping @Sendable (_ write: ([UInt8]) async throws -> Void) async -> Void, to consume: ([UInt8]) async throws -> Void
+        from produce: @escaping @Sendable (_ write: ([UInt8]) async throws -> Void) async -> Void,
+        to consume: ([UInt8]) async throws -> Void
     ) async throws -> ProgramResult {
         let ended = try await Subprocess.run(configuration, input: .inputWriter, output: .sequence, error: .string(limit: 64 << 10)) {
             execution in

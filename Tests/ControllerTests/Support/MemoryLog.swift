@@ -19,18 +19,18 @@ struct TestNode: Hashable, Sendable {
     }
 }
 
-/// The configuration of a cluster of three nodes with one volume. It applies commands with the real rules, and n1 is its leader.
+/// The configuration of a cluster with one volume. It applies commands with the real rules, and n1 is its leader.
 actor MemoryLog: LeaderLog {
     private let clock: TestClock
-    private var index: UInt64 = 0
+    private(set) var index: UInt64 = 0
     private var leadsUntil: Duration?
     private(set) var state = ClusterState()
     /// The commands of the component under test that the rules accepted.
     private(set) var submitted: [ClusterCommand] = []
 
-    init(clock: TestClock) async throws {
+    init(clock: TestClock, members: [TestNode] = [n1, n2, n3]) async throws {
         self.clock = clock
-        let nodes = [n1, n2, n3].map { node in
+        let nodes = members.map { node in
             NewNode(
                 id: node.id, name: node.name, addresses: NodeAddresses(rings: ["10.0.1.\(node.id)"], migration: "10.0.2.\(node.id)"),
                 certificate: CertificateFacts(serial: "\(node.id)", fingerprint: "f\(node.id)", notAfter: WallTime(milliseconds: 1 << 40)))
@@ -38,7 +38,7 @@ actor MemoryLog: LeaderLog {
         let founding = ClusterFounding(
             id: UUID(), name: ClusterName(unchecked: "office"), nodes: nodes,
             disks: [ClusterDisk(id: volume, use: .clusterSharedVolume(id: UUID(), label: "data"), addedAt: clock.wallTime)], witness: .none,
-            quorum: QuorumSettings(model: .nodeMajority), votes: VoteTable(nodes: [n1.id: 1, n2.id: 1, n3.id: 1], witness: 0),
+            quorum: QuorumSettings(model: .nodeMajority), votes: VoteTable(nodes: members.reduce(into: [:]) { $0[$1.id] = 1 }, witness: 0),
             authority: ClusterAuthority(certificatePEM: "CERTIFICATE", privateKeyPEM: Secret("KEY")))
         try commit(.createCluster(founding: founding), .raiseLevel(level: ClusterState.eventCodeLevel))
     }

@@ -3,17 +3,13 @@ import ClusterModel
 import ClusterRules
 import Foundation
 import NodeContext
-import NodeStorage
-import SharedDisks
-import VMMigration
 
 @testable import Membership
-@testable import NodeHost
 @testable import QEMU
 @testable import VMRuntime
 
 /// What the VM controllers of n1 reach: the log, the ownership record on the shared disk, and QEMU.
-actor MemoryNode: MachineRegistry, VMLauncher {
+actor MemoryNode: MemoryRuntime {
     private let log: MemoryLog
     /// The open epoch; nil while the node has no quorum.
     private var epoch: UInt64? = 1
@@ -33,30 +29,6 @@ actor MemoryNode: MachineRegistry, VMLauncher {
     /// Runs `body` when the process exists, and before the controller has connected to it.
     func setAfterLaunch(_ body: @escaping @Sendable () async -> Void) { afterLaunch = body }
 
-    /// The tools of a new node service, with its files in `directory`.
-    nonisolated func tools(in directory: String, clock: TestClock) throws -> MachineTools {
-        var directories = NodeDirectories()
-        (directories.state, directories.runtime) = (directory + "/state", directory + "/run")
-        let configuration = NodeConfiguration(cluster: "office", node: n1.name, nodes: [], san: nil, directories: directories)
-        let user = MachineUser(name: "qemu", userID: 65_534, groupID: 65_534, groups: [])
-        let cpu = HostCPU(cpuinfo: "")
-        let facts = QEMUFacts(
-            version: "7.2.0", acceleration: .tcg, evidence: "", machineTypes: ["pc-q35-7.2"], cpuModels: ["Nehalem"], cpuFeatures: [],
-            deprecatedMachineTypes: [], kernelNetworkFeatures: [])
-        let hypervisor = Hypervisor(
-            Hypervisor.Host(acceleration: .tcg, allowsVhostNet: false, cpu: cpu, user: user, cache: directory + "/facts"),
-            status: Hypervisor.Status(facts: facts))
-        return MachineTools(
-            environment: NodeEnvironment(
-                configuration: configuration, registry: self, peers: try Peers(configuration: configuration), logger: silentLogger),
-            storage: StorageAccess(configuration: nil, node: n1.name, authority: .configuration, dataPath: nil, logger: silentLogger),
-            host: HostCapabilities(machineUser: user, users: MachineUsers(like: user, in: .standard), hypervisor: hypervisor, cpu: cpu),
-            store: try MachineStore(stateFolder: directories.state), roster: MachineRoster(),
-            departures: Departures(configuration: configuration, logger: silentLogger),
-            networks: HostNetworks(configuration: configuration, registry: self, logger: silentLogger), launcher: self, clock: clock,
-            heartbeat: HeartbeatProcess(runtime: directories.runtime, usesKernelDisks: false, logger: silentLogger))
-    }
-
     // MARK: QEMU
 
     func start(_ launch: Launch, origins: @Sendable (MachineUser) async throws -> [String: String]) async throws -> MachineProcess {
@@ -67,15 +39,11 @@ actor MemoryNode: MachineRegistry, VMLauncher {
         return qemu.process
     }
 
-    func applyScope(to process: MachineProcess, of machine: VirtualMachine) {}
-    func filterSenders(of machine: VirtualMachine) {}
     func cleanUp(after machine: VirtualMachine, in folder: MachineFolder) { cleanUpCount += 1 }
 
     // MARK: Log and ownership
 
-    nonisolated var needsQuorum: Bool { true }
     nonisolated var nodeID: NodeID? { n1.id }
-    nonisolated func requireCluster() {}
 
     var view: ClusterMember.View? {
         get async {
@@ -105,24 +73,4 @@ actor MemoryNode: MachineRegistry, VMLauncher {
     func findRecord(of machine: VirtualMachine) async throws -> OwnershipRecord? {
         if let diskRecord { diskRecord } else { try await read(machine) }
     }
-
-    // MARK: Migration, creation and deletion, which only the lab tests cover
-
-    private let unsupported = APIError(.failed, "MemoryNode does not support this operation.")
-
-    func readToLeave(_ machine: VirtualMachine) throws -> OwnershipRecord { throw unsupported }
-    func read(_ machine: VirtualMachine, orderedUnder epoch: UInt64) throws -> OwnershipRecord { throw unsupported }
-    func read(_ machine: VirtualMachine, keptUnder epoch: UInt64?) -> OwnershipRecord? { nil }
-    func handOver(_ machine: VirtualMachine, to successor: OwnershipRecord) -> OwnershipWrite { .notWritten(unsupported.message) }
-    func outrank(_ current: OwnershipRecord, with record: OwnershipRecord, of machine: VirtualMachine) throws -> OwnershipRecord {
-        throw unsupported
-    }
-    func resolve(_ machine: VirtualMachine) throws -> OwnershipRecord { throw unsupported }
-    func settle(_ command: ClusterCommand, requestedBy: String?, isDone: @Sendable (ClusterState) -> Bool) throws { throw unsupported }
-    func takeIntoUse(_ disk: SharedDiskStatus, requestedBy: String) throws { throw unsupported }
-    func use(of disk: DiskID, besides machine: UUID) throws -> VolumeUse? { throw unsupported }
-    func add(_ machine: VirtualMachine, _ record: OwnershipRecord) throws { throw unsupported }
-    func complete(_ machine: VirtualMachine, requestedBy: String) throws { throw unsupported }
-    func retire(_ machine: VirtualMachine, requestedBy: String) throws { throw unsupported }
-    func remove(_ machine: VirtualMachine, requestedBy: String) throws { throw unsupported }
 }

@@ -147,7 +147,8 @@ extension FailoverWorld {
         var due: [NodeID] = []
         for lost in view.nodes.values.sorted(by: { $0.id < $1.id }) where lost.presence == .lost {
             let facts = LostNodeAssessment.Facts(observations: observations(of: lost.id, by: node))
-            let next = LostNodeAssessment.advance(&nodes[node].heartbeat.assessments[lost.id], of: lost, facts, in: view, at: clock, wallTime: now)
+            let next = LostNodeAssessment.advance(
+                &nodes[node].heartbeat.assessments[lost.id], of: lost, facts, in: view, at: clock, wallTime: now)
             if let command = next.command { propose(command, by: node) }
             if next.fence != nil { due.append(lost.id) }
         }

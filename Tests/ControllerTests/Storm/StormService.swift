@@ -1,0 +1,98 @@
+import ClusterModel
+import Executors
+import Foundation
+import Heartbeat
+import NodeContext
+
+@testable import Failover
+@testable import VMRuntime
+
+/// One run of a node service, with the real VM controllers, cluster follower and failover coordinator.
+///
+/// The coordinator runs its own loops. The follower's rounds use sockets and processes, so each step waits until they have ended.
+final class StormService {
+    let tools: MachineTools
+    /// Whether the service has determined its quorum state, and so pauses guests itself.
+    private(set) var followsQuorum = false
+
+    private let ports: StormPorts
+    private let follower: ClusterFollower
+    private let executor = SteppedExecutor()
+    private let changes = Inbox<Void>(keepsLast: true)
+    private let coordinator: Task<Void, Never>
+    /// The rounds that a frozen host has not finished.
+    private var rounds: Task<Void, Never>?
+    private var appliedIndex: UInt64 = 0
+    private var stepCount = 0
+
+    init(_ node: TestNode, site: SharedSite, directory: String) throws {
+        let (ports, clock) = (StormPorts(id: node.id, site: site), site.current.clock)
+        let tools = try ports.tools(of: node, in: directory, clock: clock)
+        try tools.heartbeat.assign(
+            HeartbeatAssignment(cluster: UUID(), node: node.id, volumes: [], lastLoss: 0, allowsIsolation: true, hasWatchdog: false))
+        for stored in try tools.store.load().machines { _ = tools.roster.add(VMController(stored, tools: tools), as: stored.machine.name) }
+        (self.ports, self.tools) = (ports, tools)
+        follower = ClusterFollower(
+            tools: tools, volumes: ports, maker: MachineMaker(tools: tools),
+            images: ImageLibrary(environment: tools.environment, storage: tools.storage))
+        let failover = FailoverCoordinator(
+            node: node.name, log: ports, changes: changes, nodes: ports, devices: ports, heartbeats: ports, clock: clock,
+            logger: silentLogger)
+        coordinator = Task(executorPreference: executor) { await failover.run() }
+        site.update { ($0[node.id].service, $0[node.id].gate) = (.running, tools.environment.gate) }
+    }
+
+    private var host: StormSite.Host { ports.site.current[ports.id] }
+
+    /// Runs the service until it is idle or its host freezes.
+    func step() async {
+        guard await finishRounds() else { return }
+        stepCount += 1
+        let (hasNews, isPeriodic) = (host.replica.appliedIndex != appliedIndex, stepCount.isMultiple(of: 4))
+        appliedIndex = host.replica.appliedIndex
+        if hasNews { changes.put(()) }
+        rounds = Task { [follower] in await follower.runRounds(hasNews: hasNews, isPeriodic: isPeriodic) }
+        guard await finishRounds() else { return }
+        let gate = tools.environment.gate
+        if gate.openEpoch != nil || gate.isIsolated || gate.hasLostQuorum { followsQuorum = true }
+        await executor.runUntilIdle()
+    }
+
+    /// - Returns: false if the host is frozen.
+    private func finishRounds() async -> Bool {
+        if let rounds {
+            let (wait, signal) = AsyncStream.makeStream(of: Void.self)
+            ports.site.update { $0[ports.id].onFreeze = signal }
+            if host.isFrozen { return false }
+            Task {
+                await rounds.value
+                signal.finish()
+            }
+            for await _ in wait {}
+        }
+        if host.isFrozen { return false }
+        rounds = nil
+        return true
+    }
+
+    /// Ends the service. Its guests keep running. The host must not be frozen.
+    func stop() async {
+        ports.site.update { ($0[ports.id].service, $0[ports.id].observations) = (.down, [:]) }
+        _ = await finishRounds()
+        coordinator.cancel()
+        await executor.runUntilIdle()
+        _ = await tools.roster.askAll { await $0.close() }
+    }
+}
+
+extension ClusterFollower {
+    /// Runs the rounds that are due, each with its child tasks.
+    fileprivate func runRounds(hasNews: Bool, isPeriodic: Bool) async {
+        let epoch = gate.openEpoch
+        _ = await withDiscardingTaskGroup { await applyQuorum(in: &$0) }
+        let compares = isPeriodic || gate.openEpoch != epoch
+        if compares { await withDiscardingTaskGroup { await compareWithLog(in: &$0) } }
+        if compares || hasNews { await startAssignedVMs() }
+        if isPeriodic { await withDiscardingTaskGroup { await reconcileDueVMs(in: &$0) } }
+    }
+}

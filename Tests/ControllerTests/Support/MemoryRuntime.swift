@@ -1,0 +1,65 @@
+import ClusterAPI
+import ClusterModel
+import Foundation
+import NodeContext
+import NodeStorage
+import SharedDisks
+import VMMigration
+
+@testable import NodeHost
+@testable import QEMU
+@testable import VMRuntime
+
+/// The log and the launcher of a node without a host. The extension has the parts that all tests share.
+protocol MemoryRuntime: MachineRegistry, VMLauncher {}
+
+extension MemoryRuntime {
+    /// The tools of a new node service, with its files in `directory`.
+    func tools(of node: TestNode = n1, in directory: String, clock: any NodeClock) throws -> MachineTools {
+        var directories = NodeDirectories()
+        (directories.state, directories.runtime) = (directory + "/state", directory + "/run")
+        let configuration = NodeConfiguration(cluster: "office", node: node.name, nodes: [], san: nil, directories: directories)
+        let user = MachineUser(name: "qemu", userID: 65_534, groupID: 65_534, groups: [])
+        let cpu = HostCPU(cpuinfo: "")
+        let facts = QEMUFacts(
+            version: "7.2.0", acceleration: .tcg, evidence: "", machineTypes: ["pc-q35-7.2"], cpuModels: ["Nehalem"], cpuFeatures: [],
+            deprecatedMachineTypes: [], kernelNetworkFeatures: [])
+        let hypervisor = Hypervisor(
+            Hypervisor.Host(acceleration: .tcg, allowsVhostNet: false, cpu: cpu, user: user, cache: directory + "/facts"),
+            status: Hypervisor.Status(facts: facts))
+        return MachineTools(
+            environment: NodeEnvironment(
+                configuration: configuration, registry: self, peers: try Peers(configuration: configuration), logger: silentLogger),
+            storage: StorageAccess(configuration: nil, node: node.name, authority: .configuration, dataPath: nil, logger: silentLogger),
+            host: HostCapabilities(machineUser: user, users: MachineUsers(like: user, in: .standard), hypervisor: hypervisor, cpu: cpu),
+            store: try MachineStore(stateFolder: directories.state), roster: MachineRoster(),
+            departures: Departures(configuration: configuration, logger: silentLogger),
+            networks: HostNetworks(configuration: configuration, registry: self, logger: silentLogger), launcher: self, clock: clock,
+            heartbeat: HeartbeatProcess(runtime: directories.runtime, usesKernelDisks: false, logger: silentLogger))
+    }
+
+    var needsQuorum: Bool { true }
+    func requireCluster() {}
+    func applyScope(to process: MachineProcess, of machine: VirtualMachine) {}
+    func filterSenders(of machine: VirtualMachine) {}
+
+    // MARK: Migration, creation and deletion, which only the lab tests cover
+
+    var unsupported: APIError { APIError(.failed, "The in-memory node does not support this operation.") }
+
+    func readToLeave(_ machine: VirtualMachine) throws -> OwnershipRecord { throw unsupported }
+    func read(_ machine: VirtualMachine, orderedUnder epoch: UInt64) throws -> OwnershipRecord { throw unsupported }
+    func read(_ machine: VirtualMachine, keptUnder epoch: UInt64?) -> OwnershipRecord? { nil }
+    func handOver(_ machine: VirtualMachine, to successor: OwnershipRecord) -> OwnershipWrite { .notWritten(unsupported.message) }
+    func outrank(_ current: OwnershipRecord, with record: OwnershipRecord, of machine: VirtualMachine) throws -> OwnershipRecord {
+        throw unsupported
+    }
+    func resolve(_ machine: VirtualMachine) throws -> OwnershipRecord { throw unsupported }
+    func settle(_ command: ClusterCommand, requestedBy: String?, isDone: @Sendable (ClusterState) -> Bool) throws { throw unsupported }
+    func takeIntoUse(_ disk: SharedDiskStatus, requestedBy: String) throws { throw unsupported }
+    func use(of disk: DiskID, besides machine: UUID) throws -> VolumeUse? { throw unsupported }
+    func add(_ machine: VirtualMachine, _ record: OwnershipRecord) throws { throw unsupported }
+    func complete(_ machine: VirtualMachine, requestedBy: String) throws { throw unsupported }
+    func retire(_ machine: VirtualMachine, requestedBy: String) throws { throw unsupported }
+    func remove(_ machine: VirtualMachine, requestedBy: String) throws { throw unsupported }
+}
