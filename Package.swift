@@ -261,7 +261,7 @@ let package = Package(
         library(
             "Node/NodeMonitoring",
             [
-                "ClusterAPI", "ClusterModel", "ClusterRules", "DataPath", "Executors", "Membership", "NodeClient", "NodeContext",
+                "ClusterAPI", "ClusterModel", "ClusterRules", "DataPath", "DurableFiles", "Executors", "Membership", "NodeClient", "NodeContext",
                 "NodeHost", "NodeStorage", "QEMU", "VMMigration", "VMRuntime", logging,
             ]),
         library(
@@ -350,7 +350,7 @@ let package = Package(
             "NodeServiceTests",
             [
                 "ClusterAPI", "ClusterAdmin", "ClusterModel", "ClusterRules", "DataPath", "Membership", "NodeContext", "NodeHost",
-                "NodeIdentity", "NodeMonitoring", "NodeStorage", "NodeUsers", "VMBackup", "VMProcess", "VMRuntime", logging,
+                "NodeIdentity", "NodeMonitoring", "NodeStorage", "NodeUsers", "SeededRandom", "VMBackup", "VMProcess", "VMRuntime", logging,
             ]),
         tests(
             "MembershipTests",

@@ -147,6 +147,7 @@ final class NodeLink: Sendable {
         if let requester = Requester.name, requester.utf8.allSatisfy({ (0x20..<0x7f).contains($0) }) {
             headers.add(name: Requester.header, value: requester)
         }
+        if let task = Requester.taskID { headers.add(name: Requester.taskHeader, value: task.uuidString) }
         return headers
     }
 

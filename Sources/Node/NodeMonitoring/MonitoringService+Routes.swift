@@ -11,6 +11,8 @@ extension MonitoringService {
         Route(Endpoints.capacity) { service, _ in try await service.capacity() },
         Route(Endpoints.ownTasks) { service, _ in try await service.ownTasks() },
         Route(Endpoints.tasks) { service, _ in try await service.tasks() },
+        Route(Endpoints.ownTaskHistory) { service, _ in await service.ownTaskHistory() },
+        Route(Endpoints.taskHistory) { service, _ in try await service.taskHistory() },
         Route(Endpoints.metrics) { service, _ in try await service.metrics() },
     ]
 }

@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import Foundation
 import Membership
 import NodeClient
@@ -9,23 +10,64 @@ import VMRuntime
 
 extension MonitoringService: TaskOperations {
     public func ownTasks() async throws(APIError) -> [ClusterTask] {
-        var tasks = await machines.tasks(now: Date())
-        for entry in await context?.changes.entries ?? [] { tasks.append(ClusterTask(entry, on: node)) }
-        tasks += await otherWork.tasks()
-        return Self.recent(tasks)
+        let (now, live) = (Date(), await liveTasks())
+        return TaskList.recent(TaskList.updated(TaskList.recent(taskLog.tasks, now: now), with: live), now: now)
     }
 
     public func tasks() async throws(APIError) -> [ClusterTask] {
-        let theirs = await peers.answers { (peer) async throws(APIError) in try await peer.ownTasks() }
-        var tasks = try await ownTasks() + theirs.values.joined()
-        if let state = await context?.engine.view?.state { tasks = Self.withDrains(tasks, of: state) }
-        return tasks.sorted { $0.startedAt > $1.startedAt }
+        let responses = await peers.answers { (peer) async throws(APIError) in try await peer.call(Endpoints.ownTasks) }
+        let theirs = await peerTasks.completing(responses).flatMap { TaskList.recent($0, now: Date()) }
+        let tasks = TaskList.merged(try await ownTasks() + theirs)
+        guard let state = await context?.engine.view?.state else { return tasks }
+        return Self.withDrains(tasks, of: state)
     }
 
-    /// What ended long ago is history.
-    private static func recent(_ tasks: [ClusterTask]) -> [ClusterTask] {
-        let horizon = Date(timeIntervalSinceNow: -3_600)
-        return Array(tasks.filter { $0.endedAt.map { $0 > horizon } ?? true }.sorted { $0.startedAt > $1.startedAt }.prefix(100))
+    /// Returns the running and stored tasks of this node, newest first.
+    func ownTaskHistory() async -> [ClusterTask] {
+        let live = await liveTasks().filter { $0.kind != .creation }
+        return TaskList.updated(taskLog.tasks, with: live)
+    }
+
+    /// Returns the running and stored tasks of all reachable nodes, newest first.
+    func taskHistory() async throws(APIError) -> [ClusterTask] {
+        async let theirs = peers.answers { (peer) async throws(APIError) in try await peer.call(Endpoints.ownTaskHistory) }
+        // The recent tasks cover nodes that are unreachable or run an older version.
+        let recent = try await tasks().filter { $0.kind != .creation }
+        let own = await ownTaskHistory()
+        return TaskList.merged(recent + own + Array(await theirs.values.joined()))
+    }
+
+    /// Copies the tasks to the task log until it is canceled.
+    func recordTasks() async {
+        var last: [UUID: ClusterTask.Outcome?] = [:]
+        var idleSeconds = 0
+        while await pause(for: .seconds(1)) {
+            let outcomes = TaskList.outcomes(of: await nodeTasks())
+            idleSeconds += 1
+            // The full list queries every VM controller, so an idle node collects it less often.
+            guard outcomes != last || idleSeconds >= 10 || taskLog.tasks.contains(where: { $0.outcome == nil }) else { continue }
+            last = outcomes
+            idleSeconds = 0
+            await taskLog.record(liveTasks(), at: Date())
+        }
+        // Components may have dropped their running tasks by now. Those must stay in the log, to be reported as interrupted.
+        await taskLog.record(liveTasks() + taskLog.tasks, at: Date())
+    }
+
+    /// The tasks that the components of this node hold in memory.
+    private func liveTasks() async -> [ClusterTask] {
+        await (machines.tasks(now: Date()) + nodeTasks()).map { task in
+            var task = task
+            // A migration without a user was recorded by an older version, or after a restart.
+            if task.requestedBy == nil, task.kind != .migration { task.requestedBy = Requester.root }
+            return task
+        }
+    }
+
+    /// Requests, validations, repository checks and cluster operations.
+    private func nodeTasks() async -> [ClusterTask] {
+        let changes = await context?.changes.entries ?? []
+        return await otherWork.tasks() + changes.map { ClusterTask($0, on: node) }
     }
 
     /// How far drains are is known to the configuration, whoever ordered them, and whether or not that node is still there.

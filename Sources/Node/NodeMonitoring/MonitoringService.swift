@@ -17,6 +17,8 @@ package struct MonitoringService: NodeComponent, MonitoringOperations {
     let storage: StorageAccess
     let otherWork: OtherWork
     let sampler: ClusterLoads
+    let taskLog: TaskLog
+    let peerTasks = PeerTasks()
     /// The last inventory of the shared disks. The storage layer logs why it cannot be read.
     let disksSeen = RefreshingCache<[SharedDiskStatus]>()
     private let clusterStatus: @Sendable () async throws -> ClusterStatusReport?
@@ -34,10 +36,16 @@ package struct MonitoringService: NodeComponent, MonitoringOperations {
         self.hypervisor = hypervisor
         self.otherWork = otherWork
         sampler = ClusterLoads(environment: environment, machines: machines, storage: storage)
+        let configuration = environment.configuration
+        taskLog = TaskLog(path: configuration.directories.state + "/tasks.json", node: configuration.node, logger: environment.logger)
     }
 
-    /// Measures the load until it is canceled.
-    package func run() async { await sampler.measureForever() }
+    /// Measures the load and records tasks until it is canceled.
+    package func run() async {
+        async let recording: Void = recordTasks()
+        await sampler.measureForever()
+        await recording
+    }
 
     /// Cancels queries that are still running.
     package func close() async {

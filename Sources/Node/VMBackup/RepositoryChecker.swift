@@ -11,11 +11,13 @@ actor RepositoryChecker: NodeComponent {
     nonisolated let environment: NodeEnvironment
     /// The running checks, by location.
     private var active: [String: ClusterTask] = [:]
+    /// The most recent finished checks, oldest first.
+    private var finished: [ClusterTask] = []
 
     init(environment: NodeEnvironment) { self.environment = environment }
 
-    /// The running checks, for the task list.
-    var tasks: [ClusterTask] { Array(active.values) }
+    /// The running and recent checks, for the task list.
+    var tasks: [ClusterTask] { Array(active.values) + finished }
 
     /// - Throws: If the result could not be recorded. A check that could not run is recorded as failed.
     func check(_ request: CheckRepositoryRequest) async throws(APIError) {
@@ -24,7 +26,26 @@ actor RepositoryChecker: NodeComponent {
         active[location] = ClusterTask(
             id: UUID(), kind: .change, subject: location, node: node, title: "Checking the repository \(location)", startedAt: Date(),
             requestedBy: Requester.name)
-        defer { active[location] = nil }
+        do {
+            let check = try await checkAndRecord(request)
+            let isDamaged = !check.damaged.isEmpty || !check.damagedPacks.isEmpty
+            finish(location, problem: check.problem ?? (isDamaged ? "The repository contains damaged data. See: apus backup list" : nil))
+        } catch {
+            finish(location, problem: error.message)
+            throw error
+        }
+    }
+
+    private func finish(_ location: String, problem: String?) {
+        guard var task = active.removeValue(forKey: location) else { return }
+        task.endedAt = Date()
+        task.outcome = problem == nil ? .done : Task.isCancelled ? .cancelled : .failed
+        task.problem = problem
+        finished = finished.suffix(19) + [task]
+    }
+
+    private func checkAndRecord(_ request: CheckRepositoryRequest) async throws(APIError) -> RepositoryCheck {
+        let location = request.location
         let last = await registry.state?.backups?.repositories?[location]?.check
         var check: RepositoryCheck
         do { check = try await run(request, after: last) } catch {
@@ -39,6 +60,7 @@ actor RepositoryChecker: NodeComponent {
                 $0.backups?.repositories?[location]?.check == check
             }
         } catch { throw translate(error, while: "Recording the check of \(location)") }
+        return check
     }
 
     private func noteProgress(of location: String, readMiB: Int) { active[location]?.step = "\(readMiB) MiB read" }

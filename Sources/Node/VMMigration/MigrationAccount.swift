@@ -7,6 +7,8 @@ import MigrationRules
 struct MigrationAccount {
     private let began = ContinuousClock.now
     private let startedAt = Date()
+    /// The user who started the migration.
+    let requestedBy = Requester.name ?? Requester.root
     private let followers = Followers<MigrationStatus>()
     /// A sentence for the operator about what goes on now.
     var note: String?
@@ -48,6 +50,8 @@ struct MigrationAccount {
             startedAt: startedAt, totalMilliseconds: elapsed.milliseconds, blackoutMilliseconds: blackout?.milliseconds,
             visibleGapMilliseconds: visibleGap?.milliseconds, transferredBytes: last?.transferredBytes ?? 0, passes: passes,
             forwardedFrames: forwardedFrames, message: ending.message)
+        let user = requestedBy
+        record?.requestedBy = user
     }
 }
 

@@ -6,7 +6,7 @@ import Validation
 // Migrations, backups and VM creations as entries of the task list.
 
 extension ClusterTask {
-    init(_ migration: MigrationStatus, now: Date) {
+    init(_ migration: MigrationStatus, requestedBy: String?, now: Date) {
         let (order, progress, record) = (migration.order, migration.progress, migration.record)
         let sent = progress.totalBytes > 0 ? 1 - Double(progress.remainingBytes) / Double(progress.totalBytes) : 0
         let hasFailed = record.map { $0.outcome != .completed } ?? false
@@ -16,7 +16,7 @@ extension ClusterTask {
             fraction: record == nil ? min(max(sent, 0), 1) : nil,
             startedAt: record?.startedAt ?? now.addingTimeInterval(-progress.elapsedMilliseconds / 1_000),
             endedAt: record.map { $0.startedAt.addingTimeInterval($0.totalMilliseconds / 1_000) }, outcome: record?.outcome.ofTask,
-            problem: hasFailed ? record?.message : nil, canCancel: record == nil)
+            problem: hasFailed ? record?.message : nil, requestedBy: record?.requestedBy ?? requestedBy, canCancel: record == nil)
     }
 
     init(_ backup: Backup, on node: NodeName) {

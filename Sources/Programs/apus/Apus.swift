@@ -36,6 +36,7 @@ struct Apus: AsyncParsableCommand {
             ClusterCommand.self,
             NodeCommand.self,
             EventsCommand.self,
+            TasksCommand.self,
             LoadCommand.self,
             UserCommand.self,
             DiskCommand.self,

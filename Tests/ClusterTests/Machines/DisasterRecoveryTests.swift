@@ -120,7 +120,7 @@ struct DisasterRecoveryTests {
         for node in 0...1 { try await shell.run("umount nas", on: node) }
         async let check = shell.run("apus backup check")
         let isListed = try await eventually(within: 30) {
-            try await shell.client.tasks().contains { $0.title.hasPrefix("Checking the repository") }
+            try await shell.client.tasks().contains { $0.title.hasPrefix("Checking the repository") && $0.outcome == nil }
         }
         _ = try await check
         #expect(isListed)

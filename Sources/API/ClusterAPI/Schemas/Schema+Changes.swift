@@ -10,6 +10,7 @@ extension ClusterTask: Described {
             "node": "Node that runs the task.",
             "fraction": "Progress, from 0 to 1.",
             "endedAt": "Absent while the task is in progress.",
+            "requestedBy": "User who started the task. Empty if the cluster started it, and absent if unknown.",
         ]
     }
 }

@@ -22,6 +22,7 @@ public actor OrderBook {
     /// So that most refusals are told at once, to whoever ordered it.
     private static let patience = Duration.milliseconds(700)
     private static let mostKept = 100
+    private static let abandoned = "The request was interrupted before it finished. Check the event log for the result."
 
     /// - Parameter node: The one that has the orders in hand.
     public init(of node: NodeName? = nil) { self.node = node }
@@ -35,15 +36,16 @@ public actor OrderBook {
         for task in work.values { await task.value }
     }
 
-    /// Carries out an order for somebody who waits. One that fails is told to him, and not kept.
+    /// Runs a request whose caller waits for the result.
     nonisolated func carryOut<Reply: Sendable>(_ title: Title, _ order: @Sendable () async throws -> Reply) async throws -> Reply {
         let id = await begin(title)
         do {
-            let reply = try await order()
+            let reply = try await Requester.$taskID.withValue(id) { try await order() }
             await end(id, .done)
             return reply
         } catch {
-            await forget(id)
+            await end(id, .failed, Task.isCancelled ? Self.abandoned : "\(error)")
+            await forget(id, ifRejectedWith: error)
             throw error
         }
     }
@@ -53,7 +55,7 @@ public actor OrderBook {
     /// - Throws: What it throws within ``patience``.
     func leave<Reply: Sendable>(_ title: Title, _ order: @escaping @Sendable () async throws -> Reply) async throws -> Beginning<Reply> {
         let id = begin(title)
-        let reply = Task { try await order() }
+        let reply = Requester.$taskID.withValue(id) { Task { try await order() } }
         work[id] = Task {
             // The service that stops cancels this one, which passes it on.
             await withTaskCancellationHandler {
@@ -70,7 +72,7 @@ public actor OrderBook {
         while ContinuousClock.now < deadline, work[id] != nil { await pause(for: .milliseconds(10)) }
         if let task = entries.first(where: { $0.id == id }), task.outcome == nil { return .goesOn(task) }
         do { return .ended(try await reply.value) } catch {
-            forget(id)
+            forget(id, ifRejectedWith: error)
             throw error
         }
     }
@@ -93,5 +95,9 @@ public actor OrderBook {
         entries[index].problem = problem
     }
 
-    private func forget(_ id: UUID) { entries.removeAll { $0.id == id } }
+    /// Removes a request that was invalid or not permitted, because it started no work.
+    private func forget(_ id: UUID, ifRejectedWith error: any Error) {
+        guard let code = (error as? APIError)?.code, [.invalid, .forbidden, .notFound].contains(code) else { return }
+        entries.removeAll { $0.id == id }
+    }
 }

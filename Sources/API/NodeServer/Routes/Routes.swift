@@ -110,7 +110,9 @@ struct Routes {
                 return now
             }
             do {
-                let response = try await Requester.$name.withValue(requester) { try await answer(request, scope) }
+                let response = try await Requester.$name.withValue(requester) {
+                    try await Requester.$taskID.withValue(Self.taskID(of: request, from: caller)) { try await answer(request, scope) }
+                }
                 context.logger.log(
                     level: success ?? level, "\(endpoint.summary)", metadata: entry("took", "\(ContinuousClock.now - start)"))
                 return response
@@ -127,6 +129,12 @@ struct Routes {
     private static func requester(of request: Request, from caller: Caller) -> String? {
         guard case .node = caller, let name = HTTPField.Name(Requester.header).flatMap({ request.headers[$0] }) else { return nil }
         return name.utf8.count > 256 ? nil : name
+    }
+
+    /// The task of a request that another node has forwarded.
+    private static func taskID(of request: Request, from caller: Caller) -> UUID? {
+        guard case .node = caller else { return nil }
+        return HTTPField.Name(Requester.taskHeader).flatMap { request.headers[$0] }.flatMap { UUID(uuidString: $0) }
     }
 }
 

@@ -24,6 +24,8 @@ public struct MigrationRecord: Hashable, Sendable, Codable {
     public var forwardedFrames: Int
     /// What happened and what the operator can do: sentences.
     public var message: String
+    /// The user who started the migration. Empty if the cluster started it, and nil if unknown.
+    public var requestedBy: String?
 
     public init(
         id: UUID, order: MigrationOrder, source: NodeName, outcome: MigrationOutcome, owner: NodeName?, isRunning: Bool,

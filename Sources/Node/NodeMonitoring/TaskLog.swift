@@ -1,0 +1,70 @@
+import ClusterAPI
+import ClusterModel
+import DurableFiles
+import Executors
+import Foundation
+import Logging
+import Synchronization
+
+/// Stores the tasks of this node in a file, so that they survive a restart or a power failure (decision 0050).
+actor TaskLog {
+    private struct Contents: Codable {
+        static let currentVersion = 1
+        var version = currentVersion
+        var savedAt: Date
+        var tasks: [ClusterTask]
+    }
+    /// How often running tasks are saved. This bounds the error in the duration of an interrupted task.
+    private static let progressInterval: TimeInterval = 30
+
+    private let thread = ThreadExecutor(label: "task-log")
+    nonisolated var unownedExecutor: UnownedSerialExecutor { thread.asUnownedSerialExecutor() }
+    private let path: String
+    private let logger: Logger
+    /// Outside the actor, so that readers do not wait for a slow disk.
+    private nonisolated let stored: Mutex<[ClusterTask]>
+    private var savedAt = Date.distantPast
+    private var hasFailed = false
+
+    /// Loads the file. A damaged file, or one with an unknown version, is renamed to `PATH.unreadable`, and the log starts empty.
+    init(path: String, node: NodeName, logger: Logger) {
+        self.path = path
+        self.logger = logger
+        var tasks: [ClusterTask] = []
+        do { tasks = try Self.load(path, node: node) } catch {
+            let location = rename(path, path + ".unreadable") == 0 ? path + ".unreadable" : path
+            logger.warning("failed to read the task history, starting a new one", metadata: ["file": "\(location)", "reason": "\(error)"])
+        }
+        stored = Mutex(tasks)
+    }
+
+    /// The recorded tasks, newest first.
+    nonisolated var tasks: [ClusterTask] { stored.withLock { $0 } }
+
+    /// Records the tasks that the node's components report. A failed write is logged and repeated at the next call.
+    func record(_ live: [ClusterTask], at now: Date) {
+        let old = tasks
+        // A creation entry only reports the progress of a request, which has its own entry.
+        let new = TaskList.updated(old, with: live.filter { $0.kind != .creation })
+        stored.withLock { $0 = new }
+        let isProgressDue = new.contains { $0.outcome == nil } && abs(now.timeIntervalSince(savedAt)) >= Self.progressInterval
+        guard hasFailed || isProgressDue || TaskList.outcomes(of: new) != TaskList.outcomes(of: old) else { return }
+        do {
+            try DurableFile.replace(path, with: [UInt8](APICoding.encoder.encode(Contents(savedAt: now, tasks: new))))
+            savedAt = now
+            hasFailed = false
+        } catch {
+            if !hasFailed { logger.warning("failed to save the task history", metadata: ["reason": "\(error)"]) }
+            hasFailed = true
+        }
+    }
+
+    private static func load(_ path: String, node: NodeName) throws -> [ClusterTask] {
+        guard FileManager.default.fileExists(atPath: path) else { return [] }
+        let contents = try APICoding.decoder.decode(Contents.self, from: Data(contentsOf: URL(filePath: path)))
+        guard contents.version == Contents.currentVersion else {
+            throw APIError(.failed, "The file has format version \(contents.version), which this version of Apus cannot read.")
+        }
+        return TaskList.interrupted(contents.tasks, on: node, lastSeen: contents.savedAt)
+    }
+}

@@ -1,0 +1,85 @@
+import ClusterAPI
+import ClusterModel
+import Foundation
+import Logging
+import SeededRandom
+import Testing
+
+@testable import NodeMonitoring
+
+@Suite("Task history") final class TaskLogTests {
+    private let directory = FileManager.default.temporaryDirectory.path + "/tasks-\(UUID())"
+    private let node = NodeName(unchecked: "n1")
+    private var path: String { directory + "/tasks.json" }
+
+    init() throws { try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true) }
+    deinit { try? FileManager.default.removeItem(atPath: directory) }
+
+    private func open() -> TaskLog { TaskLog(path: path, node: node, logger: Logger(label: "test")) }
+    private func time(_ second: Int) -> Date { Date(timeIntervalSince1970: 1_800_000_000 + Double(second)) }
+    private func task(at second: Int, _ outcome: ClusterTask.Outcome?) -> ClusterTask {
+        ClusterTask(
+            id: UUID(), kind: .change, subject: "web", node: node, title: "Starting web", startedAt: time(second),
+            endedAt: outcome == nil ? nil : time(second + 1), outcome: outcome, requestedBy: "anna")
+    }
+
+    @Test("a restart keeps finished tasks and marks running tasks as failed")
+    func restart() async throws {
+        let (log, done, running) = (open(), task(at: 0, .done), task(at: 5, nil))
+        await log.record([done, running], at: time(6))
+        await log.record([running], at: time(40))
+        let tasks = open().tasks
+        try #require(tasks.count == 2)
+        #expect(tasks[0].outcome == .failed && tasks[0].endedAt == time(40))
+        #expect(tasks[1] == done)
+    }
+
+    @Test("format version 1 opens")
+    func version1() throws {
+        let text = """
+            {"version":1,"savedAt":"2027-01-01T10:00:02.000Z","tasks":[{"id":"\(UUID())","kind":"change","subject":"web","node":"n1",
+            "title":"Starting web","startedAt":"2027-01-01T10:00:00.000Z","endedAt":"2027-01-01T10:00:01.000Z","outcome":"done",
+            "requestedBy":"anna"}]}
+            """
+        try text.write(toFile: path, atomically: false, encoding: .utf8)
+        #expect(open().tasks.map(\.requestedBy) == ["anna"])
+    }
+
+    @Test("an unreadable file is kept", arguments: ["", "{", #"{"version":2,"savedAt":"2027-01-01T10:00:00Z","tasks":[]}"#])
+    func unreadable(text: String) async throws {
+        try text.write(toFile: path, atomically: false, encoding: .utf8)
+        await open().record([task(at: 0, .done)], at: time(1))
+        #expect(open().tasks.count == 1)
+        #expect(try String(contentsOfFile: path + ".unreadable", encoding: .utf8) == text)
+    }
+
+    @Test("a failed write is repeated")
+    func failedWrite() async throws {
+        let (log, done) = (open(), task(at: 0, .done))
+        try FileManager.default.removeItem(atPath: directory)
+        await log.record([done], at: time(1))
+        try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+        await log.record([], at: time(2))
+        #expect(open().tasks == [done])
+    }
+
+    @Test("a job replaces the request that started it")
+    func job() {
+        let request = task(at: 0, .failed)
+        var job = task(at: 1, nil)
+        (job.id, job.canCancel) = (request.id, true)
+        #expect(TaskList.merged([request, job]) == [job])
+        #expect(TaskList.merged([job, request]) == [job])
+    }
+
+    @Test("an update keeps all running tasks and the newest finished tasks, each once", arguments: UInt64(0)..<10)
+    func retention(seed: UInt64) {
+        var random = SeededGenerator(seed: seed)
+        let all = (0..<random.below(1_200)).map { task(at: $0, random.chance(100) ? nil : .done) }
+        let live = all.filter { $0.outcome == nil || random.chance(300) }
+        let result = TaskList.updated(all.shuffled(using: &random), with: live)
+        #expect(result.filter { $0.outcome == nil } == Array(all.filter { $0.outcome == nil }.reversed()))
+        #expect(result.filter { $0.outcome != nil } == Array(all.filter { $0.outcome != nil }.suffix(TaskList.limit).reversed()))
+        #expect(TaskList.updated(result, with: live) == result)
+    }
+}
