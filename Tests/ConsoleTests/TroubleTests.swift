@@ -91,6 +91,7 @@ extension ConsoleTests {
                 try await browser.click(.button, "Next")
                 try await browser.choose("csv1", from: "Volume")
                 try await browser.write("20", into: "Size (GiB)")
+                try await browser.click(.checkbox, "Thin")
                 try await browser.see("The disks need 20 GiB")
                 #expect(try await browser.value("find('button', 'Next').disabled"))
                 try await browser.click(.button, "Back")

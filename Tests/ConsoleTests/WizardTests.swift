@@ -118,7 +118,7 @@ extension ConsoleTests {
                 try await browser.write(ConsoleStage.image, into: "Image path")
                 try await browser.write("0.0625", into: "Size (GiB)")
                 try await browser.click(.button, "Next")
-                try await browser.see("system (0.0625 GiB), source image \(ConsoleStage.image)")
+                try await browser.see("system (0.0625 GiB, thin), source image \(ConsoleStage.image)")
                 try await browser.click(.button, "Create VM")
                 try await browser.see(row: "shop1", "Running", "256 MiB")
             }

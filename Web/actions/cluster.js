@@ -75,29 +75,23 @@ const setMaintenance = isWitnessInMaintenance => {
 }
 
 /** @param {number} now in percent */
-async function promiseMemory(now) {
-  const percent = await ask({
-    title: 'Memory overcommit', yes: 'Save', field: { label: 'Limit (percent of host memory)', first: String(now) },
-    text: 'Guests allocate memory on first use. Above 100%, a host can run out of memory, and Linux then kills a VM.',
-  })
-  if (percent) order('Changing memory overcommit', 'POST', route('cluster', 'memory'), { percent: Number(percent) || 0 })
-}
+const promiseMemory = now => ask({
+  title: 'Memory overcommit', yes: 'Save', field: { label: 'Limit (percent of host memory)', first: String(now) },
+  text: 'Guests allocate memory on first use. Above 100%, a host can run out of memory, and Linux then kills a VM.',
+  submit: ({ text }, callbacks) => order('Changing memory overcommit', 'POST', route('cluster', 'memory'), { percent: Number(text) || 0 }, callbacks),
+})
 
-async function note() {
-  const sentence = await ask({
-    title: 'Add a note', text: 'The note is recorded in the event log with your user name. You cannot remove it.', yes: 'Add note', field: { label: 'Note' },
-  })
-  if (sentence) order('Adding a note', 'POST', route('cluster', 'events'), { sentence })
-}
+const note = () => ask({
+  title: 'Add a note', text: 'The note is recorded in the event log with your user name. You cannot remove it.', yes: 'Add note', field: { label: 'Note' },
+  submit: ({ text }, callbacks) => order('Adding a note', 'POST', route('cluster', 'events'), { sentence: text }, callbacks),
+})
 
-async function forceQuorum() {
-  const reason = await ask({
-    title: 'Force quorum without a majority?', yes: 'Force quorum', isDangerous: true, field: { label: 'Reason (recorded in the event log)' },
-    text: 'Power off the unreachable nodes first. If they are still running, a VM can run twice (split-brain) and corrupt its disks. '
-      + 'Configuration changes that those nodes made in the meantime are lost.',
-  })
-  if (reason) order('Forcing quorum', 'POST', route('cluster', 'quorum', 'force'), { reason })
-}
+const forceQuorum = () => ask({
+  title: 'Force quorum without a majority?', yes: 'Force quorum', isDangerous: true, field: { label: 'Reason (recorded in the event log)' },
+  text: 'Power off the unreachable nodes first. If they are still running, a VM can run twice (split-brain) and corrupt its disks. '
+    + 'Configuration changes that those nodes made in the meantime are lost.',
+  submit: ({ text }, callbacks) => order('Forcing quorum', 'POST', route('cluster', 'quorum', 'force'), { reason: text }, callbacks),
+})
 
 /** @param {string} name */
 async function destroy(name) {

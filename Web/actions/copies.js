@@ -58,12 +58,13 @@ async function deleteSnapshot(machine, snapshot) {
 }
 
 /** @param {string} machine */
-async function backUp(machine) {
+function backUp(machine) {
   // Each has a folder of its own: 2026-12-24T153011.
   const now = new Date().toISOString().slice(0, 19).replaceAll(':', '')
-  const folder = await ask({
+  ask({
     title: `Back up ${machine}?`, yes: 'Back up', field: { label: 'Target directory (absolute path)', first: `/var/backups/${machine}/${now}` },
     text: 'The VM definition and disks are saved as files on the owner node. The VM can keep running.',
+    submit: ({ text: folder }, callbacks) =>
+      order(`Backing up ${machine} to ${folder}`, 'POST', route('machines', machine, 'backup'), { folder }, callbacks),
   })
-  if (folder) order(`Backing up ${machine} to ${folder}`, 'POST', route('machines', machine, 'backup'), { folder })
 }

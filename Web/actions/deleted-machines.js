@@ -22,13 +22,13 @@ export function deletedMachineActions({ definition: { id, name } }, cluster, ses
 }
 
 /** @param {string} id @param {string} name @param {string} first */
-async function restore(id, name, first) {
-  const next = await ask({
-    title: `Undelete ${name}?`, yes: 'Undelete', field: { label: 'Name', first },
-    text: 'The VM is recovered with all data on its disks. It is not started.',
-  })
-  if (next && await order(`Restoring ${name}`, 'POST', route('deleted-machines', id, 'restore'), { name: next })) go(pageOf('machines'))
-}
+const restore = (id, name, first) => ask({
+  title: `Undelete ${name}?`, yes: 'Undelete', field: { label: 'Name', first },
+  text: 'The VM is recovered with all data on its disks. It is not started.',
+  submit: async ({ text }, callbacks) => {
+    if (await order(`Restoring ${text}`, 'POST', route('deleted-machines', id, 'restore'), { name: text }, callbacks)) go(pageOf('machines'))
+  },
+})
 
 /** @param {string} id @param {string} name */
 async function discard(id, name) {

@@ -1,17 +1,22 @@
+import { clusterActions } from '../actions/cluster.js'
 import { machineActions } from '../actions/machines.js'
-import { h, useId, useMemo, useState } from '../parts/element.js'
+import { h, useEffect, useId, useMemo, useState } from '../parts/element.js'
 import { useDialog } from '../parts/question.js'
 import { ConditionSign, Icon } from '../parts/sign.js'
 import { eventsAbout, pageOf } from '../state/address.js'
+import { route, useAnswer } from '../state/calls.js'
+import { volumesOf } from '../state/disks.js'
 import { nameOf, sortedMachines } from '../state/machines.js'
 import { machineRefusal, refusal } from '../state/session.js'
 import { useCluster, useStore } from '../state/store.js'
+import { allTags } from '../state/tags.js'
 import { machineCondition, nodeCondition } from '../words/conditions.js'
 import { offered, perform } from './commands.js'
 
 /** @typedef {{ group: string, label: string, mark: ReactNode, note?: string, action: Action }} Hit */
 
 const shownOfEach = 6
+const actionsShown = 8
 
 /**
  * Finds whatever has a name, and does whatever can be done here.
@@ -24,8 +29,11 @@ export function Palette({ close }) {
   const [at, setAt] = useState(0)
   const dialog = useDialog()
   const list = useId()
-  const hits = useMemo(() => find(text, cluster, session), [text, cluster, session])
+  const { answer: images } = /** @type {Answer<ImageStatus[]>} */ (
+    useAnswer(session?.cluster && !refusal(session, 'reader') ? route('images') : undefined))
+  const hits = useMemo(() => find(text, cluster, session, images), [text, cluster, session, images])
   const chosen = Math.min(at, hits.length - 1)
+  useEffect(() => { document.getElementById(`${list}-${chosen}`)?.scrollIntoView({ block: 'nearest' }) }, [chosen])
   /** @param {Hit | undefined} hit */
   const choose = hit => {
     if (!hit) return
@@ -44,7 +52,7 @@ export function Palette({ close }) {
       event.preventDefault()
     } },
     h('input.input', {
-      type: 'search', role: 'combobox', value: text, autoComplete: 'off', placeholder: 'VM, node, page or action',
+      type: 'search', role: 'combobox', value: text, autoComplete: 'off', placeholder: 'VM, node, tag, volume, image, page or action',
       'aria-label': 'Search or run a command', 'aria-expanded': true, 'aria-controls': list,
       'aria-activedescendant': hits[chosen] && `${list}-${chosen}`,
       onChange: event => { setText(event.target.value); setAt(0) },
@@ -71,6 +79,7 @@ const pages = [
   { label: 'Storage', icon: 'storage', to: pageOf('storage') },
   { label: 'Networks', icon: 'network', to: pageOf('networks') },
   { label: 'Validation reports', icon: 'report', to: pageOf('reports') },
+  { label: 'Tasks', icon: 'tasks', to: pageOf('tasks'), isForSome: true },
   { label: 'Events', icon: 'events', to: pageOf('events'), isForSome: true },
   { label: 'Backups', icon: 'storage', to: pageOf('backups') },
   { label: 'Maintenance', icon: 'maintenance', to: pageOf('maintenance') },
@@ -78,26 +87,48 @@ const pages = [
   { label: 'Users', icon: 'user', to: pageOf('users'), role: 'administrator' },
 ]
 
-/** @param {string} text @param {Cluster} cluster @param {State['session']} session @returns {Hit[]} */
-function find(text, cluster, session) {
+/** @param {string} text @param {Cluster} cluster @param {State['session']} session @param {ImageStatus[]} images @returns {Hit[]} */
+function find(text, cluster, session, images = []) {
   const wanted = text.trim().toLowerCase()
   const fits = (/** @type {string} */ label) => label.toLowerCase().includes(wanted)
-  const words = wanted.split(/\s+/)
-  const hasAll = (/** @type {string} */ label) => words.every(word => label.toLowerCase().includes(word))
   const machines = wanted ? sortedMachines(cluster).filter(machine => fits(nameOf(machine))).slice(0, shownOfEach) : []
-  // "start web1" names an action and a machine.
-  const meant = machines.length || !wanted ? machines.slice(0, 1)
-    : sortedMachines(cluster).filter(machine => words.some(word => nameOf(machine).includes(word))).slice(0, shownOfEach)
+  const seesCluster = Boolean(wanted && session?.cluster && !session.seesSomeMachines)
+  const commands = [...offered(), ...seesCluster ? clusterActions(cluster, session).flat() : []]
+    .filter((action, index, all) => !action.reason && fits(action.label) && all.findIndex(({ label }) => label === action.label) === index)
+  /** @param {string} group @param {string} icon @param {string[]} names @param {(name: string) => string} page @returns {Hit[]} */
+  const links = (group, icon, names, page) => names.filter(name => wanted && fits(name)).slice(0, shownOfEach)
+    .map(label => ({ group, label, mark: h(Icon, { name: icon }), action: { label, to: page(label) } }))
   const nodes = session?.seesSomeMachines ? [] : [...cluster.nodes.values()].filter(node => fits(node.name)).slice(0, shownOfEach)
   return [
     ...machines.map(machine =>
       place('VMs', nameOf(machine), machineCondition(machine), pageOf('machines', nameOf(machine)), machine.owner)),
     ...nodes.map(node => place('Nodes', node.name, nodeCondition(node, cluster), pageOf('nodes', node.name))),
-    ...meant.flatMap(machine => actionsOf(machine, session)).filter(({ label }) => hasAll(label)).slice(0, shownOfEach + 2).map(asAction),
-    ...offered().filter(action => !action.reason && fits(action.label)).slice(0, shownOfEach).map(asAction),
+    ...links('Tags', 'machine', allTags(sortedMachines(cluster)), tag => `${pageOf('machines')}?tag=${encodeURIComponent(tag)}`),
+    ...links('Volumes', 'storage', seesCluster ? volumesOf(cluster).map(volume => volume.label) : [], label => pageOf('storage', label)),
+    ...links('Images', 'storage', images.map(image => image.name), () => pageOf('storage')),
+    ...commands.slice(0, shownOfEach).map(asAction),
     ...pages.filter(page => fits(page.label) && !(page.isForSome ? machineRefusal : refusal)(session, page.role ?? 'reader')).map(({ icon, isForSome, ...action }) =>
       ({ group: 'Pages', label: action.label, mark: h(Icon, { name: icon }), action })),
+    ...wanted ? matchingActions(wanted.split(/\s+/), cluster, session).map(action => ({ ...asAction(action), group: 'VM actions' })) : [],
   ]
+}
+
+/**
+ * VM actions for a search such as "migrate", "web1" or "start web1". A VM whose exact name is in the search hides all other VMs.
+ * @param {string[]} words
+ * @param {Cluster} cluster
+ * @param {State['session']} session
+ */
+function matchingActions(words, cluster, session) {
+  const named = [...new Set(words)].flatMap(word => cluster.machines.get(word) ?? [])
+  const found = []
+  for (const machine of named.length ? named : sortedMachines(cluster)) {
+    // Verbs match from their first letter, so "start" does not find "Restart".
+    found.push(...actionsOf(machine, session).filter(({ label }) =>
+      words.every(word => nameOf(machine).includes(word) || ` ${label.toLowerCase()}`.includes(` ${word}`))))
+    if (found.length >= actionsShown) break
+  }
+  return found.slice(0, actionsShown)
 }
 
 /** @param {VMStatus} machine @param {State['session']} session @returns {Action[]} those that can be done now */

@@ -1,14 +1,11 @@
-import { Bar } from '../parts/bar.js'
 import { h, together } from '../parts/element.js'
-import { heads } from '../parts/heading.js'
-import { ConditionSign, Sign } from '../parts/sign.js'
+import { ConditionText, Sign } from '../parts/sign.js'
+import { TaskBar, taskHeads, TaskRow } from '../parts/task-row.js'
 import { pageOf } from '../state/address.js'
-import { route } from '../state/calls.js'
-import { dismiss, dismissRefused, order } from '../state/orders.js'
+import { dismiss, dismissRefused } from '../state/orders.js'
 import { useCluster, useStore } from '../state/store.js'
 import { isTaskOf, tasksOf } from '../state/tasks.js'
-import { taskCondition } from '../words/conditions.js'
-import { clock } from '../words/times.js'
+import { bad, moving, taskCondition } from '../words/conditions.js'
 
 /** @param {{ isOpen: boolean, setOpen: (isOpen: boolean) => void }} props */
 export function Tasks({ isOpen, setOpen }) {
@@ -30,60 +27,27 @@ export function Tasks({ isOpen, setOpen }) {
       running.slice(0, 2).map(task => h('span.task', { key: task.id },
         h(Sign, { name: 'moving', tone: 'moving' }), h('span', task.title), h(TaskBar, { task }), task.step && h('span.quiet', task.step))),
       isIdle && h('span.quiet', 'No tasks in progress.'),
-      h('span.all', 'All tasks'),
+      h('span.all', 'Recent tasks'),
       h('span.spoken', { role: 'status' }, ended && `${ended.title}: ${taskCondition(ended).word}`)),
-    h('div.list', tasks.length + orders.length === 0 ? h('p.quiet', 'No tasks in the last ten minutes.') : h('table',
-      heads({ Task: '', Progress: '', User: 'less', Started: 'less', '': '' }),
-      h('tbody',
+    h('div.list', isOpen && together(
+      tasks.length + orders.length > 0 && h('table.task-table', taskHeads, h('tbody',
         pending.map(order => h('tr', { key: `order-${order.id}` },
-          h('td', h('span.condition', h(Sign, { name: 'waiting', tone: 'quiet' }), order.title)),
-          h('td', { colSpan: 3 }, h(TaskBar, { task: order }), ' ', order.step),
-          h('td.number', order.cancel && h('button.button.is-slim', { onClick: order.cancel }, 'Cancel')))),
-        refused.map(order => h('tr', { key: `order-${order.id}` },
-          h('td', h('span.condition', h(Sign, { name: 'bad', tone: 'bad', word: 'Failed' }), order.title)),
-          h('td.bad', { colSpan: 3 }, order.problem),
-          h('td.number',
-            order.again && h('a.button.is-slim', { href: order.again, onClick: () => dismiss(order.id) }, 'Edit and retry'), ' ',
-            h('button.button.is-slim', { onClick: () => dismiss(order.id) }, 'Dismiss')))),
-        refused.length > 1 && h('tr', { key: 'refused' }, h('td.number', { colSpan: 5 },
+          h('td', order.title, h('p.small.quiet', order.step)),
+          h('td', h(ConditionText, { is: moving('In progress') }), ' ', h(TaskBar, { task: order })),
+          h('td.number', { colSpan: 5 }, order.cancel && h('button.button.is-slim', { onClick: order.cancel }, 'Cancel')))),
+        refused.map(order => h(FailedRequest, { key: `order-${order.id}`, order })),
+        refused.length > 1 && h('tr', h('td.number', { colSpan: 7 },
           h('button.button.is-slim', { onClick: dismissRefused }, `Dismiss all ${refused.length}`))),
-        tasks.map(task => h(TaskRow, { key: task.id, task }))))))
+        tasks.map(task => h(TaskRow, { key: task.id, task })))),
+      h('p.end', tasks.length + orders.length === 0 && 'No tasks in the last hour. ',
+        h('a', { href: pageOf('tasks'), onClick: () => setOpen(false) }, 'Task history')))))
 }
 
-/** @param {{ task: ClusterTask }} props */
-function TaskRow({ task }) {
-  const cancel = cancelling(task)
-  const page = pageOfTask(task)
-  return h('tr',
-    h('td', h('span.condition', h(ConditionSign, { is: taskCondition(task) }), page ? h('a', { href: page }, task.title) : task.title)),
-    h('td', task.outcome ? task.problem ?? task.step ?? taskCondition(task).word : together(h(TaskBar, { task }), ' ', task.step)),
-    h('td.less', task.requestedBy),
-    h('td.less', clock(task.startedAt)),
-    h('td.number', cancel && h('button.button.is-slim', { onClick: cancel }, 'Cancel')))
-}
-
-/** @param {{ task: { title: string, fraction?: number } }} props */
-const TaskBar = ({ task }) => task.fraction === undefined ? null : h(Bar, { part: task.fraction, label: task.title, isMoving: true })
-
-/**
- * Where it can be watched.
- * @param {ClusterTask} task
- */
-function pageOfTask({ kind, subject, id }) {
-  if (kind === 'migration') return `${pageOf('move')}?machines=${encodeURIComponent(subject)}&step=2&work=${id}`
-  if (kind === 'validation') return `${pageOf('validate')}?step=5&work=${id}`
-  if (kind === 'creation') return pageOf('machines', subject)
-  if (kind === 'drain') return pageOf('nodes', subject)
-}
-
-/**
- * Each kind of task has its own way to end it.
- * @param {ClusterTask} task
- */
-function cancelling({ kind, subject, id, canCancel, outcome }) {
-  if (!canCancel || outcome) return undefined
-  if (kind === 'migration') return () => order(`Canceling the migration of ${subject}`, 'DELETE', route('machines', subject, 'migration'))
-  if (kind === 'validation') return () => order('Canceling the validation', 'DELETE', route('validations', id))
-  if (kind === 'change') return () => order(`Canceling the backup of ${subject}`, 'DELETE', route('machines', subject, 'backup'))
-  if (kind === 'drain') return () => order(`Resuming ${subject}`, 'POST', route('nodes', subject, 'resume'), { failback: false })
-}
+/** @param {{ order: Order }} props */
+const FailedRequest = ({ order: { id, title, problem = '', again } }) => h('tr',
+  h('td', title, h('p.bad', h('bdi', problem))),
+  h('td', h(ConditionText, { is: bad('Failed') })),
+  h('td.number', { colSpan: 5 },
+    typeof again === 'string' ? h('a.button.is-slim', { href: again, onClick: () => dismiss(id) }, 'Edit and retry')
+      : again && h('button.button.is-slim', { onClick: () => { dismiss(id); again(problem) } }, 'Edit and retry'),
+    ' ', h('button.button.is-slim', { onClick: () => dismiss(id) }, 'Dismiss')))

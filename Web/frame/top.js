@@ -4,6 +4,7 @@ import { pageOf } from '../state/address.js'
 import { outlook } from '../state/outlook.js'
 import { signOut } from '../state/session.js'
 import { useCluster, useStore } from '../state/store.js'
+import { tasksOf } from '../state/tasks.js'
 import { counted } from '../words/numbers.js'
 import { setting, toggleTheme } from './settings.js'
 
@@ -12,7 +13,7 @@ export function Top({ openPalette, toggleTasks, toggleDrawer }) {
   const session = useStore(state => state.session)
   const cluster = useCluster()
   const { tone, sentence } = outlook(cluster)
-  const running = [...cluster.tasks.values()].filter(task => !task.outcome).length
+  const running = tasksOf(cluster).filter(task => !task.outcome).length
   return h('header.top',
     h('button.tool.drawer', { onClick: () => toggleDrawer('tree'), 'aria-label': 'Cluster tree' }, h(Icon, { name: 'menu' })),
     h('a.brand', { href: pageOf() }, h('svg', { 'aria-hidden': true }, h('use', { href: '#apus' })), h('span', session?.cluster ?? 'Apus')),

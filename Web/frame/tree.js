@@ -34,6 +34,7 @@ export function Tree() {
   ]
   if (session.seesSomeMachines) return h('nav.tree', { 'aria-label': 'Cluster' }, h('ul',
     h(Branch, { icon: 'machine', label: 'Your VMs' }, ofMachines),
+    leaf(pageOf('tasks'), 'tasks', 'Tasks'),
     leaf(pageOf('events'), 'events', 'Events')))
   return h('nav.tree', { 'aria-label': 'Cluster' }, h('ul',
     leaf(pageOf(), 'cluster', `Cluster ${session.cluster}`),
@@ -49,6 +50,7 @@ export function Tree() {
       item(pageOf('storage'), 'All disks', count(cluster.disks.size))),
     leaf(pageOf('networks'), 'network', 'Networks'),
     leaf(pageOf('reports'), 'report', 'Validation reports'),
+    leaf(pageOf('tasks'), 'tasks', 'Tasks'),
     leaf(pageOf('events'), 'events', 'Events'),
     leaf(pageOf('backups'), 'storage', 'Backups'),
     leaf(pageOf('maintenance'), 'maintenance', 'Maintenance'),

@@ -1,23 +1,29 @@
+import { timeTicks } from '../state/axes.js'
+import { tickLabel } from '../words/times.js'
 import { h } from './element.js'
 
 /**
- * A line over days, with gaps where nothing was measured.
- * @param {{ values: (number | undefined)[], top: number, label: string }} props top: the value at the upper edge
+ * A time series with a value axis and a time axis. Missing values leave gaps.
+ * @param {{
+ *   values: (number | undefined)[], start: number, end: number, top: number, label: string, format: (value: number) => string
+ * }} props values: the averages of equal intervals from start to end; top: the value at the upper edge
  */
-export function Curve({ values, top, label }) {
-  const across = (/** @type {number} */ index) => (100 * index / Math.max(values.length - 1, 1)).toFixed(2)
-  const down = (/** @type {number} */ value) => (28 - 27 * Math.min(value / top, 1)).toFixed(2)
-  return h('svg.spark', { viewBox: '0 0 100 28', preserveAspectRatio: 'none', role: 'img', 'aria-label': label },
-    pieces(values).map(({ start, values }) => {
-      // One value alone is a short line.
-      const end = start + Math.max(values.length - 1, .5)
-      const points = values.map((value, index) => `${across(start + index)} ${down(value)}`)
-      if (points.length === 1) points.push(`${across(end)} ${down(values[0])}`)
-      return [
-        h('path.under', { key: `${start}/under`, d: `M${across(start)} 28L${points.join('L')}L${across(end)} 28Z` }),
-        h('path', { key: start, d: `M${points.join('L')}` }),
-      ]
-    }))
+export function Curve({ values, start, end, top, label, format }) {
+  const across = (/** @type {number} */ index) => (100 * index / values.length).toFixed(2)
+  const down = (/** @type {number} */ value) => (100 - 100 * value / top).toFixed(2)
+  const levels = [0, top / 2, top]
+  const ticks = timeTicks(start, end).map(time => ({ time, x: 100 * (time - start) / (end - start) }))
+  return h('div.chart.is-history',
+    h('svg', { viewBox: '0 0 100 100', preserveAspectRatio: 'none', role: 'img', 'aria-label': label },
+      levels.map(value => h('line', { key: value, x1: 0, x2: 100, y1: down(value), y2: down(value) })),
+      ticks.map(({ time, x }) => h('line', { key: time, x1: x, x2: x, y1: 0, y2: 100 })),
+      pieces(values).map(({ start, values }) => {
+        const [left, right] = [across(start), across(start + values.length)]
+        const line = `M${left} ${down(values[0])}${values.map((value, index) => `L${across(start + index + .5)} ${down(value)}`).join('')}H${right}`
+        return h('g.first', { key: start }, h('path.under', { d: `${line}V100H${left}Z` }), h('path', { d: line }))
+      })),
+    levels.map(value => h('span.y', { key: value, style: { top: `${down(value)}%` } }, format(value))),
+    ticks.map(({ time, x }) => h('span.x', { key: time, style: { left: `${x}%` } }, tickLabel(time))))
 }
 
 /**

@@ -1,4 +1,4 @@
-import { h, together, useId } from './element.js'
+import { h, together, useId, useState } from './element.js'
 
 /**
  * A row of a list of fields.
@@ -15,7 +15,20 @@ function Field({ label, hint, field }) {
  * }} props
  */
 export const TextField = ({ label, hint, value, set, attributes, tag = 'input' }) =>
-  h(Field, { label, hint, field: id => h(`${tag}.input`, { id, value, ...attributes, onChange: event => set(event.target.value) }) })
+  h(Field, { label, hint, field: id => typeof value === 'number' ? h(NumberInput, { value, set, attributes: { id, ...attributes } })
+    : h(`${tag}.input`, { id, value, ...attributes, onChange: event => set(event.target.value) }) })
+
+/**
+ * An input for a value that the form stores as a number. It keeps the typed text, so a cleared field stays empty instead of showing 0.
+ * @param {{ value: number, set: (text: string) => void, attributes: Attributes }} props
+ */
+export function NumberInput({ value, set, attributes }) {
+  const [typed, setTyped] = useState(String(value))
+  return h('input.input', {
+    type: 'number', ...attributes, value: Number(typed) === value ? typed : String(value),
+    onChange: event => { setTyped(event.target.value); set(event.target.value) },
+  })
+}
 
 /**
  * @param {{ label: string, hint?: string, value: string, set: (value: string) => void, options: [string, string][] }} props

@@ -24,21 +24,39 @@ export function QuestionDialog() {
 
 /** @param {{ question: NonNullable<State['question']> }} props */
 function OpenQuestion({ question }) {
-  const { title, text, yes, isDangerous, field, choice, answer } = question
-  const [written, setWritten] = useState(field?.first ?? '')
-  const isComplete = !field || (field.mustBe ? written === field.mustBe : written.trim() !== '')
+  const { title, text, yes, isDangerous, field, extraField, choice, submit, answer } = question
+  const [input, setInput] = useState(question.draft ?? { text: field?.first ?? '', extra: '', isChecked: choice?.first ?? false })
+  const [problem, setProblem] = useState(question.problem ?? '')
+  const [isBusy, setBusy] = useState(false)
+  const isReady = !isBusy && (!field || (field.mustBe ? input.text === field.mustBe : input.text.trim() !== ''))
   const dialog = useDialog()
+  const reopen = (/** @type {string} */ problem) => { ask({ ...question, draft: input, problem }) }
+  const confirm = async () => {
+    choice?.set?.(input.isChecked)
+    if (!submit) return answer(input.text)
+    setProblem('')
+    setBusy(true)
+    await submit(input, {
+      accepted: () => answer(input.text), again: reopen,
+      refused: problem => current().question === question ? setProblem(problem) : reopen(problem),
+    })
+    setBusy(false)
+  }
   return h('dialog.question', { ref: dialog, onClose: () => answer(undefined), 'aria-labelledby': 'question' },
-    h('form', { method: 'dialog', onSubmit: event => { event.preventDefault(); if (isComplete) answer(written) } },
+    h('form', { method: 'dialog', onSubmit: event => { event.preventDefault(); if (isReady) confirm() } },
       h('h2', { id: 'question' }, title),
       h('p', text),
       field && h('label', field.label,
-        h('input.input', { value: written, autoFocus: true, onChange: event => setWritten(event.target.value) })),
+        h('input.input', { value: input.text, autoFocus: true, onChange: event => setInput({ ...input, text: event.target.value }) })),
+      extraField && h('label', extraField,
+        h('input.input', { value: input.extra, onChange: event => setInput({ ...input, extra: event.target.value }) })),
       choice && h('p', h('label.check',
-        h('input', { type: 'checkbox', onChange: event => choice.set(event.target.checked) }), choice.label)),
+        h('input', { type: 'checkbox', checked: input.isChecked, onChange: event => setInput({ ...input, isChecked: event.target.checked }) }),
+        choice.label)),
+      problem && h('p.refused', { role: 'alert' }, h('bdi', problem)),
       h('div.row',
-        h('button.button', { type: 'button', onClick: () => answer(undefined) }, 'Cancel'),
-        h('button.button', { className: isDangerous ? 'is-dangerous' : 'is-primary', disabled: !isComplete, autoFocus: !field }, yes))))
+        h('button.button', { type: 'button', onClick: () => answer(undefined) }, isBusy ? 'Close' : 'Cancel'),
+        h('button.button', { className: isDangerous ? 'is-dangerous' : 'is-primary', disabled: !isReady, autoFocus: !field }, yes))))
 }
 
 /** A dialog that is open for as long as it is drawn. The browser gives the focus back to where it was. */

@@ -6,7 +6,7 @@ import { notesOf } from './tags.js'
 export const firstWish = {
   name: '', memory: 2, vcpus: 2, cpuModel: 'best', machineType: '', firmware: 'bios', vnc: true, isWindows: false, restarts: true, volume: '',
   image: '', cdrom: '', description: '', tags: '',
-  disks: [{ name: 'system', size: 20, isThin: false }], interfaces: [newAdapter('lan', '')],
+  disks: [{ name: 'system', size: 20, isThin: true }], interfaces: [newAdapter('lan', '')],
 }
 /**
  * @typedef {typeof firstWish} MachineWish memory and sizes in GiB; the first bridge and machine type where none is named; image: the name of

@@ -16,7 +16,7 @@ const longestUntilSeen = 15_000
  * @typedef {object} Hearing
  * @property {(problem: string) => void} [refused] takes the reason, in the place of the tasks
  * @property {() => void} [accepted] told when the node has taken it over: it may refuse it before that, and fail afterwards
- * @property {string} [again] the page where what was refused can be corrected
+ * @property {Order['again']} [again] where the user can correct a failed request
  */
 
 /**
@@ -76,7 +76,7 @@ async function endOf({ id }) {
   })
   await Promise.race([ended, pause(longestUntilSeen).then(() => wasSeen ? ended : undefined)])
   const task = current().cluster.tasks.get(id)
-  if (!task) throw new Error('The result of the task is unknown because the node restarted.')
+  if (!task) throw new Error('The result of the task is unknown because the node is not responding.')
   if (task.outcome === 'failed') throw new Error(task.problem ?? 'The task failed.')
   return task
 }

@@ -38,11 +38,10 @@ test('A request matches its task by ID, even if the node uses a different title'
   assert.equal(isTaskOf({ title: 'Starting web2', taskID: 'B' }, task), false)
 })
 
-test('An order and the work that comes of it are one task', () => {
-  const task = (id, title, startedAt, more) => ({ id, title, startedAt, ...more })
-  const tasks = [
-    task('1', 'Creating web1', '2027-01-01T10:00:00Z'), task('2', 'Creating web1', '2027-01-01T10:00:01Z', { fraction: .5 }),
-    task('3', 'Starting web1', '2027-01-01T10:00:02Z'), task('4', 'Starting web1', '2027-01-01T09:00:00Z'),
-  ]
-  assert.deepEqual(tasksOf({ tasks: new Map(tasks.map(task => [task.id, task])) }).map(task => task.id), ['3', '2', '4'])
+test('A VM creation is merged into its request, and repeated requests stay separate', () => {
+  const task = (id, kind, more) => ({ id, kind, subject: 'web1', startedAt: `2027-01-01T10:00:0${id}Z`, ...more })
+  const tasks = [task('1', 'change', { outcome: 'failed' }), task('2', 'change'), task('3', 'creation', { fraction: .5 })]
+  const shown = list => tasksOf({ tasks: new Map(list.map(task => [task.id, task])) }).map(({ id, fraction }) => [id, fraction])
+  assert.deepEqual(shown(tasks), [['2', .5], ['1', undefined]])
+  assert.deepEqual(shown([tasks[2]]), [['3', .5]])
 })

@@ -25,7 +25,7 @@ interface Order {
   title: string
   taskID?: string  // the task that the node created for this request
   problem?: string
-  again?: string  // the page where it can be corrected
+  again?: string | ((problem: string) => void)  // the page where it can be corrected, or a function that reopens its dialog
   fraction?: number  // how far it is, where the page itself does it
   step?: string
   cancel?: () => void
@@ -63,8 +63,16 @@ interface Question {
   yes: string
   isDangerous?: boolean
   field?: { label: string, first?: string, mustBe?: string }
-  choice?: { label: string, set: (isOn: boolean) => void }  // what may be done along with it; off at first
+  extraField?: string  // the label of an optional second field
+  choice?: { label: string, first?: boolean, set?: (isOn: boolean) => void }  // a check box
+  /** Sends the request. The dialog stays open until the node accepts it, and shows the error if the node rejects it. */
+  submit?: (input: DialogInput, callbacks: import('../state/orders.js').Hearing) => Promise<unknown>
+  draft?: DialogInput  // the input of a reopened dialog
+  problem?: string  // the error of a reopened dialog
 }
+
+/** What the user entered in a dialog. */
+interface DialogInput { text: string, extra: string, isChecked: boolean }
 
 /** What a node answered so far to a question of a view. */
 interface Answer<T> { answer?: T, problem?: string }

@@ -1,22 +1,22 @@
 import { Curve } from '../parts/curve.js'
 import { h, together, useState } from '../parts/element.js'
 import { useNow } from '../parts/now.js'
+import { axisTop } from '../state/axes.js'
 import { route, useAnswer } from '../state/calls.js'
 import { bandwidth, bytes, percent } from '../words/numbers.js'
-import { moment } from '../words/times.js'
 
 /** Nodes keep hours for two months. */
-const spans = { Day: 24, Week: 7 * 24, 'Two months': 60 * 24 }
+const spans = { Hour: 1, Day: 24, Week: 7 * 24, 'Two months': 60 * 24 }
 
-/** Means of five minutes are the finest. */
-const renewal = 5 * 60_000
+/** Nodes add a value every five minutes. */
+const renewal = 60_000
 
 /** @type {Record<LoadFigure, { title: string, text: (value: number) => string, top: number }>} top: what the edge shows at least */
 const figures = {
   cpu: { title: 'CPU', text: percent, top: 1 },
   memory: { title: 'Memory', text: bytes, top: 2 ** 20 },
   disks: { title: 'Disks', text: value => `${bytes(value)}/s`, top: 2 ** 20 },
-  network: { title: 'Network', text: bandwidth, top: 2 ** 20 },
+  network: { title: 'Network', text: bandwidth, top: 125_000 },
   room: { title: 'In use', text: bytes, top: 2 ** 20 },
 }
 
@@ -35,22 +35,22 @@ export function History({ subject, tops }) {
       /** @type {(keyof typeof spans)[]} */ (Object.keys(spans)).map(name =>
         h('button', { key: name, 'aria-pressed': name === span, onClick: () => setSpan(name) }, name)))),
     !answer ? h('p.quiet', problem ?? 'Loading…') : isEmpty ? h('p.quiet', 'No data yet. The first measurement appears after five minutes.')
-      : together(
-        h('div.loads', answer.curves.map(({ figure, values }) => h(Line, { key: figure, figure, values, top: tops?.[figure] }))),
-        h('p.span', h('span', moment(answer.beginsAt)), h('span', 'now'))))
+      : h('div.graphs', answer.curves.map(({ figure, values }) => h(Graph, { key: figure, history: answer, figure, values, top: tops?.[figure] }))))
 }
 
-/** @param {{ figure: LoadFigure, values: number[], top?: number }} props */
-function Line({ figure, values, top }) {
+/** @param {{ history: LoadHistory, figure: LoadFigure, values: number[], top?: number }} props */
+function Graph({ history, figure, values, top }) {
   const { title, text, top: least } = figures[figure]
   const known = values.filter(value => value >= 0)
   const highest = Math.max(0, ...known)
   const mean = known.length ? known.reduce((sum, value) => sum + value, 0) / known.length : 0
   const summary = `average ${text(mean)}, maximum ${text(highest)}`
-  return together(
-    h('span', title),
+  const start = Date.parse(history.beginsAt)
+  return h('figure',
+    h('figcaption', title, ' ', h('small.quiet', summary)),
     h(Curve, {
-      values: values.map(value => value < 0 ? undefined : value), top: Math.max(top ?? 0, least, highest), label: `${title}: ${summary}`,
-    }),
-    h('small.quiet', text(mean), h('br'), `≤ ${text(highest)}`))
+      values: values.map(value => value < 0 ? undefined : value), start, end: start + values.length * history.stepSeconds * 1000,
+      top: top && top >= highest ? top : axisTop(Math.max(least, highest), figure === 'network' ? 'bits' : 'binary'),
+      label: `${title}: ${summary}`, format: text,
+    }))
 }

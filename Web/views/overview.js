@@ -11,6 +11,7 @@ import { useCluster, useStore } from '../state/store.js'
 import { counted } from '../words/numbers.js'
 import { ClusterPicture } from './cluster-picture.js'
 import { FirstSteps } from './first-steps.js'
+import { OverviewCards } from './overview-cards.js'
 
 const title = 'Cluster summary'
 const eventsShown = 7
@@ -30,6 +31,7 @@ export function Overview() {
       : h(Heading, { title, note: status.tolerance || status.configuration },
         h('p.aside', sizes.join(', '), h('br'), status.configuration)),
     h(ClusterPicture, { cluster, status }),
+    h(OverviewCards, { cluster }),
     h('div.columns',
       h('section',
         h('h2.subhead', 'Needs attention'),

@@ -12,8 +12,8 @@ import { CreateCluster } from '../wizards/create-cluster.js'
 import { CreateMachine } from '../wizards/create-machine.js'
 import { Drain } from '../wizards/drain.js'
 import { Fencing } from '../wizards/fencing.js'
-import { MoveDisks } from '../wizards/move-disks.js'
 import { Move } from '../wizards/move.js'
+import { MoveDisks } from '../wizards/move-disks.js'
 import { OwnPassword } from '../wizards/own-password.js'
 import { Policy } from '../wizards/policy.js'
 import { Quorum } from '../wizards/quorum.js'
@@ -40,12 +40,13 @@ import { NoCluster } from './no-cluster.js'
 import { Node } from './node.js'
 import { Nodes } from './nodes.js'
 import { Overview } from './overview.js'
-import { Report } from './report.js'
 import { Receivers } from './receivers.js'
+import { Report } from './report.js'
 import { Reports } from './reports.js'
 import { ScreenPage } from './screen-page.js'
 import { SerialPage } from './serial-page.js'
 import { Storage } from './storage.js'
+import { TaskHistory } from './task-history.js'
 import { Users } from './users.js'
 
 /**
@@ -87,6 +88,7 @@ const guarded = {
 /** All that there is for users whose role holds for some machines only; the first page is that of the machines then. */
 const forSomeMachines = [
   'machines', 'machines/change', 'machines/screen', 'machines/serial', 'deleted-machines', 'move', 'events', 'password', 'second-factor',
+  'tasks',
 ]
 
 /**
@@ -112,6 +114,7 @@ export function pageAt([place = '', name, part], query) {
     if (part === 'change') return h(ChangeUser, { key, name })
     return part === 'token' ? h(MakeToken, { key, name }) : h(Users)
   }
+  if (place === 'tasks') return h(TaskHistory)
   if (place === 'add-user') return h(AddUser)
   if (place === 'password') return h(OwnPassword)
   if (place === 'second-factor') return h(OwnSecondFactor)

@@ -1,4 +1,5 @@
 import { h, together } from '../parts/element.js'
+import { NumberInput } from '../parts/fields.js'
 import { diskProblem, putBack } from '../state/machine-change.js'
 import { nextName } from '../words/names.js'
 import { listed } from '../words/numbers.js'
@@ -33,9 +34,12 @@ const diskCells = (disks, known) => (/** @type {Disk} */ disk, /** @type {(part:
     h('input.input', {
       'aria-label': 'Disk name', value: disk.name, readOnly: disk.isKept, onChange: event => change({ name: event.target.value }),
     }),
-    h('input.input', {
-      'aria-label': `Size of ${disk.name} in GiB`, type: 'number', min: known.find(({ name }) => name === disk.name)?.size ?? 1,
-      value: disk.size, 'aria-invalid': problem !== undefined, onChange: event => change({ size: Number(event.target.value) }),
+    h(NumberInput, {
+      value: disk.size, set: size => change({ size: Number(size) }),
+      attributes: {
+        'aria-label': `Size of ${disk.name} in GiB`, min: known.find(({ name }) => name === disk.name)?.size ?? 1,
+        'aria-invalid': problem !== undefined,
+      },
     }),
     'GiB', problem && h('span.bad', problem))
 }

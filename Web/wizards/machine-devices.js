@@ -1,4 +1,5 @@
 import { h, together } from '../parts/element.js'
+import { NumberInput } from '../parts/fields.js'
 import { linkLabel, newAdapter } from '../state/adapters.js'
 import { nextName } from '../words/names.js'
 import { ImageFields } from './image-fields.js'
@@ -17,7 +18,7 @@ export const DisksAndNetworks = ({ wish, wish: { volume, disks, interfaces }, se
   h('h3', 'Disks (in boot order)'),
   h(Rows, {
     rows: disks, set: (/** @type {Disk[]} */ disks) => set({ disks }), cells: diskCells,
-    most: 16, word: 'Add disk', another: { name: nextName('data', disks), size: 20, isThin: false },
+    most: 16, word: 'Add disk', another: { name: nextName('data', disks), size: 20, isThin: true },
   }),
   h('h3', 'Network adapters'),
   h(Rows, {
@@ -28,9 +29,7 @@ export const DisksAndNetworks = ({ wish, wish: { volume, disks, interfaces }, se
 /** @param {Disk} disk @param {(part: Partial<Disk>) => void} change */
 const diskCells = (disk, change) => together(
   h('input.input', { 'aria-label': 'Disk name', value: disk.name, onChange: event => change({ name: event.target.value }) }),
-  h('input.input', {
-    'aria-label': 'Size (GiB)', type: 'number', min: 1, value: disk.size, onChange: event => change({ size: Number(event.target.value) }),
-  }),
+  h(NumberInput, { value: disk.size, set: size => change({ size: Number(size) }), attributes: { 'aria-label': 'Size (GiB)', min: 1 } }),
   'GiB',
   h('label', { title: 'A thin-provisioned disk uses space on its volume only as data is written, and supports snapshots.' },
     h('input', { type: 'checkbox', checked: disk.isThin, onChange: event => change({ isThin: event.target.checked }) }), ' Thin'))

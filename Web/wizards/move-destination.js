@@ -1,5 +1,5 @@
 import { h, together, useState } from '../parts/element.js'
-import { Option } from '../parts/fields.js'
+import { NumberInput, Option } from '../parts/fields.js'
 import { heads } from '../parts/heading.js'
 import { ConditionText } from '../parts/sign.js'
 import { route, useAnswer } from '../state/calls.js'
@@ -49,7 +49,7 @@ const commandFor = (name, node, kind, most) =>
 /** @param {{ most: number, setMost: (most: number) => void }} props */
 const MostBlackout = ({ most, setMost }) => h('p', h('label',
   'Maximum downtime ',
-  h('input.input', { type: 'number', min: 1, max: 60000, value: most, onChange: event => setMost(Number(event.target.value)) }),
+  h(NumberInput, { value: most, set: text => setMost(Number(text)), attributes: { min: 1, max: 60000 } }),
   ' ms'))
 
 /** @param {{ kind: MigrationKind, setKind: (kind: MigrationKind) => void }} props */

@@ -26,6 +26,12 @@ export function moment(time, now = Date.now()) {
 }
 
 /**
+ * The label of a time axis: 9 Dec at midnight, otherwise 14:30.
+ * @param {number} time
+ */
+export const tickLabel = time => (new Date(time).setHours(0, 0, 0, 0) === time ? date : hour)(new Date(time))
+
+/**
  * Today, Tuesday 22 December.
  * @param {number | string} time
  */

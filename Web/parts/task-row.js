@@ -1,0 +1,65 @@
+import { pageOf } from '../state/address.js'
+import { route } from '../state/calls.js'
+import { order } from '../state/orders.js'
+import { taskCondition } from '../words/conditions.js'
+import { clock, dateOf, duration, moment } from '../words/times.js'
+import { Bar } from './bar.js'
+import { h } from './element.js'
+import { heads } from './heading.js'
+import { useNow } from './now.js'
+import { ConditionText } from './sign.js'
+
+export const taskHeads = heads({ Task: '', Result: '', User: 'less', Node: 'less', Started: 'less', Duration: 'number less', '': '' })
+
+/** @param {ClusterTask} task */
+export const userOf = ({ requestedBy }) => requestedBy === '' ? '(cluster)' : requestedBy ?? '-'
+
+/** @param {{ task: ClusterTask }} props */
+export function TaskRow({ task }) {
+  const { title, startedAt, endedAt } = task
+  const cancel = cancelling(task)
+  const page = pageOfTask(task)
+  const details = task.problem ?? task.step
+  return h('tr',
+    h('td', page ? h('a', { href: page }, title) : title, details && h('p.small.quiet', h('bdi', details))),
+    h('td', h(ConditionText, { is: taskCondition(task) }), ' ', h(TaskBar, { task })),
+    h('td.less', userOf(task)),
+    h('td.less', task.node),
+    h('td.less', h('time', { dateTime: startedAt, title: `${dateOf(startedAt)}, ${clock(startedAt)}` }, moment(startedAt))),
+    h('td.number.less', endedAt ? elapsed(startedAt, Date.parse(endedAt)) : h(RunningTime, { startedAt })),
+    h('td.number', cancel && h('button.button.is-slim', { onClick: cancel }, 'Cancel')))
+}
+
+/** @param {string} start @param {number} end */
+const elapsed = (start, end) => duration(Math.max(0, end - Date.parse(start)))
+
+/** @param {{ startedAt: string }} props */
+const RunningTime = ({ startedAt }) => elapsed(startedAt, useNow())
+
+/** @param {{ task: { title: string, fraction?: number } }} props */
+export const TaskBar = ({ task }) => task.fraction === undefined ? null : h(Bar, { part: task.fraction, label: task.title, isMoving: true })
+
+/**
+ * Where it can be watched.
+ * @param {ClusterTask} task
+ */
+function pageOfTask({ kind, subject, id, outcome }) {
+  if (outcome && kind === 'validation') return pageOf('reports')
+  if (outcome && kind === 'migration') return pageOf('machines', subject)
+  if (kind === 'migration') return `${pageOf('move')}?machines=${encodeURIComponent(subject)}&step=2&work=${id}`
+  if (kind === 'validation') return `${pageOf('validate')}?step=5&work=${id}`
+  if (kind === 'creation') return pageOf('machines', subject)
+  if (kind === 'drain') return pageOf('nodes', subject)
+}
+
+/**
+ * Each kind of task has its own way to end it.
+ * @param {ClusterTask} task
+ */
+function cancelling({ kind, subject, id, canCancel, outcome }) {
+  if (!canCancel || outcome) return undefined
+  if (kind === 'migration') return () => order(`Canceling the migration of ${subject}`, 'DELETE', route('machines', subject, 'migration'))
+  if (kind === 'validation') return () => order('Canceling the validation', 'DELETE', route('validations', id))
+  if (kind === 'change') return () => order(`Canceling the backup of ${subject}`, 'DELETE', route('machines', subject, 'backup'))
+  if (kind === 'drain') return () => order(`Resuming ${subject}`, 'POST', route('nodes', subject, 'resume'), { failback: false })
+}

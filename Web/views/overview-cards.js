@@ -1,0 +1,67 @@
+import { Bar } from '../parts/bar.js'
+import { h, together } from '../parts/element.js'
+import { useNow } from '../parts/now.js'
+import { ConditionText } from '../parts/sign.js'
+import { pageOf } from '../state/address.js'
+import { planSummary, withoutPlan } from '../state/backup-summary.js'
+import { route, useAnswer } from '../state/calls.js'
+import { volumesOf } from '../state/disks.js'
+import { nameOf, sortedMachines } from '../state/machines.js'
+import { machineCondition } from '../words/conditions.js'
+import { bytes, grouped, outOf, percent, some } from '../words/numbers.js'
+import { moment } from '../words/times.js'
+
+const rowsShown = 5
+const backupRefresh = 10_000
+
+/**
+ * Storage use, backup state and stopped VMs on the dashboard.
+ * @param {{ cluster: Cluster }} props
+ */
+export const OverviewCards = ({ cluster }) => h('div.cards', h(StorageUse, { cluster }), h(BackupState, { cluster }), h(StoppedVMs, { cluster }))
+
+/** @param {{ rows: ReactNode[], none: string }} props */
+const Rows = ({ rows, none }) => rows.length === 0 ? h('p.quiet', none) : together(
+  h('ul.pairs', rows.slice(0, rowsShown)),
+  rows.length > rowsShown && h('p.small.quiet', `${grouped(rows.length - rowsShown)} more`))
+
+/** @param {{ cluster: Cluster }} props */
+const StorageUse = ({ cluster }) => h('section',
+  h('h2.subhead', 'Storage use', h('a', { href: pageOf('storage') }, 'All volumes')),
+  h(Rows, {
+    none: 'The cluster has no volume.',
+    rows: volumesOf(cluster).sort((a, b) => b.usedPart - a.usedPart).map(({ id, label, disk, usedPart }) => h('li', { key: id },
+      h('a', { href: pageOf('storage', label) }, label),
+      disk.freeByteCount === undefined ? h('span.quiet', 'Unknown') : together(
+        h('span', `${outOf(bytes(disk.byteCount - disk.freeByteCount), bytes(disk.byteCount))} (${percent(usedPart)})`),
+        h(Bar, { part: usedPart, isWide: true })))),
+  }))
+
+/** @param {{ cluster: Cluster }} props */
+function BackupState({ cluster }) {
+  const { answer: plans, problem } = /** @type {Answer<BackupPlanStatus[]>} */ (useAnswer(route('cluster', 'backups'), useNow(backupRefresh)))
+  const uncovered = plans?.length ? withoutPlan(sortedMachines(cluster).map(nameOf), plans) : []
+  const hasFailed = (/** @type {BackupPlanStatus} */ plan) => Number(planSummary(plan).tone === 'bad')
+  return h('section',
+    h('h2.subhead', 'Backup state', h('a', { href: pageOf('backups') }, 'All plans')),
+    problem || !plans ? h('p.quiet', problem ?? 'Loading…') : h(Rows, {
+      none: 'The cluster has no backup plan.',
+      rows: [...plans].sort((a, b) => hasFailed(b) - hasFailed(a)).map(status => h('li', { key: status.plan.name },
+        h('span', status.plan.name, ' ', status.run && h('small.quiet', moment(status.run.beganAt))),
+        h(ConditionText, { is: planSummary(status) }))),
+    }),
+    uncovered.length > 0 && h('p.small.quiet', `Not in any plan: ${some(uncovered)}`))
+}
+
+/** @param {{ cluster: Cluster }} props */
+function StoppedVMs({ cluster }) {
+  const stopped = sortedMachines(cluster).filter(machine => machine.state === 'stopped')
+  return h('section',
+    h('h2.subhead', 'Stopped VMs',
+      h('a', { href: `${pageOf('machines')}?state=stopped` }, `${grouped(stopped.length)} of ${grouped(cluster.machines.size)}`)),
+    h(Rows, {
+      none: 'No VM is stopped.',
+      rows: stopped.map(machine => h('li', { key: nameOf(machine) },
+        h('a', { href: pageOf('machines', nameOf(machine)) }, nameOf(machine)), h(ConditionText, { is: machineCondition(machine) }))),
+    }))
+}
