@@ -261,7 +261,8 @@ let package = Package(
         library(
             "Node/NodeMonitoring",
             [
-                "ClusterAPI", "ClusterModel", "ClusterRules", "DataPath", "DurableFiles", "Executors", "Membership", "NodeClient", "NodeContext",
+                "ClusterAPI", "ClusterModel", "ClusterRules", "DataPath", "DurableFiles", "Executors", "Membership", "NodeClient",
+                "NodeContext",
                 "NodeHost", "NodeStorage", "QEMU", "VMMigration", "VMRuntime", logging,
             ]),
         library(

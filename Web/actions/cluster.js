@@ -5,6 +5,7 @@ import { volumesOf } from '../state/disks.js'
 import { order } from '../state/orders.js'
 import { refusal } from '../state/session.js'
 import { counted } from '../words/numbers.js'
+import { configurationActions } from './configuration.js'
 
 /** @typedef {Session | null | undefined} MaybeSession */
 
@@ -30,6 +31,10 @@ export const writeNote = session =>
 export const addVolume = session =>
   ({ label: 'Create volume…', to: pageOf('add-volume'), reason: refusal(session, 'administrator') })
 
+/** @param {MaybeSession} session @returns {Action} */
+export const automaticBalancing = session =>
+  ({ label: 'Automatic balancing…', to: pageOf('balancing'), reason: refusal(session, 'administrator') })
+
 /** @param {Cluster} cluster @param {MaybeSession} session @returns {Action[]} */
 export function quorumActions({ status }, session) {
   const mayNot = refusal(session, 'administrator')
@@ -52,9 +57,12 @@ export function clusterActions(cluster, session) {
     [
       ...quorumActions(cluster, session),
       { label: 'Balance VMs…', to: pageOf('balance'), reason: refusal(session, 'operator') },
+      automaticBalancing(session),
+      { label: 'What if nodes fail…', to: pageOf('what-if') },
       { label: 'Memory overcommit…', run: () => promiseMemory(status?.memoryPercent ?? 100), reason: mayNot },
       writeNote(session),
     ],
+    configurationActions(session),
     [
       {
         label: 'Force quorum…', run: forceQuorum, isDangerous: true,

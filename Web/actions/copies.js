@@ -1,8 +1,10 @@
 import { ask } from '../parts/question.js'
 import { pageOf } from '../state/address.js'
 import { route } from '../state/calls.js'
+import { isOn, nameOf } from '../state/machines.js'
 import { order } from '../state/orders.js'
 import { machineRefusal, refusal } from '../state/session.js'
+import { listed } from '../words/numbers.js'
 
 /**
  * Snapshots, backups, and where the disks of a machine lie.
@@ -10,43 +12,56 @@ import { machineRefusal, refusal } from '../state/session.js'
  * @param {Session | null | undefined} session
  * @returns {Action[]}
  */
-export function copyActions({ machine: { definition: { name, disks } } }, session) {
+export function copyActions(machine, session) {
+  const { name, disks } = machine.machine.definition
   const hasNone = disks.length ? undefined : 'The VM has no disks.'
   const isThick = disks.every(disk => disk.isThin) ? undefined : 'All disks must be thin-provisioned.'
   return [
-    { label: 'Take snapshot…', run: () => takeSnapshot(name), reason: machineRefusal(session, 'operator') ?? hasNone ?? isThick },
+    { label: 'Take snapshot…', run: () => takeSnapshot(machine), reason: machineRefusal(session, 'operator') ?? hasNone ?? isThick },
     { label: 'Back up…', run: () => backUp(name), reason: refusal(session, 'administrator') ?? hasNone },
     { label: 'Move disks…', to: pageOf('machines', name, 'move-disks'), reason: refusal(session, 'operator') ?? hasNone },
+    { label: 'Convert disks…', to: pageOf('machines', name, 'convert-disks'), reason: refusal(session, 'operator') ?? hasNone },
   ]
 }
 
 /**
- * @param {string} machine
- * @param {string} snapshot
- * @param {boolean} isOn
+ * @param {VMStatus} machine
+ * @param {MachineSnapshot} snapshot
  * @returns {Action[]}
  */
-export const snapshotActions = (machine, snapshot, isOn) => [
-  { label: 'Revert…', run: () => revert(machine, snapshot), reason: isOn ? 'Shut down the VM first.' : undefined },
-  { label: 'Delete…', run: () => deleteSnapshot(machine, snapshot) },
+export const snapshotActions = (machine, snapshot) => [
+  { label: 'Revert…', run: () => revert(machine, snapshot) },
+  { label: 'Delete…', run: () => deleteSnapshot(nameOf(machine), snapshot.name) },
 ]
 
-/** @param {string} machine */
-async function takeSnapshot(machine) {
-  const name = await ask({
-    title: `Take a snapshot of ${machine}?`, yes: 'Take snapshot', field: { label: 'Name (lowercase letters, digits and hyphens)' },
-    text: 'The snapshot saves the current contents of the disks, but not the memory. A running VM keeps running.',
+/** @param {VMStatus} machine */
+function takeSnapshot(machine) {
+  const name = nameOf(machine)
+  const hasMemory = isOn(machine) || Boolean(machine.savedAt)
+  ask({
+    title: `Take a snapshot of ${name}?`, yes: 'Take snapshot', field: { label: 'Name (lowercase letters, digits and hyphens)' },
+    extraField: 'Description (optional)', choice: hasMemory ? { label: 'Include memory' } : undefined,
+    text: 'The snapshot saves the current contents of the disks.'
+      + (hasMemory ? ' With memory, a revert also restores the running programs. The VM pauses while its memory is saved.' : ''),
+    submit: ({ text, extra, isChecked }, callbacks) => order(`Taking the snapshot ${text} of ${name}`, 'POST', route('machines', name, 'snapshots'),
+      { name: text, description: extra.trim() || undefined, includesMemory: isChecked || undefined }, callbacks),
   })
-  if (name) order(`Taking the snapshot ${name} of ${machine}`, 'POST', route('machines', machine, 'snapshots'), { name })
 }
 
-/** @param {string} machine @param {string} snapshot */
-async function revert(machine, snapshot) {
-  const yes = await ask({
-    title: `Revert ${machine} to ${snapshot}?`, yes: 'Revert', isDangerous: true, text: 'All data written to the disks since the snapshot was taken is lost.',
-    field: { label: `Type "${machine}" to confirm.`, mustBe: machine },
+/** @param {VMStatus} machine @param {MachineSnapshot} snapshot */
+function revert(machine, { name: snapshot, memoryByteCount, changedHardware }) {
+  const name = nameOf(machine)
+  const restoresMemory = memoryByteCount && !changedHardware
+  ask({
+    title: `Revert ${name} to ${snapshot}?`, yes: 'Revert', isDangerous: true, field: { label: `Type "${name}" to confirm.`, mustBe: name },
+    text: [
+      'All data written to the disks since the snapshot was taken is lost.',
+      changedHardware && `The memory is not restored, because the hardware has changed: ${listed(changedHardware)}.`,
+      isOn(machine) && `The VM is powered off, and then ${restoresMemory ? 'continues from the snapshot' : 'boots again'}.`,
+      machine.savedAt && 'The current saved state is discarded.',
+    ].filter(Boolean).join(' '),
+    submit: (_, callbacks) => order(`Reverting ${name}`, 'POST', route('machines', name, 'snapshots', snapshot, 'revert'), undefined, callbacks),
   })
-  if (yes !== undefined) order(`Reverting ${machine}`, 'POST', route('machines', machine, 'snapshots', snapshot, 'revert'))
 }
 
 /** @param {string} machine @param {string} snapshot */

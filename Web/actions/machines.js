@@ -1,4 +1,3 @@
-import { copyActions } from './copies.js'
 import { ask } from '../parts/question.js'
 import { go, pageOf } from '../state/address.js'
 import { route } from '../state/calls.js'
@@ -6,6 +5,8 @@ import { isOn, nameOf } from '../state/machines.js'
 import { order } from '../state/orders.js'
 import { machineRefusal, refusal } from '../state/session.js'
 import { counted, some } from '../words/numbers.js'
+import { copyActions } from './copies.js'
+import { powerActions } from './power.js'
 
 /**
  * What can be done with one machine or several.
@@ -16,12 +17,14 @@ import { counted, some } from '../words/numbers.js'
 export function machineActions(machines, session) {
   const names = machines.map(nameOf)
   const on = machines.filter(isOn)
-  const off = machines.filter(machine => !isOn(machine))
+  // Starting a VM that waits for its dependencies skips the wait.
+  const off = machines.filter(machine => !isOn(machine) || (machine.state === 'starting' && machine.policy?.startAfter))
   const isOne = machines.length === 1
   const mayNot = machineRefusal(session, 'operator')
   const mayNotHere = refusal(session, 'operator')
   const mayNotIfOff = mayNot ?? (on.length ? undefined : isOne ? 'The VM is not running.' : 'None of the VMs is running.')
   const mayNotIfOn = mayNot ?? (off.length ? undefined : isOne ? 'The VM is already running.' : 'All VMs are already running.')
+  const power = powerActions(machines, mayNot)
   const query = names.map(name => `machines=${encodeURIComponent(name)}`).join('&')
   return [
     isOne ? [
@@ -32,6 +35,7 @@ export function machineActions(machines, session) {
       { label: 'Migrate…', key: 'm', to: `${pageOf('move')}?${query}`, reason: mayNotIfOff },
       { label: 'Start', run: () => start(off), reason: mayNotIfOn },
       { label: 'Shut down…', key: 's', run: () => shutDown(on), reason: mayNotIfOff },
+      ...power.filter(action => !action.isDangerous),
     ],
     isOne ? [
       { label: 'Edit settings…', key: 'e', to: pageOf('machines', names[0], 'change'), reason: mayNot },
@@ -40,6 +44,7 @@ export function machineActions(machines, session) {
     ] : [],
     isOne ? copyActions(machines[0], session) : [],
     [
+      ...power.filter(action => action.isDangerous),
       { label: 'Power off…', run: () => turnOff(on), isDangerous: true, reason: mayNotIfOff },
       {
         label: 'Delete…', run: () => remove(machines), isDangerous: true,

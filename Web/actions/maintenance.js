@@ -27,6 +27,7 @@ export function maintenanceActions(cluster, session, update) {
         label: 'Stop update', run: () => order('Stopping the update', 'DELETE', route('cluster', 'update')),
         reason: mayNot ?? (update?.isUnderWay ? undefined : 'No update is in progress.'),
       },
+      { label: 'Save all VMs…', run: () => saveAll(name), isDangerous: true, reason: mayNot },
       { label: 'Shut down all VMs…', run: () => shutDown(name, cluster.machines.size), isDangerous: true, reason: mayNot },
     ],
     [
@@ -47,6 +48,14 @@ async function shutDown(cluster, machines) {
   })
   if (yes !== undefined) order(`Shutting down all VMs of ${cluster}`, 'POST', route('cluster', 'shutdown'))
 }
+
+/** @param {string} cluster */
+const saveAll = cluster => ask({
+  title: 'Save all VMs?', yes: 'Save all', isDangerous: true, field: { label: `Type "${cluster}" to confirm.`, mustBe: cluster },
+  text: 'This writes the memory of all running VMs to their volumes and stops them, so that you can power off the hosts. '
+    + 'The VMs continue when their nodes restart or are resumed.',
+  submit: (_, callbacks) => order(`Saving all VMs of ${cluster}`, 'POST', route('cluster', 'save'), undefined, callbacks),
+})
 
 const today = () => new Date().toISOString().slice(0, 10)
 

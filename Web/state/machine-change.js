@@ -1,6 +1,7 @@
 import { isOperatorName } from '../words/names.js'
 import { quoted } from '../words/shell.js'
 import { adapterForm, adapterOf, linkOf } from './adapters.js'
+import { limitSettings, limitsForm, withLimits } from './limits.js'
 import { hasOldKeys, isOn } from './machines.js'
 import { notesOf, tagProblem } from './tags.js'
 
@@ -10,7 +11,7 @@ import { notesOf, tagProblem } from './tags.js'
  */
 export const wantedOf = ({ planned, machine }) => planned ?? machine.definition
 
-/** @typedef {{ name: string, size: number, isKept?: boolean }} DiskForm size in GiB; isKept: it is there, and keeps its name */
+/** @typedef {{ name: string, size: number, isThin?: boolean, isKept?: boolean }} DiskForm size in GiB; isKept: it is there, and keeps its name */
 /** @typedef {{ image: string }} DriveForm image: empty for none */
 /** @typedef {ReturnType<typeof formOf>} MachineForm memory in GiB */
 
@@ -24,6 +25,7 @@ export function formOf(machine) {
     name, memory: memoryMiB / 1024, vcpus, vnc, restarts: onCrash === 'restart', description, tags: tags.join(', '),
     // undefined where there is nothing to choose
     hasNewKeys: hasOldKeys(machine) ? false : undefined,
+    limits: limitsForm(wantedOf(machine)),
     disks: disks.map(asForm),
     interfaces: interfaces.map(adapterForm),
     drives: cdroms.map(({ image = '' }) => /** @type {DriveForm} */ ({ image })),
@@ -31,7 +33,7 @@ export function formOf(machine) {
 }
 
 /** @param {VMDisk} disk @returns {DiskForm} */
-const asForm = ({ name, byteCount }) => ({ name, size: byteCount / 2 ** 30, isKept: true })
+const asForm = ({ name, byteCount, isThin }) => ({ name, size: byteCount / 2 ** 30, ...isThin && { isThin }, isKept: true })
 
 /**
  * Disks that have something on them: none of them gets smaller, and those that were taken out can come back.
@@ -76,13 +78,13 @@ export const isComplete = ({ name, memory, vcpus, disks, interfaces, tags }, kno
  * @param {VMDefinition} basis
  * @returns {VMDefinition}
  */
-export function changed({ name, memory, vcpus, vnc, restarts, disks, interfaces, drives, hasNewKeys, ...notes }, basis) {
+export function changed({ name, memory, vcpus, vnc, restarts, disks, interfaces, drives, hasNewKeys, limits, ...notes }, basis) {
   const boot = basis.boot?.filter(place => place === 'cdrom' ? drives.length : disks.some(disk => disk.name === place))
   return {
     ...basis, name, memoryMiB: Math.round(memory * 1024), vcpus, vnc, onCrash: restarts ? 'restart' : 'stop',
-    disks: disks.map(({ name, size }) =>
-      ({ ...basis.disks.find(disk => disk.name === name), name, byteCount: Math.round(size * 1024) * 2 ** 20 })),
-    interfaces: interfaces.map(form => adapterOf(form, basis.interfaces.find(({ name }) => name === form.name))),
+    disks: disks.map(({ name, size, isThin }) => withLimits(
+      { ...basis.disks.find(disk => disk.name === name), name, byteCount: Math.round(size * 1024) * 2 ** 20, ...isThin && { isThin } }, limits)),
+    interfaces: interfaces.map(form => withLimits(adapterOf(form, basis.interfaces.find(({ name }) => name === form.name)), limits)),
     cdroms: drives.length ? drives.map(({ image }) => image ? { image } : {}) : undefined,
     boot: boot?.length ? boot : undefined, ...notesOf(notes), ...hasNewKeys && { secureBootKeys: '2023' },
   }
@@ -106,7 +108,7 @@ export function settingsOf(form, basis) {
   return [
     ...setting('memory', size(basis.memoryMiB), size(next.memoryMiB)),
     ...setting('vcpus', String(basis.vcpus), String(next.vcpus)),
-    ...settings('disk', basis.disks, next.disks, disk => size(disk.byteCount / 2 ** 20)),
+    ...settings('disk', basis.disks, next.disks, disk => size(disk.byteCount / 2 ** 20) + (disk.isThin ? ',thin' : '')),
     ...settings('network', basis.interfaces, next.interfaces, linkOf),
     ...next.interfaces.flatMap(adapter => {
       // As one is that was just added.
@@ -114,6 +116,7 @@ export function settingsOf(form, basis) {
       const [was, is] = [before, adapter].map(({ hasMACFilter, addresses }) => ({ filter: hasMACFilter ? 'yes' : 'no', addresses: addresses?.join() ?? 'any' }))
       return [...setting(`macFilter.${adapter.name}`, was.filter, is.filter), ...setting(`addresses.${adapter.name}`, was.addresses, is.addresses)]
     }),
+    ...limitSettings(basis, next),
     ...setting('cdrom', drives(basis), drives(next)),
     ...setting('vnc', basis.vnc ? 'yes' : 'no', next.vnc ? 'yes' : 'no'),
     ...setting('onCrash', basis.onCrash, next.onCrash),

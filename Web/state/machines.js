@@ -79,7 +79,7 @@ export const movesUnderWay = remembered(cluster => cluster.tasks, tasks =>
  * The API has no field for the operation of a task, so it is read from the title. "Turning off" comes from older nodes. With any other
  * title, the console shows the run state of the VM instead.
  */
-const orders = ['Starting', 'Shutting down', 'Powering off', 'Turning off', 'Deleting']
+const orders = ['Starting', 'Shutting down', 'Powering off', 'Turning off', 'Deleting', 'Restarting', 'Resetting', 'Pausing', 'Resuming', 'Saving', 'Reverting']
 
 /**
  * What machines were told to do and do just now, by their names: "Shutting down".
@@ -114,3 +114,11 @@ function remembered(source, make) {
  * @param {string | number} [time] absent for now
  */
 export const hadName = ({ namedAt }, time) => !namedAt || time === undefined || new Date(time) >= new Date(namedAt)
+
+/**
+ * The IP addresses that the guest reports for the VM's own adapters, without prefix lengths.
+ * @param {VMStatus} machine
+ */
+export const guestAddresses = ({ guest, machine: { definition } }) => (guest?.interfaces ?? [])
+  .filter(({ mac }) => definition.interfaces.some(adapter => adapter.mac === mac))
+  .flatMap(({ addresses }) => addresses.map(address => address.split('/')[0]))

@@ -1,3 +1,4 @@
+import { automaticBalancing } from '../actions/cluster.js'
 import { Page } from '../frame/page.js'
 import { h, useState } from '../parts/element.js'
 import { Heading, heads } from '../parts/heading.js'
@@ -12,15 +13,20 @@ const title = 'Balance VMs'
 
 /** Moves that would use the nodes more evenly. */
 export function Balance() {
-  const mayNot = useStore(state => refusal(state.session, 'operator'))
+  const session = useStore(state => state.session)
+  const mayNot = refusal(session, 'operator')
+  const { answer: automatic } = /** @type {Answer<BalancingSettings>} */ (useAnswer(route('cluster', 'balancing')))
   const [isOrdered, setOrdered] = useState(false)
   const { answer: moves, problem } = /** @type {Answer<BalanceMove[]>} */ (useAnswer(route('cluster', 'balance')))
   const apply = () => {
     setOrdered(true)
     moveAll(moves ?? [])
   }
-  return h(Page, { title, subject: 'Balance', shell: 'apus cluster balance', actions: [[{ label: 'Back to overview', to: pageOf() }]] },
-    h(Heading, { title, note: 'Recommended migrations to even out the load. No VM is migrated until you confirm.' },
+  return h(Page, {
+    title, subject: 'Balance', shell: 'apus cluster balance', actions: [[automaticBalancing(session), { label: 'Back to overview', to: pageOf() }]],
+    note: automatic && `Automatic balancing is ${automatic.isEnabled ? 'on' : 'off'}.`,
+  },
+    h(Heading, { title, note: 'Recommended migrations to even out the load. They start when you confirm.' },
       Boolean(moves?.length) && h('button.button.is-primary', { onClick: apply, disabled: isOrdered || Boolean(mayNot), title: mayNot },
         isOrdered ? 'Started' : `Start ${counted(moves?.length ?? 0, 'migration')}`)),
     !moves && h('p.quiet', problem ?? 'Comparing the nodes…'),

@@ -3,7 +3,7 @@ import { h, together } from '../parts/element.js'
 import { ConditionText } from '../parts/sign.js'
 import { Tags } from '../parts/tags.js'
 import { pageOf } from '../state/address.js'
-import { diskBytes, machineLoads, memoryOf, movesUnderWay, nameOf, ordersUnderWay } from '../state/machines.js'
+import { diskBytes, guestAddresses, machineLoads, memoryOf, movesUnderWay, nameOf, ordersUnderWay } from '../state/machines.js'
 import { tagsOf } from '../state/tags.js'
 import { machineCondition } from '../words/conditions.js'
 import { bytes, mebibytes, percent } from '../words/numbers.js'
@@ -54,6 +54,10 @@ export function machineColumns(cluster, hasTags) {
       title: 'Disks', width: '5rem', className: 'number less', order: diskBytes,
       cell: machine => diskBytes(machine) > 0 && bytes(diskBytes(machine)),
     },
+    ...[...cluster.machines.values()].some(machine => guestAddresses(machine).length) ? [{
+      title: 'IP address', width: '7.5rem', className: 'less', order: (/** @type {VMStatus} */ machine) => guestAddresses(machine)[0] ?? '',
+      cell: (/** @type {VMStatus} */ machine) => h('span', { title: guestAddresses(machine).join(', ') }, guestAddresses(machine)[0]),
+    }] : [],
     ...hasTags ? [{
       title: 'Tags', width: '8rem', className: 'less', order: (/** @type {VMStatus} */ machine) => tagsOf(machine).join(),
       cell: (/** @type {VMStatus} */ machine) => h(Tags, { tags: tagsOf(machine) }),

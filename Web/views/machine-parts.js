@@ -1,15 +1,17 @@
 import { h } from '../parts/element.js'
 import { heads } from '../parts/heading.js'
 import { pageOf } from '../state/address.js'
+import { limitsLabel } from '../state/limits.js'
 import { differences, driveName } from '../words/machine-fields.js'
 import { bytes } from '../words/numbers.js'
 
 /** @param {{ machine: VirtualMachine, volumes: import('../state/disks.js').Volume[] }} props */
 export function Disks({ machine: { definition: { disks }, detached = [], extents }, volumes }) {
-  const row = (/** @type {boolean} */ isOut) => (/** @type {VMDisk} */ { name, byteCount, isThin }) => {
+  const row = (/** @type {boolean} */ isOut) => (/** @type {VMDisk} */ disk) => {
+    const { name, byteCount, isThin } = disk
     const label = volumes.find(volume => volume.id === extents[name]?.disk)?.label
     return h('tr', { key: name },
-      h('th', { scope: 'row' }, name, isOut && h('span.quiet', ', detached')),
+      h('th', { scope: 'row' }, name, isOut && h('span.quiet', ', detached'), h('p.small.quiet', limitsLabel(disk))),
       h('td', label ? h('a', { href: pageOf('storage', label) }, label) : '-'),
       h('td.number', bytes(byteCount), isThin && h('span.quiet', ', thin')))
   }

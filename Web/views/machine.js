@@ -1,6 +1,6 @@
 import { machineActions, screenReason } from '../actions/machines.js'
 import { Page } from '../frame/page.js'
-import { h, useEffect, useState } from '../parts/element.js'
+import { h, together, useEffect, useState } from '../parts/element.js'
 import { Heading, heads } from '../parts/heading.js'
 import { EventList } from '../parts/lists.js'
 import { Spark } from '../parts/spark.js'
@@ -9,6 +9,7 @@ import { placeOf } from '../state/adapters.js'
 import { eventsAbout, pageOf } from '../state/address.js'
 import { useMigrations } from '../state/calls.js'
 import { volumesOf } from '../state/disks.js'
+import { limitsLabel } from '../state/limits.js'
 import { hadName, isOn, machineLoads, movesUnderWay, ordersUnderWay } from '../state/machines.js'
 import { failoverOf } from '../state/outlook.js'
 import { machineRefusal } from '../state/session.js'
@@ -16,6 +17,8 @@ import { useCluster, useStore } from '../state/store.js'
 import { machineCondition } from '../words/conditions.js'
 import { afterCrash, firmwareOf, sendersOf } from '../words/machine-fields.js'
 import { bandwidth, bytes, counted, listed, mebibytes, percent } from '../words/numbers.js'
+import { drainActionOf, drainActions, readinessLabel } from '../words/policy.js'
+import { Guest } from './guest.js'
 import { History } from './load-history.js'
 import { RecentBackups } from './machine-backups.js'
 import { Disks, Drives, NextStart } from './machine-parts.js'
@@ -46,10 +49,11 @@ export function Machine({ name }) {
       h(Thumbnail, { machine }),
       h('section',
         h('h2.subhead', 'Usage'),
-        load ? h(Loads, { load }) : h('p.quiet', isOn(machine) ? 'No data yet.' : 'The VM is not running.'),
-        h(History, { subject: definition.id }))),
+        load ? h(Loads, { load }) : h('p.quiet', isOn(machine) ? 'No data yet.' : 'The VM is not running.'))),
+    h('section', h(History, { subject: definition.id })),
     machine.planned && h(NextStart, { now: definition, later: machine.planned }),
     h('div.columns',
+      isOn(machine) && h(Guest, { guest: machine.guest }),
       h('section',
         h('h2.subhead', 'Disks', h('a', { href: pageOf('machines', name, 'change') }, 'Edit')),
         h(Disks, { machine: machine.machine, volumes: volumesOf(cluster) }),
@@ -59,7 +63,8 @@ export function Machine({ name }) {
         heads({ Name: '', Network: '', 'MAC address': '', 'Allowed sources': '' }),
         h('tbody', definition.interfaces.map(adapter =>
           h('tr', { key: adapter.name },
-            h('th', { scope: 'row' }, adapter.name), h('td', placeOf(adapter)), h('td', adapter.mac), h('td', sendersOf(adapter))))))),
+            h('th', { scope: 'row' }, adapter.name, h('p.small.quiet', limitsLabel(adapter))),
+            h('td', placeOf(adapter)), h('td', adapter.mac), h('td', sendersOf(adapter))))))),
       h('section',
         h('h2.subhead', 'Settings', h('a', { href: pageOf('machines', name, 'policy') }, 'High availability')),
         h(Settings, { machine, failover: failoverOf(machine, cluster.status) })),
@@ -121,6 +126,10 @@ const Settings = ({ machine: { machine: { definition }, policy }, failover }) =>
   h('dt', 'Machine type'), h('dd', `${definition.machineType}, ${firmwareOf(definition)}`),
   h('dt', 'On crash'), h('dd', afterCrash(definition)),
   h('dt', 'On node failure'), h('dd', failover),
+  h('dt', 'On node drain'), h('dd', drainActions[drainActionOf(policy)]),
+  policy?.startAfter && together(h('dt', 'Starts after'), h('dd', listed(policy.startAfter))),
+  policy?.readiness && together(h('dt', 'Ready when'), h('dd', readinessLabel(policy.readiness))),
+  policy?.isExcludedFromBalancing && together(h('dt', 'Balancing'), h('dd', 'Excluded')),
   h('dt', 'Priority'), h('dd', priorities[policy?.priority ?? 'normal']),
   h('dt', 'Preferred owners'), h('dd', listed(policy?.preferredOwners ?? [], 'then') || 'Any'),
   h('dt', 'UUID'), h('dd', h('small', definition.id)))

@@ -1,4 +1,5 @@
 import { createMachine } from '../actions/cluster.js'
+import { configurationActions } from '../actions/configuration.js'
 import { machineActions } from '../actions/machines.js'
 import { Page } from '../frame/page.js'
 import { h, memo, useDeferredValue, useMemo, useState } from '../parts/element.js'
@@ -7,7 +8,7 @@ import { Heading } from '../parts/heading.js'
 import { Sign } from '../parts/sign.js'
 import { useSteadyOrder } from '../parts/steady-order.js'
 import { go, pageOf, useFilter } from '../state/address.js'
-import { isMoving, memoryOf, nameOf, needsAttention, sortedMachines } from '../state/machines.js'
+import { guestAddresses, isMoving, memoryOf, nameOf, needsAttention, sortedMachines } from '../state/machines.js'
 import { useDeletedMachines } from '../state/machines-kept.js'
 import { useCluster, useStore } from '../state/store.js'
 import { allTags, tagsOf } from '../state/tags.js'
@@ -59,12 +60,12 @@ export function Machines() {
     title: 'VMs', isFull: true, shell: tag ? `apus vm list --tag ${tag}` : 'apus vm list',
     subject: chosen.length === 0 ? 'VMs' : chosen.length === 1 ? nameOf(chosen[0]) : counted(chosen.length, 'VM'),
     note: chosen.length === 0 ? 'Select VMs to see their actions.' : chosen.length > 1 ? some(chosen.map(nameOf)) : undefined,
-    actions: [...chosen.length ? machineActions(chosen, session) : [], [createMachine(cluster, session)]],
+    actions: [...chosen.length ? machineActions(chosen, session) : [], [createMachine(cluster, session), ...configurationActions(session)]],
   },
     h(Heading, { title: 'VMs' }),
     h('div.toolbar',
       h('input.input', {
-        type: 'search', placeholder: 'Name, node, state, tag or note', 'aria-label': 'Filter', value: text,
+        type: 'search', placeholder: 'Name, node, state, tag or IP', 'aria-label': 'Filter', value: text,
         onChange: event => setText(event.target.value),
       }),
       h('span.choice', { role: 'group', 'aria-label': 'State' }, filters.map(({ state: choice, label, fits }) =>
@@ -86,4 +87,5 @@ export function Machines() {
 /** @param {VMStatus} machine */
 const textOf = machine => [
   nameOf(machine), machine.owner, machineCondition(machine).word, machine.note, ...tagsOf(machine), machine.machine.definition.description,
+  ...guestAddresses(machine),
 ].join(' ').toLowerCase()

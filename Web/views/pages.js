@@ -4,10 +4,13 @@ import { current } from '../state/store.js'
 import { AddImage } from '../wizards/add-image.js'
 import { AddNode } from '../wizards/add-node.js'
 import { AddVolume } from '../wizards/add-volume.js'
+import { Apply } from '../wizards/apply.js'
 import { EncryptionKeys } from '../wizards/backup-key.js'
 import { PlanEditor } from '../wizards/backup-plan.js'
+import { AutomaticBalancing } from '../wizards/balancing.js'
 import { ChangeMachine } from '../wizards/change-machine.js'
 import { CloneMachine } from '../wizards/clone-machine.js'
+import { ConvertDisks } from '../wizards/convert-disks.js'
 import { CreateCluster } from '../wizards/create-cluster.js'
 import { CreateMachine } from '../wizards/create-machine.js'
 import { Drain } from '../wizards/drain.js'
@@ -48,6 +51,7 @@ import { SerialPage } from './serial-page.js'
 import { Storage } from './storage.js'
 import { TaskHistory } from './task-history.js'
 import { Users } from './users.js'
+import { WhatIf } from './what-if.js'
 
 /**
  * Places that not everybody may enter: the role that it takes, and what is done there.
@@ -74,6 +78,9 @@ const guarded = {
   'backup-key': ['administrator', 'view the backup encryption key'],
   'machines/restore': ['administrator', 'restore VMs from backups'],
   'machines/restore-files': ['administrator', 'restore files from backups'],
+  balancing: ['administrator', 'configure automatic balancing'],
+  apply: ['operator', 'apply configuration files'],
+  'machines/convert-disks': ['operator', 'convert VM disks'],
   'create-machine': ['operator', 'create VMs'],
   'machines/change': ['operator', 'edit VMs'],
   'machines/clone': ['operator', 'clone VMs'],
@@ -88,7 +95,7 @@ const guarded = {
 /** All that there is for users whose role holds for some machines only; the first page is that of the machines then. */
 const forSomeMachines = [
   'machines', 'machines/change', 'machines/screen', 'machines/serial', 'deleted-machines', 'move', 'events', 'password', 'second-factor',
-  'tasks',
+  'tasks', 'apply',
 ]
 
 /**
@@ -125,6 +132,7 @@ export function pageAt([place = '', name, part], query) {
       if (!name) return h(Machines)
       if (part === 'change') return h(ChangeMachine, { key, name })
       if (part === 'move-disks') return h(MoveDisks, { key, name })
+      if (part === 'convert-disks') return h(ConvertDisks, { key, name })
       if (part === 'clone') return h(CloneMachine, { key, name })
       if (part === 'backups') return h(MachineBackups, { key, name })
       if (part === 'restore' || part === 'restore-files') {
@@ -149,6 +157,9 @@ export function pageAt([place = '', name, part], query) {
     case 'create-backup-plan': return h(PlanEditor, { key })
     case 'backup-key': return h(EncryptionKeys)
     case 'balance': return h(Balance)
+    case 'balancing': return h(AutomaticBalancing)
+    case 'what-if': return h(WhatIf)
+    case 'apply': return h(Apply)
     case 'maintenance': return h(Maintenance)
     case 'restore': return h(Restore)
     case 'update-hosts': return h(UpdateHosts)

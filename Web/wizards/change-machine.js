@@ -93,6 +93,11 @@ function Fields({ machine, known, form, set }) {
   const times = timesOf(machine, form)
   const problem = form.name === name ? undefined : nameProblem(form.name, cluster)
   const { bridges } = hardwareOf(cluster)
+  /** @param {string} key @param {string} label @param {number} index */
+  const limit = (key, label, index) => h(TextField, {
+    key: `${index}/${key}`, label, value: form.limits[key] ?? '', set: text => set({ limits: { ...form.limits, [key]: text } }),
+    attributes: { type: 'number', min: 1, placeholder: 'Unlimited' },
+  })
   return together(
     h('div.fields',
       h(TextField, {
@@ -116,6 +121,11 @@ function Fields({ machine, known, form, set }) {
       rows: form.interfaces, set: (/** @type {Adapter[]} */ interfaces) => set({ interfaces }), cells: adapterCells(bridges),
       most: 8, word: 'Add network adapter', another: newAdapter(nextName('net', form.interfaces), bridges[0]),
     }),
+    form.disks.length + form.interfaces.length > 0 && h(Part, { title: 'Limits', time: times.restarts }),
+    h('div.fields',
+      form.disks.flatMap(({ name }, index) =>
+        [limit(`iops.${name}`, `Disk ${name} (IOPS)`, index), limit(`bandwidth.${name}`, `Disk ${name} (MiB/s)`, index)]),
+      form.interfaces.map(({ name }, index) => limit(`rate.${name}`, `Adapter ${name} (Mbit/s)`, index))),
     h(Part, { title: 'Options' }),
     h(CheckField, { label: 'Enable display (VNC)', hint: times.hardware, isOn: form.vnc, set: vnc => set({ vnc }) }),
     h(CheckField, { label: 'Restart after a crash', hint: times.restarts, isOn: form.restarts, set: restarts => set({ restarts }) }),

@@ -19,7 +19,7 @@ export function ChangedDisks({ disks, known, set, inUse }) {
     h(Rows, {
       rows: disks, set, cells: diskCells(disks, known), most: 16, word: 'Add disk',
       away: (/** @type {Disk} */ disk) => disk.isKept ? 'Detach' : 'Remove',
-      another: { name: nextName('data', [...disks, ...known]), size: 20 },
+      another: { name: nextName('data', [...disks, ...known]), size: 20, isThin: disks.every(disk => disk.isThin) },
     }),
     out.length > 0 && h('p.quiet', `Detached disks keep their data and stay with the VM: ${listed(out.map(disk => disk.name))}.`,
       leaving.length > 0 && ` Unmount ${listed(leaving)} in the guest first.`),
@@ -41,5 +41,9 @@ const diskCells = (disks, known) => (/** @type {Disk} */ disk, /** @type {(part:
         'aria-invalid': problem !== undefined,
       },
     }),
-    'GiB', problem && h('span.bad', problem))
+    'GiB',
+    h('label', h('input', {
+      type: 'checkbox', checked: Boolean(disk.isThin), disabled: disk.isKept, onChange: event => change({ isThin: event.target.checked }),
+    }), ' Thin'),
+    problem && h('span.bad', problem))
 }

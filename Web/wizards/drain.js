@@ -6,6 +6,7 @@ import { isOn, machinesByOwner, memoryOf, nameOf } from '../state/machines.js'
 import { order } from '../state/orders.js'
 import { useCluster } from '../state/store.js'
 import { counted, listed, mebibytes } from '../words/numbers.js'
+import { drainActionOf, drainActions } from '../words/policy.js'
 import { ShellLine, Wizard } from './wizard.js'
 
 /**
@@ -40,12 +41,9 @@ function Forecast({ name, machines, others }) {
       h('tbody', machines.map(machine => h('tr', { key: nameOf(machine) },
         h('th', { scope: 'row' }, nameOf(machine)),
         h('td.number', mebibytes(memoryOf([machine]))),
-        h('td', reasonToStay(machine, others) ?? departures[machine.policy?.departure ?? 'live']))))),
+        h('td', reasonToStay(machine, others) ?? drainActions[drainActionOf(machine.policy)]))))),
     h(ShellLine, { command: `apus node pause ${name} --drain` }))
 }
-
-/** @type {Record<Departure, string>} */
-const departures = { live: 'Live migration', quick: 'Quick migration', stop: 'Shut down until the node is resumed' }
 
 /** @param {VMStatus} machine @param {NodeStatus[]} others */
 function reasonToStay({ policy, machine: { definition } }, others) {

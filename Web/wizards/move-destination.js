@@ -23,19 +23,22 @@ export function useDestinations(name, isAsked) {
   const [most, setMost] = useState(usualBlackout)
   const { answer, problem } = /** @type {Answer<DestinationPlan[]>} */ (
     useAnswer(isAsked ? route('machines', name, 'migration-plans') : undefined, undefined, { kind }))
-  const options = answer && byMerit(answer)
+  const { answer: best, problem: noBest } = /** @type {Answer<BestNode>} */ (useAnswer(isAsked ? route('machines', name, 'best-node') : undefined))
+  // Wait for the recommendation, so that the selection does not change under the pointer.
+  const options = answer && (best || noBest) ? byMerit(answer) : undefined
   const possible = options?.filter(option => hindrance(option) === undefined)
-  const chosen = possible?.find(option => option.node === wanted) ?? possible?.[0]
-  return { options, problem, chosen, setWanted, kind, setKind, most, setMost }
+  const chosen = possible?.find(option => option.node === (wanted || best?.node)) ?? possible?.[0]
+  return { options, problem, best, chosen, setWanted, kind, setKind, most, setMost }
 }
 
 /** @param {ReturnType<typeof useDestinations> & { name: string }} props */
-export const WhereTo = ({ name, options, problem, chosen, setWanted, kind, setKind, most, setMost }) => together(
+export const WhereTo = ({ name, options, problem, best, chosen, setWanted, kind, setKind, most, setMost }) => together(
   h(MoveKind, { kind, setKind }),
   !options ? h('p.quiet', problem ?? 'Estimating the migration to each node…') : h('table.choose',
     heads({ '': '', Node: '', Duration: 'number', Downtime: 'number', Forecast: '', 'Free memory': 'number less' }),
     h('tbody', options.map(option =>
       h(Destination, { key: option.node, option, isChosen: option === chosen, choose: () => setWanted(option.node) })))),
+  best && best.node === chosen?.node && h('p', h('b', `Best node: ${best.node}.`), ' ', best.reason),
   chosen?.plan && together(
     h(MemoryChart, { samples: [], plan: chosen.plan }),
     h('p.quiet', chosen.plan.summary),

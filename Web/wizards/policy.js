@@ -7,7 +7,9 @@ import { order } from '../state/orders.js'
 import { useCluster } from '../state/store.js'
 import { Missing } from '../views/missing.js'
 import { counted } from '../words/numbers.js'
-import { Wizard } from './wizard.js'
+import { drainActionOf, drainActions } from '../words/policy.js'
+import { StartOrder } from './start-order.js'
+import { Problem, Wizard } from './wizard.js'
 
 /** @type {MachinePolicy} */
 const usual = { startsByItself: true, priority: 'normal', possibleOwners: [], preferredOwners: [] }
@@ -26,14 +28,20 @@ export function Policy({ name }) {
 /** @param {{ name: string, first: MachinePolicy }} props */
 function PolicyWizard({ name, first }) {
   const [policy, setPolicy] = useState(first)
+  const [problem, setProblem] = useState('')
   const set = (/** @type {Partial<MachinePolicy>} */ part) => setPolicy({ ...policy, ...part })
   const save = async () => {
     const title = `Changing the high availability policy of ${name}`
-    if (await order(title, 'POST', route('machines', name, 'policy'), policy)) go(pageOf('machines', name))
+    setProblem('')
+    if (await order(title, 'POST', route('machines', name, 'policy'), policy, { refused: setProblem })) go(pageOf('machines', name))
   }
   return h(Wizard, { title: name, cancel: pageOf('machines', name), steps: [{
     title: 'High availability', word: 'Save', next: save,
-    show: () => together(h('div.fields', h(Failover, { policy, set }), h(Company, { policy, set })), h(Owners, { policy, set })),
+    show: () => together(
+      h('div.fields', h(Failover, { policy, set }), h(Company, { policy, set })),
+      h(StartOrder, { name, policy, set }),
+      h(Owners, { policy, set }),
+      h(Problem, { text: problem })),
   }] })
 }
 
@@ -61,7 +69,7 @@ function limitLabel(choice) {
 }
 
 /** @param {Props} props */
-function Failover({ policy: { startsByItself, priority, departure, failureLimit, failback }, set }) {
+function Failover({ policy: { startsByItself, priority, departure, savesOnDrain, failureLimit, failback }, set }) {
   const limit = failureLimit ? `${failureLimit.count}/${failureLimit.hours}` : ''
   const hours = failback ? `${failback.from}-${failback.to}` : ''
   return together(
@@ -74,8 +82,8 @@ function Failover({ policy: { startsByItself, priority, departure, failureLimit,
       set: value => set({ priority: /** @type {Priority} */ (value) }), options: [['high', 'High'], ['normal', 'Normal'], ['low', 'Low']],
     }),
     h(ChoiceField, {
-      label: 'On node drain', value: departure ?? 'live', set: value => set({ departure: /** @type {Departure} */ (value) }),
-      options: [['live', 'Live migration'], ['quick', 'Quick migration'], ['stop', 'Shut down until the node is resumed']],
+      label: 'On node drain', value: drainActionOf({ departure, savesOnDrain }), options: Object.entries(drainActions),
+      set: value => set({ departure: value === 'save' ? 'stop' : /** @type {Departure} */ (value), savesOnDrain: value === 'save' || undefined }),
     }),
     h(ChoiceField, {
       label: 'Failover limit', value: limit,
@@ -104,6 +112,10 @@ const Company = ({ policy, set }) => together(
   h(TextField, {
     label: 'Affinity group', hint: 'VMs in the same group run on the same node.', value: policy.together ?? '',
     set: word => set({ together: word || undefined }),
+  }),
+  h(ChoiceField, {
+    label: 'Balancing', value: policy.isExcludedFromBalancing ? 'no' : 'yes', options: [['yes', 'Can migrate this VM'], ['no', 'Never migrates this VM']],
+    set: value => set({ isExcludedFromBalancing: value === 'no' || undefined }),
   }))
 
 /** @param {Props} props */

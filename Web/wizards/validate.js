@@ -27,7 +27,7 @@ export function Validate() {
   const begin = async () => {
     const run = await order('Starting the validation', 'POST', route('validations'), {
       nodes: choice.left.size ? nodes : [], tokens: choice.words, tests: choice.chosen ? [...choice.chosen] : [],
-      skip: [], shares: [], disks: [], allEmptyDisks: choice.writesToDisks,
+      skip: [], shares: [], disks: [], allEmptyDisks: choice.writesToDisks, allPairs: choice.allPairs || undefined,
     })
     if (run) goTo(5, run.id)
   }

@@ -1,5 +1,5 @@
 import { h, together } from '../parts/element.js'
-import { Option } from '../parts/fields.js'
+import { CheckField, Option } from '../parts/fields.js'
 import { heads } from '../parts/heading.js'
 import { isEmpty } from '../state/disks.js'
 import { toggled } from '../state/sets.js'
@@ -14,6 +14,7 @@ import { ShellLine } from './wizard.js'
  * @property {string[]} words of nodes that are to be added
  * @property {Set<string>} [chosen] categories; all when absent
  * @property {boolean} writesToDisks
+ * @property {boolean} [allPairs] whether network and migration tests cover every pair of nodes
  * @typedef {{ offer: ValidationOffer, choice: Choice, choose: (part: Partial<Choice>) => void }} Props
  */
 
@@ -32,7 +33,7 @@ export const SelectServers = ({ offer, choice: { left, words }, choose }) => tog
   h(ServerWords, { words, setWords: words => choose({ words }) }))
 
 /** @param {Props} props */
-export function TestingOptions({ offer, choice: { chosen, writesToDisks }, choose }) {
+export function TestingOptions({ offer, choice: { chosen, writesToDisks, allPairs = false }, choose }) {
   return together(
     h(Option, {
       name: 'tests', isChosen: !chosen, choose: () => choose({ chosen: undefined }),
@@ -45,6 +46,10 @@ export function TestingOptions({ offer, choice: { chosen, writesToDisks }, choos
     chosen && h('div.checks', categories.map(({ id, title, purpose }) => h('label', { key: id },
       h('input', { type: 'checkbox', checked: chosen.has(id), onChange: () => choose({ chosen: toggled(chosen, id) }) }),
       h('span', title, ' ', h('span.quiet', offer.tests.filter(test => categoryOf(test) === id).length), h('small', purpose))))),
+    h(CheckField, {
+      label: 'Test all pairs of nodes', hint: 'By default, each node is tested with its neighbors in a ring, which is faster with four or more nodes.',
+      isOn: allPairs, set: allPairs => choose({ allPairs }),
+    }),
     h('h3', 'Disks for write tests'),
     h('p.quiet', 'Some tests write to the area between 10 MiB and 17 MiB of a disk and then restore the original data.'),
     h(Option, {
@@ -77,7 +82,7 @@ export function Confirmation({ offer, choice }) {
 const emptyDisks = offer => listed(offer.disks.filter(isEmpty).map(disk => `LUN ${disk.lun}`))
 
 /** @param {Choice} choice @param {string[]} nodes */
-const commandFor = ({ left, words, chosen, writesToDisks }, nodes) => [
+const commandFor = ({ left, words, chosen, writesToDisks, allPairs }, nodes) => [
   'apus validate', ...left.size ? nodes : [], ...words.map(() => '--token TOKEN'),
-  chosen && `--tests ${[...chosen].join(',')}`, writesToDisks && '--all-empty-disks', '--yes',
+  chosen && `--tests ${[...chosen].join(',')}`, writesToDisks && '--all-empty-disks', allPairs && '--all-pairs', '--yes',
 ].filter(Boolean).join(' ')

@@ -80,7 +80,11 @@ export const Close = ({ to, word = 'Close', note }) => together(h('span.quiet', 
  * Why it cannot go on so, where it is seen.
  * @param {{ text?: string }} props
  */
-export const Problem = ({ text }) => text ? h('p.refused', { role: 'alert' }, h('bdi', text)) : null
+export function Problem({ text }) {
+  const element = useRef(/** @type {HTMLElement | null} */ (null))
+  useEffect(() => { element.current?.scrollIntoView({ block: 'nearest' }) }, [Boolean(text)])
+  return text ? h('p.refused', { ref: element, role: 'alert' }, h('bdi', text)) : null
+}
 
 /** @param {{ command: string }} props */
 export const ShellLine = ({ command }) =>

@@ -36,7 +36,8 @@ const machineStates = {
  * @param {string} [order] what it was told to do and does just now: "Shutting down"
  */
 export const machineCondition = (machine, order) =>
-  order ? moving(order) : machine.machine.isIncomplete ? waiting('Incomplete') : machineStates[machine.state]
+  order ? moving(order) : machine.machine.isIncomplete ? waiting('Incomplete')
+    : machine.savedAt && machine.state === 'stopped' ? stopped('Saved') : machineStates[machine.state]
 
 /** @type {Record<NodeState, Condition>} */
 const nodeStates = {

@@ -21,7 +21,8 @@ extension MachineService {
         var users: [UUID: String] = [:]
         for runner in tools.departures.runners { users[runner.id] = await runner.requestedBy }
         let backups = await roster.askAll { await $0.copies.backups }.values.joined()
-        return await migrations.map { ClusterTask($0, requestedBy: users[$0.id], now: now) } + maker.creations.map { ClusterTask($0.value, of: $0.key, on: node) }
+        return await migrations.map { ClusterTask($0, requestedBy: users[$0.id], now: now) }
+            + maker.creations.map { ClusterTask($0.value, of: $0.key, on: node) }
             + backups.map { ClusterTask($0, on: node) }
     }
 

@@ -12,6 +12,7 @@ struct Page: CustomStringConvertible, Sendable {
         "add-volume", "create-backup-plan", "machines/web1/backups",
         "add-image", "networks", "events", "reports", "validate", "users", "users/anna/change", "users/anna/token", "add-user", "receivers",
         "add-receiver", "password", "maintenance", "update-hosts", "restore", "machines/nobody",
+        "tasks", "what-if?nodes=n2", "balancing", "apply", "machines/web1/convert-disks",
     ].map { Page(address: $0) }
 
     /// Nothing on the page waits for an answer.

@@ -39,7 +39,9 @@ struct CheckRepository: RemoteCommand {
                 request.forget = repository.damaged.map(\.id)
             }
             Console.progress("Checking \(repository.location)...\n")
-            let step = { @Sendable in try await client.waiting(.seconds(5)).tasks().first { $0.subject == repository.location && $0.outcome == nil }?.step }
+            let step = { @Sendable in
+                try await client.waiting(.seconds(5)).tasks().first { $0.subject == repository.location && $0.outcome == nil }?.step
+            }
             let farewell = "To see the result of the last completed check, run: apus backup repository list"
             results.append(try await OrderProgress.showing(step, farewell: farewell) { try await client.checkRepository(request) })
         }

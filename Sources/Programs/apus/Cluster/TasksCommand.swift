@@ -25,7 +25,9 @@ struct TasksCommand: RemoteCommand {
     }
 
     func run(asking client: NodeClient) async throws {
-        let matching = try await client.call(Endpoints.taskHistory).filter { (subject ?? $0.subject) == $0.subject && (!failed || $0.outcome == .failed) }
+        let matching = try await client.call(Endpoints.taskHistory).filter {
+            (subject ?? $0.subject) == $0.subject && (!failed || $0.outcome == .failed)
+        }
         let tasks = Array(matching.prefix(limit))
         try show(tasks) {
             Self.text(tasks, now: Date())

@@ -1,0 +1,206 @@
+import BrowserTesting
+import ClusterAPI
+import ClusterModel
+import Foundation
+import Lab
+import LabTesting
+import NodeClient
+import Testing
+
+extension ConsoleTests {
+    /// Everyday VM operations, cluster policies, the dashboard and the task history.
+    @Suite struct OperationsTests {
+        @Test("a VM is converted, paused, saved, reset, restarted and reverted", .timeLimit(.minutes(5)))
+        func power() async throws {
+            try await story(expecting: ["/snapshots - Failed to load resource", "Failed when connecting"]) { stage, browser in
+                let name = try await create("daily", isThin: false, stage)
+                try await stage.visit("machines/daily")
+                try await browser.click(.link, "Convert disks…")
+                try await browser.click(.button, "Convert to thin")
+                try await browser.see(row: "root", "thin")
+                try await browser.click(.button, "Start")
+                try await browser.click(.button, "Pause")
+                try await browser.see("Paused on")
+                try await browser.click(.button, "Resume")
+                try await browser.see("Running on")
+                try await confirm("Save state", browser)
+                try await browser.see("Saved on")
+                try await browser.click(.button, "Start")
+                try await confirm("Reset", browser)
+                try await waitForTask("Resetting daily", stage)
+                try await browser.click(.button, "Restart…")
+                try await browser.click(.checkbox, "Power off instead")
+                try await browser.click(.button, "Restart")
+                try await waitForTask("Restarting daily", stage)
+                try await browser.see("Running on")
+
+                try await browser.click(.button, "Take snapshot…")
+                try await browser.write("Not valid!", into: "Name")
+                try await browser.write("Before the <b>update</b>", into: "Description")
+                try await browser.click(.checkbox, "Include memory")
+                try await browser.click(.button, "Take snapshot")
+                try await browser.wait(until: "the dialog shows the error", "document.querySelector('dialog .refused')")
+                try await browser.picture("rejected dialog")
+                try await browser.write("first", into: "Name")
+                try await browser.click(.button, "Take snapshot")
+                try await browser.see(row: "first", "Before the <b>update</b>", "iB")
+                try await browser.click(.button, "Revert… first")
+                try await browser.write("daily", into: "Type")
+                try await browser.click(.button, "Revert")
+                try await waitForTask("Reverting daily", stage)
+                try await browser.see("Running on")
+                // The list also follows changes from the command line.
+                _ = try await apus("vm snapshot create daily second", stage)
+                try await browser.see(row: "second", "Revert")
+                try await browser.picture("snapshots")
+
+                try await confirm("Save state", browser)
+                try await browser.click(.button, "Discard saved state…")
+                try await browser.click(.button, "Discard")
+                try await browser.see("Stopped on")
+                try await delete([name], stage)
+            }
+        }
+
+        @Test("limits, start order and balancing are set, and a node failure is predicted", .timeLimit(.minutes(5)))
+        func settings() async throws {
+            try await story { stage, browser in
+                let names = [try await create("ldap", stage), try await create("crm", stage)]
+                try await stage.visit("machines/crm/change")
+                try await browser.write("", into: "vCPUs")
+                try await browser.type("8")
+                #expect(try await browser.value("find('field', 'vCPUs').value") == "8")
+                try await browser.write("1", into: "vCPUs")
+                try await browser.write("500", into: "Disk root (IOPS)")
+                try await browser.picture("limits")
+                try await browser.click(.button, "Save")
+                try await browser.see("Limit: 500 IOPS")
+                try await browser.click(.link, "High availability…")
+                try await browser.choose("ldap", from: "Start after")
+                try await browser.choose("A TCP port", from: "Ready when")
+                try await browser.write("389", into: "Port")
+                try await browser.choose("Save", from: "On node drain")
+                try await browser.picture("start order")
+                try await browser.click(.button, "Save")
+                try await browser.see("Save until the node is resumed Starts after ldap Ready when TCP port 389 is open")
+
+                for state in ["on", "off"] {
+                    try await stage.visit("balancing")
+                    try await browser.click(.checkbox, "Enable automatic balancing")
+                    try await browser.click(.button, "Save")
+                    try await browser.see("Automatic balancing is \(state).")
+                }
+
+                _ = try await stage.client("n1").startMachine(names[0])
+                try await stage.visit("what-if")
+                try await browser.click(.checkbox, stage.owner(of: "ldap"))
+                try await browser.see(row: "ldap", "Restarts on")
+                try await browser.picture("what if")
+                try await browser.press("k", with: .control)
+                try await browser.type("migrate")
+                try await browser.click(.option, "ldap: Migrate")
+                try await browser.see("Best node:")
+                try await browser.picture("best node")
+                try await stage.stop("ldap")
+                try await delete(names, stage)
+            }
+        }
+
+        @Test("a YAML file is applied, and its VM appears on the dashboard and in the search", .timeLimit(.minutes(5)))
+        func apply() async throws {
+            try await story(expecting: ["/apply - Failed to load resource"]) { stage, browser in
+                try await stage.visit("apply")
+                try await browser.write("{name: aaa, memory: much}", into: "YAML")
+                try await browser.click(.button, "Show plan")
+                try await browser.see("apus.yaml:1")
+                try await browser.write(
+                    "{name: aaa, memory: 64 MiB, vcpus: 1, tags: [declared], disks: [{name: root, size: 64 MiB}]}", into: "YAML")
+                try await browser.click(.button, "Show plan")
+                try await browser.see(row: "aaa", "Planned")
+                try await browser.picture("apply")
+                try await browser.click(.button, "Apply")
+                try await browser.see(row: "aaa", "Done")
+                try await stage.visit("")
+                try await browser.see("aaa Stopped")
+                try await browser.wait(
+                    until: "the volume is listed", "/csv1.* of 8 GiB/.test(document.querySelector('.cards').textContent)")
+                try await browser.picture("dashboard")
+                for (text, page) in [("csv1", "storage/csv1"), ("declared", "machines?tag=declared")] {
+                    try await browser.press("k", with: .control)
+                    try await browser.type(text)
+                    try await browser.click(.option, text)
+                    try await browser.wait(until: "\(page) is open", "location.hash === '#/\(page)'")
+                }
+                try await delete([VMName(unchecked: "aaa")], stage)
+            }
+        }
+
+        @Test("a backup is one task, and tasks survive a power failure", .timeLimit(.minutes(5)))
+        func tasks() async throws {
+            try await story { stage, browser in
+                let name = try await create("logged", stage)
+                let owner = try await stage.owner(of: "logged")
+                // One request is forwarded to the owner, and the other is not.
+                for node in ["n1", "n2"] { _ = try await apus("vm backup logged /var/lib/apus/backup-\(node)", at: node, stage) }
+                let repeated = try await stage.node(owner).exec(arguments("vm backup logged /var/lib/apus/backup-n1"))
+                #expect(!repeated.isSuccess)
+                _ = try await apus("vm set logged vcpus=2", at: "n2", stage)
+                let n2 = try stage.node("n2")
+                let isStored = try await eventually(within: 30) {
+                    FileManager.default.contents(atPath: n2.stateFolder + "/tasks.json").map {
+                        String(decoding: $0, as: UTF8.self).contains("Changing logged")
+                    } ?? false
+                }
+                try #require(isStored)
+                try await n2.powerOff()
+                try await n2.powerOn()
+                let isBack = try await eventually(within: 90) {
+                    // The socket is missing until the service has started.
+                    (try? await stage.client("n2").clusterStatus().isOpen) == true
+                }
+                try #require(isBack)
+                try await stage.visit("tasks", at: "n2")
+                try await browser.see(row: "Changing logged", "root", "n2")
+                try await browser.see(row: "Backing up logged", "Failed", "already contains")
+                try await browser.picture("tasks")
+                let lines = try await apus("tasks logged", at: "n2", stage).split(separator: "\n")
+                #expect(lines.count { $0.contains("Backing up logged") } == 3, "\(lines)")
+                try await delete([name], stage)
+            }
+        }
+
+        private func create(_ name: String, isThin: Bool = true, _ stage: ConsoleStage) async throws -> VMName {
+            let definition = VMDefinition(
+                name: VMName(unchecked: name), id: UUID(), memoryMiB: 64, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2",
+                firmware: .bios, disks: [VMDisk(name: "root", byteCount: 64 << 20, isThin: isThin ? true : nil)], interfaces: [])
+            return try await stage.client("n1").createMachine(CreateMachineRequest(definition: definition)).machine.name
+        }
+
+        private func delete(_ names: [VMName], _ stage: ConsoleStage) async throws {
+            try await stage.browser.open("about:blank")
+            for name in names { _ = try await stage.client("n1").deleteMachine(name) }
+        }
+
+        private func confirm(_ action: String, _ browser: Browser) async throws {
+            try await browser.click(.button, action + "…")
+            try await browser.click(.button, action)
+        }
+
+        private func waitForTask(_ title: String, _ stage: ConsoleStage) async throws {
+            let client = try stage.client("n1")
+            let isDone = try await eventually(within: 60) { try await client.tasks().contains { $0.title == title && $0.outcome == .done } }
+            try #require(isDone, "\(title)")
+        }
+
+        private func arguments(_ command: String) throws -> [String] {
+            let program = URL(filePath: try LabTools.find().apusd).deletingLastPathComponent().appending(path: "apus").path
+            return [program] + command.split(separator: " ").map(String.init)
+        }
+
+        private func apus(_ command: String, at node: String = "n1", _ stage: ConsoleStage) async throws -> String {
+            let result = try await stage.node(node).exec(arguments(command))
+            try #require(result.isSuccess, "\(command): \(result.errors)")
+            return result.output
+        }
+    }
+}

@@ -1,0 +1,43 @@
+import { Page } from '../frame/page.js'
+import { h, together } from '../parts/element.js'
+import { Heading, heads } from '../parts/heading.js'
+import { ConditionText } from '../parts/sign.js'
+import { pageOf, useFilter } from '../state/address.js'
+import { route, useAnswer } from '../state/calls.js'
+import { toggled } from '../state/sets.js'
+import { useCluster } from '../state/store.js'
+import { bad, good, moving, stopped, warning } from '../words/conditions.js'
+import { byName } from '../words/numbers.js'
+
+const title = 'What if nodes fail'
+
+/** The most serious first. */
+const outcomes = {
+  down: bad('Stays down'), pauses: warning('Pauses'), restarts: moving('Restarts'), stays: good('Keeps running'), stopped: stopped('Already stopped'),
+}
+const rank = (/** @type {{ outcome: string }} */ { outcome }) => Object.keys(outcomes).indexOf(outcome)
+
+/** Predicts the effect of node failures on each VM. */
+export function WhatIf() {
+  const cluster = useCluster()
+  const [selection, select] = useFilter('nodes')
+  const nodes = selection.split(',').filter(node => cluster.nodes.has(node))
+  const { answer, problem } = /** @type {Answer<WhatIfReport>} */ (
+    useAnswer(nodes.length ? route('cluster', 'what-if') : undefined, cluster.events[0]?.id, { nodes }))
+  return h(Page, {
+    title, shell: `apus cluster what-if ${nodes.join(' ') || 'NODE'}`, actions: [[{ label: 'Back to overview', to: pageOf() }]],
+  },
+    h(Heading, { title, note: 'The prediction applies the failover rules to the current state. It changes nothing.' }),
+    h('div.toolbar', { role: 'group', 'aria-label': 'Nodes that fail' }, [...cluster.nodes.keys()].map(node => h('label.button', { key: node },
+      h('input', { type: 'checkbox', checked: nodes.includes(node), onChange: () => select([...toggled(new Set(nodes), node)].join()) }), ' ', node))),
+    nodes.length === 0 ? h('p.quiet', 'Select the nodes that fail at the same time.')
+      : problem || !answer ? h('p.quiet', problem ?? 'Calculating…') : together(
+        h('p', { role: 'status', className: !answer.hasQuorum && 'bad' }, h('b', answer.summary)),
+        answer.machines.length > 0 && h('table.after',
+          heads({ VM: '', Node: 'less', Result: '', Reason: '' }),
+          h('tbody', [...answer.machines].sort((a, b) => rank(a) - rank(b) || byName(a.name, b.name)).map(vm => h('tr', { key: vm.name },
+            h('th', { scope: 'row' }, h('a', { href: pageOf('machines', vm.name) }, vm.name)),
+            h('td.less', vm.node),
+            h('td', h(ConditionText, { is: vm.outcome === 'restarts' ? moving(`Restarts on ${vm.destination}`) : outcomes[vm.outcome] })),
+            h('td', vm.reason)))))))
+}

@@ -1,0 +1,44 @@
+import { h, together } from '../parts/element.js'
+import { ChoiceField, TextField } from '../parts/fields.js'
+import { nameOf, sortedMachines } from '../state/machines.js'
+import { useCluster } from '../state/store.js'
+import { parseReadiness, readinessKinds } from '../words/policy.js'
+
+/** @type {Record<string, string | undefined>} */
+const initialReadiness = { agent: 'agent', port: 'port:22', delay: '60s' }
+
+/**
+ * The dependencies and the readiness check of a VM.
+ * @param {import('./policy.js').Props & { name: string }} props
+ */
+export function StartOrder({ name, policy: { startAfter = [], readiness, readinessTimeoutSeconds }, set }) {
+  const others = sortedMachines(useCluster()).map(nameOf).filter(other => other !== name && !startAfter.includes(other))
+  const setDependencies = (/** @type {string[]} */ names) => set({ startAfter: names.length ? names : undefined })
+  const { kind, value } = parseReadiness(readiness)
+  return together(
+    h('h3', 'Start order'),
+    h('div.fields',
+      h(ChoiceField, {
+        label: 'Start after', value: '', set: other => setDependencies([...startAfter, other]),
+        hint: `After a failover or a cold start, ${name} waits until these VMs are ready.`,
+        options: [['', 'Add a VM…'], ...others.map(other => /** @type {[string, string]} */ ([other, other]))],
+      }),
+      startAfter.length > 0 && h('p.hint.row', startAfter.map(other => h('button.button.is-slim', {
+        key: other, 'aria-label': `Remove ${other}`, onClick: () => setDependencies(startAfter.filter(kept => kept !== other)),
+      }, `${other} ×`))),
+      h(ChoiceField, {
+        label: 'Ready when', hint: `VMs that start after ${name} wait for this condition.`, value: kind,
+        options: Object.entries(readinessKinds), set: kind => set({ readiness: initialReadiness[kind] }),
+      }),
+      kind === 'port' && h(TextField, {
+        label: 'Port', hint: 'For example 389, or 192.0.2.5:389 if the guest has no agent.', value, set: text => set({ readiness: `port:${text.trim()}` }),
+      }),
+      kind === 'delay' && h(TextField, {
+        label: 'Delay (seconds)', value, set: text => set({ readiness: `${text}s` }), attributes: { type: 'number', min: 1 },
+      }),
+      h(TextField, {
+        label: 'Readiness timeout (seconds)', hint: 'After this time, the dependent VMs start anyway.', value: String(readinessTimeoutSeconds ?? ''),
+        set: text => set({ readinessTimeoutSeconds: text ? Number(text) : undefined }),
+        attributes: { type: 'number', min: 1, max: 3600, placeholder: '300' },
+      })))
+}
