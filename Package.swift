@@ -310,17 +310,17 @@ let package = Package(
         program("Sources/Testing/Simulate", ["Simulation", argumentParser]),
         program(
             "Sources/Testing/Bench",
-            ["ClusterAPI", "ClusterModel", "Lab", "NodeClient", "NodeIdentity", "Processes", "QEMU", "QMP", argumentParser, logging]),
+            ["ClusterAPI", "ClusterModel", "Lab", "NodeClient", "NodeIdentity", "Processes", "QEMU", "QMP", "Validation", argumentParser, logging]),
 
         // Pure, or with parts that need no lab.
         tests("ClusterModelTests", ["ClusterModel"]),
         tests("ClusterRulesTests", ["ClusterModel", "ClusterRules", "SeededRandom"]),
         tests("SimulationTests", ["ClusterModel", "ClusterRules", "SeededRandom", "Simulation"]),
-        tests("MachineRulesTests", ["ClusterModel", "MachineRules"]),
+        tests("MachineRulesTests", ["ClusterModel", "MachineRules", "SeededRandom"]),
         tests("MigrationRulesTests", ["ClusterModel", "MachineRules", "MigrationRules", "SeededRandom"]),
-        tests("ValidationTests", ["ClusterModel", "NodeHost", "NodeValidation", "SCSI", "Validation"]),
+        tests("ValidationTests", ["ClusterModel", "NodeHost", "NodeValidation", "SCSI", "SeededRandom", "Validation"]),
         tests("ValidationReportTests", ["ClusterAPI", "ClusterModel", "Validation", "ValidationReport"]),
-        tests("VMDefinitionsTests", ["ClusterModel", "VMDefinitions"]),
+        tests("VMDefinitionsTests", ["ClusterModel", "SeededRandom", "VMDefinitions"]),
         tests("VMImportTests", ["Checksums", "ClusterModel", "VMDefinitions", "VMImport"]),
         tests("DurableFilesTests", ["DurableFiles"]),
         tests("ExecutorsTests", ["Executors"]),

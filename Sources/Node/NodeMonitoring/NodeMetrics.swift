@@ -44,6 +44,7 @@ struct NodeMetrics {
         addNode(to: &text)
         addMachines(to: &text)
         addUsage(to: &text)
+        addGuests(to: &text)
         addDataPath(to: &text)
         addMigrations(to: &text)
         if let cluster { cluster.add(to: &text) }
@@ -86,6 +87,23 @@ struct NodeMetrics {
         text.add(
             .gauge, "apus_machine_memory_bytes", "Configured memory of a VM.",
             machines.map { (["machine": $0.machine.name.rawValue], Double($0.machine.definition.memoryMiB) * 1_048_576) })
+    }
+
+    private func addGuests(to text: inout MetricsText) {
+        var memory: [(MetricsText.Labels, Double)] = []
+        var fileSystems: [(labels: MetricsText.Labels, usage: GuestFileSystem)] = []
+        for status in machines {
+            let name = status.machine.name.rawValue
+            if let used = status.guest?.memory?.usedBytes { memory.append((["machine": name], Double(used))) }
+            for entry in status.guest?.fileSystems ?? [] { fileSystems.append((["machine": name, "mountpoint": entry.mountPoint], entry)) }
+        }
+        text.add(.gauge, "apus_machine_guest_memory_used_bytes", "Memory in use inside a guest, without caches.", memory)
+        text.add(
+            .gauge, "apus_machine_guest_filesystem_used_bytes", "Used space of a file system inside a guest.",
+            fileSystems.map { ($0.labels, Double($0.usage.usedBytes)) })
+        text.add(
+            .gauge, "apus_machine_guest_filesystem_size_bytes", "Capacity of a file system inside a guest.",
+            fileSystems.map { ($0.labels, Double($0.usage.totalBytes)) })
     }
 
     private static let usage: [(UsageCounts.Figure, name: String, help: String)] = [

@@ -289,7 +289,8 @@ package actor SourceRunner {
             let ready = try await tools.peerWithLongTimeout.prepareIncoming(
                 IncomingOffer(
                     migration: id, machine: local.machine, source: tools.node, epoch: rules.epoch, acceleration: tools.acceleration,
-                    qemuVersion: tools.qemuVersion, postCopy: order.postCopy, layout: local.process.layout.rawValue, hasRelay: true))
+                    qemuVersion: tools.qemuVersion, postCopy: order.postCopy, layout: local.process.layout.rawValue, hasRelay: true,
+                    guest: await local.guestInfo))
             try await isReached
             let way = try await transfer.open(ready, at: order.destination, for: local)
             transfer.way = await setup.map { way }

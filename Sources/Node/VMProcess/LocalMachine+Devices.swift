@@ -35,6 +35,7 @@ extension LocalMachine {
         let wanted = Set((disks + interfaces).map(\.id))
         try await unplug(there.filter { MachineDevice.isPluggable($0) && !wanted.contains($0) })
         for device in disks + interfaces where !there.contains(device.id) { try await plug(device) }
+        try await applyDiskLimits(of: definition)
         let nodes = try await monitor.execute(.queryNamedBlockNodes)
         for (device, disk) in zip(disks, definition.disks) {
             let isThin = disk.isThin == true
@@ -49,6 +50,14 @@ extension LocalMachine {
         }
         noteFollowed(machine)
         try await resizeThinDisks()
+    }
+
+    /// Sets or removes the limits of every disk.
+    func applyDiskLimits(of definition: VMDefinition) async throws {
+        for (disk, port) in zip(definition.disks, definition.diskPorts) {
+            let device = "\(Self.devices)/\(MachineDevice.diskID(port))"
+            try await monitor.execute(.throttle(device: device, iops: disk.iopsLimit, bytesPerSecond: disk.bytesPerSecondLimit))
+        }
     }
 
     /// Takes devices out of the guest, by their names at QEMU.

@@ -28,6 +28,8 @@ package actor LocalMachine {
     package private(set) var isHeldByTransfer = false
     private var watcher: Task<Void, Never>?
     private let clock: GuestClock
+    /// Caches what the guest reports.
+    package nonisolated let poller: GuestPoller
     /// Copies are begun and cleared away by one at a time.
     let copyGate = SerialGate()
 
@@ -53,6 +55,7 @@ package actor LocalMachine {
         var clockLogger = logger
         clockLogger[metadataKey: "vm"] = "\(machine.name)"
         clock = GuestClock(monitor: monitor, agentSocket: process.folder.agentSocket, isBooting: state == .starting, logger: clockLogger)
+        poller = GuestPoller(monitor: monitor, process: process, logger: clockLogger)
         needs = state == .unknown ? Set(Need.allCases) : [.room, .settledTPM]
     }
 
@@ -65,6 +68,13 @@ package actor LocalMachine {
         let monitor = try await QMPClient.connect(to: process.folder.controlSocket, within: timeout, logger: logger)
         let local = LocalMachine(machine: machine, process: process, monitor: monitor, state: state, logger: logger)
         await local.watch()
+        guard state != .unknown else { return local }
+        await local.poller.replace(with: GuestInfo(startedAt: Date()))
+        // Limits are neither on the command line nor in the migration stream.
+        do { if machine.definition.hasDiskLimits { try await local.applyDiskLimits(of: machine.definition) } } catch {
+            await local.detach()
+            throw error
+        }
         return local
     }
 
@@ -80,16 +90,20 @@ package actor LocalMachine {
     package var note: String? { guest.note }
     package var hasShutDown: Bool { guest.hasShutDown }
     package var breakdown: Breakdown? { guest.breakdown }
+    /// What the guest last reported.
+    package var guestInfo: GuestInfo { get async { await poller.info } }
     package func set(_ state: VMRunState, note: String? = nil) { guest.set(state, note: note) }
 
     private func watch() async {
         let events = await monitor.events()
-        watcher = Task { [weak self, clock] in
+        watcher = Task { [weak self, clock, poller] in
             for await event in events {
                 await self?.follow(event.kind)
                 await clock.follow(event.kind)
+                await poller.follow(event)
             }
             await clock.cancel()
+            await poller.cancel()
         }
     }
 

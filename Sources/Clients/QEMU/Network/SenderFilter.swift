@@ -5,6 +5,9 @@ import Foundation
 ///
 /// The chains see what leaves the guest before the bridge does, and nothing else: what is handed to the guest, also at a switchover, goes the other
 /// way. Packet sockets see all of it, before it is judged.
+///
+/// The table also enforces the rate limits of the adapters, in both directions. It drops excess packets instead of queuing them, because a
+/// switchover could not forward the packets in a queue.
 public struct SenderFilter: Hashable, Sendable {
     /// In the family `netdev`; the same on every node.
     public let table: String
@@ -13,9 +16,9 @@ public struct SenderFilter: Hashable, Sendable {
 
     /// Taps of the definition's adapters have to be there before the table.
     ///
-    /// - Returns: nil for a machine that may send from any address.
+    /// - Returns: nil for a machine that may send from any address at any rate.
     public init?(of definition: VMDefinition) {
-        guard definition.interfaces.contains(where: \.isFiltered) else { return nil }
+        guard definition.interfaces.contains(where: { $0.isFiltered || $0.bitsPerSecondLimit != nil }) else { return nil }
         table = Self.table(of: definition.id)
         // A guest that bonds its adapters sends on each from the address of the first.
         let own = definition.interfaces.map(\.mac)
@@ -26,6 +29,16 @@ public struct SenderFilter: Hashable, Sendable {
             if interface.hasMACFilter == true { lines += Self.rules(for: own) }
             if let addresses = interface.addresses { lines += Self.rules(for: addresses, own) }
             lines.append("  }")
+        }
+        for (interface, port) in zip(definition.interfaces, definition.interfacePorts) {
+            guard let limit = interface.bitsPerSecondLimit else { continue }
+            let tap = TapDevice(machine: definition.id, adapter: port).name
+            for hook in ["ingress", "egress"] {
+                lines += [
+                    "  chain \(tap)-\(hook) {", "    type filter hook \(hook) device \"\(tap)\" priority 1; policy accept;",
+                    "    limit rate over \(limit / 8) bytes/second counter drop", "  }",
+                ]
+            }
         }
         text = (lines + ["}"]).joined(separator: "\n") + "\n"
     }

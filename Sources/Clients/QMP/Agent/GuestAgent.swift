@@ -5,16 +5,55 @@ import Glibc
 ///
 /// What comes from there the guest wrote: it gets little time and little room, and decides only how the guest is asked.
 public struct GuestAgent: ~Copyable {
-    /// A guest that says more is not listened to: the answers that are waited for have some hundred bytes.
-    private static let mostBytes = 8_192
+    /// The maximum size of the response to a query. A container host can have hundreds of interfaces and mounts.
+    private static let queryByteLimit = 256 << 10
+    /// A command may first have to skip the late responses to queries that timed out.
+    private static let commandByteLimit = 1 << 20
+    private static let lineLimit = 1_024
 
     private let descriptor: CInt
+    /// Releases the ``AgentChannel``.
+    private let release: @Sendable () -> Void
 
-    private init?(_ socketPath: String) {
-        do throws(MonitorSocket.Failure) { descriptor = try MonitorSocket.open(socketPath) } catch { return nil }
+    deinit {
+        Glibc.close(descriptor)
+        release()
     }
 
-    deinit { Glibc.close(descriptor) }
+    private static func open(_ socketPath: String, release: @escaping @Sendable () -> Void) -> GuestAgent? {
+        do throws(MonitorSocket.Failure) { return GuestAgent(descriptor: try MonitorSocket.open(socketPath), release: release) } catch {
+            release()
+            return nil
+        }
+    }
+
+    /// Connects for a command, after the query in progress.
+    private static func connect(_ socketPath: String) async -> GuestAgent? {
+        let channel = AgentChannel(socketPath: socketPath)
+        await channel.beginCommand()
+        return open(socketPath) { channel.endCommand() }
+    }
+
+    /// Sends read-only queries one at a time, and stops as soon as a command needs the channel.
+    ///
+    /// - Parameters:
+    ///   - queries: The names of agent commands without arguments.
+    ///   - socketPath: The host's end of the channel.
+    ///   - limit: The timeout for each response.
+    /// - Returns: The unparsed response to each query that was sent. The last one is nil if it was late or too large.
+    public static func query(_ queries: [String], at socketPath: String, within limit: Duration) async -> [Data?] {
+        let channel = AgentChannel(socketPath: socketPath)
+        guard channel.beginQueries(), let agent = open(socketPath, release: { channel.endQueries() }) else { return [] }
+        guard await agent.answers(within: limit) else { return [] }
+        var responses: [Data?] = []
+        for query in queries {
+            guard !channel.hasWaitingCommand, !Task.isCancelled, agent.send(order(query)) else { break }
+            let response = await agent.firstLine(within: limit, byteLimit: queryByteLimit) { $0 }
+            responses.append(response)
+            if response == nil { break }
+        }
+        return responses
+    }
 
     /// Asks a guest to shut down.
     ///
@@ -23,7 +62,7 @@ public struct GuestAgent: ~Copyable {
     ///   - limit: For the agent to say that it is there.
     /// - Returns: Whether it took the order.
     public static func shutDown(at socketPath: String, within limit: Duration) async -> Bool {
-        guard let agent = GuestAgent(socketPath) else { return false }
+        guard let agent = await connect(socketPath) else { return false }
         return await agent.shutDown(within: limit)
     }
 
@@ -35,7 +74,7 @@ public struct GuestAgent: ~Copyable {
 
     /// Whether an agent is there.
     public static func answers(at socketPath: String, within limit: Duration) async -> Bool {
-        guard let agent = GuestAgent(socketPath) else { return false }
+        guard let agent = await connect(socketPath) else { return false }
         return await agent.answers(within: limit)
     }
 
@@ -52,7 +91,8 @@ public struct GuestAgent: ~Copyable {
     ///
     /// - Returns: Why it did not, as a sentence; nil when it did.
     public static func freeze(at socketPath: String) async -> String? {
-        guard let agent = GuestAgent(socketPath), await agent.answers(within: .seconds(5)) else {
+        AgentChannel(socketPath: socketPath).setFrozen(true)
+        guard let agent = await connect(socketPath), await agent.answers(within: .seconds(5)) else {
             return "The guest agent does not respond."
         }
         return await agent.carryOut("guest-fsfreeze-freeze", within: freezing)
@@ -63,7 +103,8 @@ public struct GuestAgent: ~Copyable {
     /// - Parameter limit: For its answer; nil for as long as freezing may take.
     /// - Returns: As ``freeze(at:)``.
     public static func thaw(at socketPath: String, within limit: Duration? = nil) async -> String? {
-        guard let agent = GuestAgent(socketPath) else { return "The guest agent is unreachable." }
+        defer { AgentChannel(socketPath: socketPath).setFrozen(false) }
+        guard let agent = await connect(socketPath) else { return "The guest agent is unreachable." }
         return await agent.carryOut("guest-fsfreeze-thaw", within: limit ?? freezing)
     }
 
@@ -83,7 +124,7 @@ public struct GuestAgent: ~Copyable {
     ///   - limit: The timeout for each of the agent's two responses.
     public static func setClock(at socketPath: String, within limit: Duration) async -> ClockResult {
         // Read the time only when the agent is listening. A command that waits in the channel would set an old time.
-        guard let agent = GuestAgent(socketPath), await agent.answers(within: limit) else { return .unresponsive }
+        guard let agent = await connect(socketPath), await agent.answers(within: limit) else { return .unresponsive }
         let nanoseconds = Int64(Date().timeIntervalSince1970 * 1e9)
         guard agent.send(Array(#"{"execute":"guest-set-time","arguments":{"time":\#(nanoseconds)}}"#.utf8)) else { return .unresponsive }
         guard let answer = await agent.line(within: limit, where: { _ in true }) else {
@@ -140,10 +181,19 @@ public struct GuestAgent: ~Copyable {
 
     /// The first line that is as it should be; nil when none comes in time.
     private func line(within limit: Duration, where isRight: (Answer) -> Bool) async -> Answer? {
+        await firstLine(within: limit, byteLimit: Self.commandByteLimit) { line in
+            guard let answer = try? JSONDecoder().decode(Answer.self, from: line), isRight(answer) else { return nil }
+            return answer
+        }
+    }
+
+    /// Reads lines until `parse` accepts one, or until the timeout or a size limit is reached.
+    private func firstLine<Value>(within limit: Duration, byteLimit: Int, parse: (Data) -> Value?) async -> Value? {
+        var lineCount = 0
         let end = ContinuousClock.now + limit
         var (line, received): ([UInt8], Int) = ([], 0)
         var buffer = [UInt8](repeating: 0, count: 1_024)
-        while ContinuousClock.now < end, received < Self.mostBytes {
+        while ContinuousClock.now < end, received < byteLimit, lineCount < Self.lineLimit {
             let count = read(descriptor, &buffer, buffer.count)
             guard count > 0 else {
                 guard count < 0, errno == EAGAIN || errno == EINTR else { return nil }
@@ -155,7 +205,8 @@ public struct GuestAgent: ~Copyable {
                 switch byte {
                 case 0xff: line = []
                 case UInt8(ascii: "\n"):
-                    if let answer = try? JSONDecoder().decode(Answer.self, from: Data(line)), isRight(answer) { return answer }
+                    if let value = parse(Data(line)) { return value }
+                    lineCount += 1
                     line = []
                 default: line.append(byte)
                 }

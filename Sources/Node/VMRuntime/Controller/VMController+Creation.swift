@@ -43,6 +43,7 @@ extension VMController {
                 try await unreachableProcess?.kill()
                 let built = try await build(offer.machine, layout, acceleration: offer.acceleration, incoming: true)
                 local = built
+                await built.poller.replace(with: offer.guest ?? GuestInfo())
                 let machine = IncomingMachine(offer: offer, local: built, networks: tools.networks, logger: logger)
                 arrival = machine
                 return try await listen(machine)

@@ -239,6 +239,7 @@ extension VMController {
         await tools.launcher.filterSenders(of: local.machine)
         await followNetworks(local)
         if arrival == nil { await local.steerFrames(.byFlow) }
+        if arrival == nil { await local.poller.pollIfDue(local.machine.definition) }
         await tools.launcher.applyScope(to: local.process, of: local.machine)
         _ = await giveRoom(local)
         await LiveRestore.bringOverOrigin(self, local)

@@ -92,6 +92,7 @@ actor VMController: ManagedVM {
 
     var status: VMStatus {
         get async {
+            let guest = await local?.guestInfo
             var (state, note) = (rest.state, rest.note)
             if let local {
                 state = await local.state
@@ -104,9 +105,11 @@ actor VMController: ManagedVM {
             if let making = copies.making { note = making.note }
             if stored.incoming != nil { state = .incoming }
             if record == nil, stored.incoming == nil, local == nil { state = .unknown }
-            return VMStatus(
+            var status = VMStatus(
                 machine: stored.machine, state: state, owner: record?.owner, epoch: record?.epoch ?? 0,
                 processID: local?.process.processID ?? rest.silentProcess, note: note)
+            status.guest = guest
+            return status
         }
     }
 

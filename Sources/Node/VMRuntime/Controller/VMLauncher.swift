@@ -14,7 +14,7 @@ protocol VMLauncher: Sendable {
     func start(_ launch: Launch, origins: @Sendable (MachineUser) async throws -> [String: String]) async throws -> MachineProcess
     /// Puts the process into its own cgroup, or updates the priority of that cgroup.
     func applyScope(to process: MachineProcess, of machine: VirtualMachine) async
-    /// Updates the anti-spoofing filters. A failure is reported as an event, and the VM keeps running.
+    /// Updates the anti-spoofing filters and the rate limits. A failure is reported as an event, and the VM keeps running.
     func filterSenders(of machine: VirtualMachine) async
     /// Removes the taps, filters, helper processes and cgroup of a VM whose QEMU has exited.
     func cleanUp(after machine: VirtualMachine, in folder: MachineFolder) async
@@ -83,7 +83,8 @@ struct QEMULauncher: VMLauncher, NodeComponent {
             guard await filters.isNews(error) else { return }
             let name = machine.name
             recordEvent(
-                name, "Anti-spoofing filters are not active on \(node), so \(name) and other VMs there can send from any address: \(error)",
+                name, "Anti-spoofing filters are not active on \(node), so \(name) and other VMs there can send from any address "
+                    + "and without rate limits: \(error)",
                 .warning)
         }
     }

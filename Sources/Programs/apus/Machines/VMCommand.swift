@@ -66,14 +66,14 @@ struct VMCommand: AsyncParsableCommand {
         }
 
         static func text(_ machines: [VMStatus]) -> String {
-            var table = Table("NAME", "STATE", "NODE", ">MEMORY", ">VCPUS", ">DISKS", "TAGS", "NOTE")
+            var table = Table("NAME", "STATE", "NODE", ">MEMORY", ">VCPUS", ">DISKS", "TAGS", "ADDRESS", "NOTE")
             for status in machines {
                 let definition = status.machine.definition
                 table.add(
                     status.machine.name.rawValue, status.state.rawValue, status.owner?.rawValue,
                     Units.mebibytes(definition.memoryMiB), String(definition.vcpus),
                     Units.bytes(definition.disks.reduce(0) { $0.addingReportingOverflow($1.byteCount).partialValue }), tags(of: definition),
-                    status.note)
+                    status.guest?.addresses(of: definition).first?.addressText, status.note)
             }
             return table.text(none: "There are no VMs. Create one with: apus vm create FILE")
         }
@@ -135,6 +135,7 @@ struct VMCommand: AsyncParsableCommand {
                         "Disk \(disk.name)",
                         Units.bytes(disk.byteCount) + (disk.isThin == true ? ", thin, \(Units.bytes(room)) allocated" : "") + place
                     ))
+                pairs.append(("  Limit", disk.limitText))
             }
             for disk in status.machine.detached ?? [] { pairs.append(("Disk \(disk.name)", Units.bytes(disk.byteCount) + ", detached")) }
             for drive in definition.cdroms ?? [] { pairs.append(("CD-ROM", drive.image?.rawValue ?? "empty")) }
@@ -144,7 +145,9 @@ struct VMCommand: AsyncParsableCommand {
                         "Interface \(interface.name)",
                         "\(interface.mac) on \(interface.place)\(interface.queuesSuffix), sends from \(interface.senders)"
                     ))
+                pairs.append(("  Limit", interface.limitText))
             }
+            if let guest = status.guest { pairs += GuestText.rows(guest, now: Date()) }
             for difference in status.planned?.differences(from: definition) ?? [] { pairs.append(("At the next start", difference)) }
             return Table.list(pairs)
         }

@@ -1,0 +1,101 @@
+import ClusterModel
+import Foundation
+import Logging
+import MachineRules
+import QEMU
+import QMP
+
+/// Caches what a guest reports through its agent and its balloon.
+///
+/// It has no timer. The controller calls ``pollIfDue(_:)`` while the VM runs and does not migrate, and never waits for the guest.
+package actor GuestPoller {
+    private static let balloon = LocalMachine.devices + "/balloon"
+
+    private let monitor: QMPClient
+    private let process: MachineProcess
+    private let logger: Logger
+    private let origin = ContinuousClock.now
+    private var schedule = GuestPollSchedule()
+    private var task: Task<Void, Never>?
+    private var isBalloonPolled = false
+    /// The latest report.
+    package private(set) var info: GuestInfo
+
+    init(monitor: QMPClient, process: MachineProcess, logger: Logger) {
+        (self.monitor, self.process, self.logger) = (monitor, process, logger)
+        info = GuestInfo(startedAt: process.folder.startTime)
+    }
+
+    private var now: Duration { ContinuousClock.now - origin }
+
+    /// Replaces the report, after a boot or with that of a migration's source.
+    package func replace(with info: GuestInfo) {
+        cancel()
+        self.info = info
+        do { try process.folder.recordStartTime(info.startedAt) } catch {
+            logger.warning("failed to record the start time", metadata: ["error": "\(error)"])
+        }
+    }
+
+    func follow(_ event: QMPEvent) {
+        switch event.kind {
+        case .stop, .migration: cancel()
+        case .reset:
+            replace(with: GuestInfo(startedAt: Date()))
+            schedule.guestChanged(at: now)
+        default: if event.name == "VSERPORT_CHANGE" { schedule.guestChanged(at: now) }
+        }
+    }
+
+    /// Cancels the poll in progress, and discards its result.
+    func cancel() { task?.cancel() }
+
+    /// Starts a poll in the background if the schedule requires one.
+    package func pollIfDue(_ definition: VMDefinition) {
+        guard task == nil, schedule.isDue(at: now) else { return }
+        task = Task {
+            do {
+                try await pollAgent(definition)
+                try await pollBalloon(definition)
+            } catch {
+                // The controller reports an unresponsive QEMU.
+                logger.debug("failed to poll the guest", metadata: ["error": "\(error)"])
+            }
+            schedule.polled(at: now, hasAddress: !info.addresses(of: definition).isEmpty)
+            task = nil
+        }
+    }
+
+    private func pollAgent(_ definition: VMDefinition) async throws {
+        guard try await monitor.isAgentThere else {
+            let memory = info.memory
+            info = GuestInfo(startedAt: info.startedAt)
+            info.memory = memory
+            return
+        }
+        let queries = schedule.queries(at: now)
+        let responses = await GuestAgent.query(queries.map(\.rawValue), at: process.folder.agentSocket, within: .seconds(5))
+        try Task.checkCancellation()
+        for (query, response) in zip(queries, responses) {
+            guard let response else {
+                logger.info("a guest agent query timed out or returned too much", metadata: ["query": "\(query.rawValue)"])
+                return schedule.timedOut(query, at: now)
+            }
+            schedule.responded(to: query)
+            query.apply(response, to: &info, adapters: definition.interfaces.map(\.mac))
+            info.reportedAt = Date()
+        }
+    }
+
+    private func pollBalloon(_ definition: VMDefinition) async throws {
+        guard process.layout >= .paravirtual else { return }
+        guard isBalloonPolled else {
+            try await monitor.execute(.pollBalloon(Self.balloon, everySeconds: 10))
+            isBalloonPolled = true
+            return
+        }
+        let statistics = try await monitor.execute(.balloonStatistics(of: Self.balloon)).stats
+        try Task.checkCancellation()
+        info.memory = GuestMemoryUsage(balloonStatistics: statistics, memoryMiB: definition.memoryMiB)
+    }
+}

@@ -1,0 +1,70 @@
+import ClusterAPI
+import ClusterModel
+import Foundation
+import Lab
+import LabTesting
+import NodeClient
+import Testing
+
+extension MachineTests {
+    @Test("The guest's report and the VM's limits survive a migration and a restart of the service", .timeLimit(.minutes(6)))
+    func guestReportAndLimits() async throws {
+        let machine = try MachinesTrait.get()
+        let (source, destination) = (ClusterStage.n1, ClusterStage.n2)
+        try await machine.bring(to: source)
+        let unlimited = try await machine.client(source).machine(machine.name).machine.definition
+        let first = try await machine.guestReport(after: .distantPast)
+        #expect(first.addresses(of: unlimited).map(\.description) == ["10.77.0.1/16"])
+        #expect(first.hostName == "lab-guest" && first.operatingSystem == "Apus lab guest" && first.fileSystems.map(\.mountPoint) == ["/"])
+        let startedAt = try #require(first.startedAt)
+        let metrics = try await machine.client(source).metrics().text
+        #expect(metrics.contains("\napus_machine_guest_memory_used_bytes{") && metrics.contains(#"mountpoint="/""#))
+
+        var limited = unlimited
+        (limited.disks[0].iopsLimit, limited.disks[0].bytesPerSecondLimit) = (200, 2 << 20)
+        limited.interfaces[0].bitsPerSecondLimit = 8_000_000
+        _ = try await machine.client(source).changeMachine(machine.name, ChangeMachineRequest(definition: limited, basis: unlimited))
+        let expected = [#""bps": 2097152"#, #""iops": 200"#, "over 1000000 bytes", "over 1000000 bytes"]
+        #expect(try await machine.activeLimits(on: source) == expected)
+
+        try await machine.bring(to: destination)
+        #expect(try await machine.activeLimits(on: destination) == expected)
+        #expect(await machine.seen(from: source)?.guest?.interfaces == first.interfaces)
+
+        try machine.stage.signal(destination, SIGKILL, "apusd")
+        let later = try await machine.guestReport(after: Date())
+        #expect(abs(try #require(later.startedAt).timeIntervalSince(startedAt)) <= 1)
+        #expect(try await machine.activeLimits(on: destination) == expected)
+
+        try await machine.makeWhole()
+        _ = try await machine.client(source).changeMachine(machine.name, ChangeMachineRequest(definition: unlimited, basis: limited))
+        #expect(try await machine.activeLimits(on: destination).isEmpty)
+        #expect(try await machine.journal().good)
+    }
+}
+
+extension GuestMachine {
+    /// Waits for a complete report from the agent and the balloon.
+    fileprivate func guestReport(after date: Date) async throws -> GuestInfo {
+        var report = GuestInfo()
+        let isComplete = try await eventually(within: 120, every: 500) {
+            report = await seen(from: ClusterStage.n1)?.guest ?? GuestInfo()
+            return report.reportedAt ?? date > date && report.memory != nil && !report.interfaces.isEmpty && !report.fileSystems.isEmpty
+        }
+        try #require(isComplete, "\(report)")
+        return report
+    }
+
+    /// Reads the limits from QEMU's second monitor and from the kernel.
+    fileprivate func activeLimits(on node: NodeName) async throws -> [String] {
+        let query = #"""
+            my $monitor = IO::Socket::UNIX->new($ARGV[0]) or die "monitor: $!";
+            print $monitor '{"execute":"qmp_capabilities"}{"execute":"query-block"}';
+            while (<$monitor>) { if (/inserted/) { print; last } }
+            """#
+        let disks = try await stage.node(node).exec(["perl", "-MIO::Socket::UNIX", "-e", query, "/run/apus/machines/\(name)/events.sock"])
+        let rules = try await stage.node(node).exec(["nft", "list", "ruleset"])
+        try #require(disks.output.contains("inserted") && rules.isSuccess, "\(disks) \(rules)")
+        return (disks.output + rules.output).matches(of: /"(?:iops|bps)": [1-9]\d*|over \d+ bytes/).map { String($0.output) }.sorted()
+    }
+}
