@@ -31,7 +31,7 @@ struct DescriptionTests {
         #expect(((try? LabDescription(prefix: text)) != nil) == isAllowed)
     }
 
-    @Test("A lab has 1 to 16 nodes", arguments: [(0, false), (1, true), (16, true), (17, false), (-1, false)])
+    @Test("A lab has 1 to 32 nodes", arguments: [(0, false), (1, true), (32, true), (33, false), (-1, false)])
     func nodes(count: Int, isAllowed: Bool) {
         #expect(((try? LabDescription(nodeCount: count)) != nil) == isAllowed)
     }

@@ -1,4 +1,5 @@
 import ClusterModel
+import SeededRandom
 import Testing
 import Validation
 
@@ -35,7 +36,7 @@ struct PlanTests {
     @Test("Every two nodes meet once, and no node twice in a round", arguments: 1...9)
     func pairs(count: Int) {
         let nodes = Self.subject(nodes: count, disks: 0).nodes
-        let pairs = ValidationPlan.pairs(nodes)
+        let pairs = NodePairing.all.pairs(of: nodes)
         #expect(Set(pairs.map { Set([$0.0, $0.1]) }).count == count * (count - 1) / 2)
         #expect(pairs.count == count * (count - 1) / 2)
         let perRound = max(count / 2, 1)
@@ -43,6 +44,34 @@ struct PlanTests {
             let members = pairs[round..<min(round + perRound, pairs.count)].flatMap { [$0.0, $0.1] }
             #expect(Set(members).count == members.count)
         }
+    }
+
+    @Test("A ring tests each node with two others, and crosses every split of the cluster twice", arguments: 3...32)
+    func ring(count: Int) {
+        var random = SeededGenerator(seed: UInt64(count))
+        let nodes = Self.subject(nodes: count, disks: 0).nodes.shuffled(using: &random)
+        let pairs = NodePairing.ring.pairs(of: nodes).map { Set([$0.0, $0.1]) }
+        #expect(pairs.count == count && Set(pairs).count == count)
+        for node in nodes { #expect(pairs.count { $0.contains(node) } == 2) }
+        for size in 1..<count {
+            for side in [nodes.prefix(size), nodes.shuffled(using: &random).prefix(size)] {
+                #expect(pairs.count { $0.intersection(side).count == 1 } >= 2)
+            }
+        }
+    }
+
+    @Test("A test that needs its nodes exclusively covers a ring in at most three rounds", arguments: 1...32)
+    func ringRounds(count: Int) {
+        var subject = Self.subject(nodes: count, disks: 0)
+        subject.pairing = .ring
+        let plan = ValidationPlan(Self.all.filter { $0.id == NetworkCatalogue.throughput.id }, for: subject)
+        #expect(plan.steps.count == (count < 3 ? count - 1 : count))
+        var schedule = ValidationSchedule(plan)
+        for _ in 0..<3 {
+            while schedule.next() != nil {}
+            for step in schedule.running { schedule.finish(step) }
+        }
+        #expect(schedule.isFinished)
     }
 
     @Test("What breaks sessions comes after everything else")

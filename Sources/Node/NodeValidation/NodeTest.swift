@@ -10,7 +10,7 @@ struct NodeTest: Sendable {
         /// One step for all nodes and disks together.
         case whole(@Sendable (StepContext) async throws -> TestOutcome)
         case eachNode(@Sendable (NodeName, StepContext) async throws -> TestOutcome)
-        /// Each two nodes, both directions in one step.
+        /// Each pair that ``NodePairing`` selects, both directions in one step.
         case eachPair(@Sendable (NodePair) async throws -> TestOutcome)
         /// Each shared disk that may be written to, with all nodes taking part.
         case eachDisk(@Sendable (DiskID, StepContext) async throws -> TestOutcome)
@@ -35,7 +35,7 @@ struct NodeTest: Sendable {
         switch work {
         case .facts, .whole: [.whole]
         case .eachNode: subject.nodes.map { .node($0) }
-        case .eachPair: ValidationPlan.pairs(subject.nodes).map { .pair($0, $1) }
+        case .eachPair: (subject.pairing ?? .all).pairs(of: subject.nodes).map { .pair($0, $1) }
         case .eachDisk: subject.testableDisks.map { .disk($0) }
         case .eachShare: subject.shares.map { .share($0) }
         }

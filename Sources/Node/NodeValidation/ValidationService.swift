@@ -63,7 +63,8 @@ public actor ValidationService: ValidationOperations, Service {
         var order = try order(request, of: cluster)
         if let state = await service.context?.engine.view?.state { order.hasWitness = state.witness.witness != .none }
         let targets = try targets(request, in: cluster)
-        if let seconds = request.unlessWithinSeconds, let recent = recentReport(for: targets.map(\.node), withinSeconds: seconds) {
+        // A recent report may cover only the ring.
+        if order.pairing == .ring, let seconds = request.unlessWithinSeconds, let recent = recentReport(for: targets.map(\.node), withinSeconds: seconds) {
             for target in targets { await target.close() }
             return recent
         }
@@ -172,7 +173,7 @@ public actor ValidationService: ValidationOperations, Service {
         return ValidationOrder(
             terms: chosen.terms, selection: chosen, disks: request.disks,
             allEmptyDisks: request.allEmptyDisks ?? false, shares: request.shares, cluster: cluster, hasWitness: false,
-            requestedBy: service.requester)
+            requestedBy: service.requester, pairing: request.allPairs == true ? .all : .ring)
     }
 
     private func targets(_ request: StartValidationRequest, in cluster: ClusterName?) throws(APIError) -> [ValidationTarget] {

@@ -9,7 +9,8 @@ extension LabNode {
     /// Of loopback; others for labs with other names, as good as always.
     private var consolePort: Int {
         let place = lab.folder.prefix.utf8.reduce(7) { ($0 * 31 + Int($1)) % 500 }
-        return 17_000 + place * 16 + number - 1
+        // Nodes from n17 on use a lower range, because a higher one would reach the ephemeral ports.
+        return (number <= 16 ? 17_000 : 9_000) + place * 16 + (number - 1) % 16
     }
 
     /// nil when nothing leads there: the node is off, or the lab belongs to a test.

@@ -2,9 +2,12 @@ import ClusterModel
 
 /// What a lab consists of. Names and addresses follow from it, so whoever knows the prefix finds everything again.
 public struct LabDescription: Hashable, Sendable, Codable {
+    /// The size of the largest cluster.
+    public static let maximumNodes = 32
+
     /// 1 to 6 lower-case letters; begins the name of every namespace and folder. Two labs need different ones.
     public let prefix: String
-    /// 1 to 16, called n1, n2, ...
+    /// 1 to ``maximumNodes``, called n1, n2, ...
     public let nodeCount: Int
     /// What a node may send on the migration network; nil means as fast as the machine is.
     public var migrationLimit: BitRate?
@@ -27,7 +30,7 @@ public struct LabDescription: Hashable, Sendable, Codable {
         guard (1...6).contains(prefix.utf8.count), prefix.utf8.allSatisfy({ (UInt8(ascii: "a")...UInt8(ascii: "z")).contains($0) }) else {
             throw .invalid("Invalid lab prefix \"\(prefix)\". Use 1 to 6 lowercase letters.")
         }
-        guard (1...16).contains(nodeCount) else { throw .invalid("A lab must have 1 to 16 nodes, not \(nodeCount).") }
+        guard (1...Self.maximumNodes).contains(nodeCount) else { throw .invalid("A lab must have 1 to \(Self.maximumNodes) nodes, not \(nodeCount).") }
         guard (1...16).contains(disks.count) else { throw .invalid("A lab's SAN must have 1 to 16 disks, not \(disks.count).") }
         for disk in disks where disk.byteCount < 1 << 20 || disk.byteCount > 1 << 44 || disk.byteCount % (1 << 20) != 0 {
             throw .invalid("The size of a lab disk must be a multiple of 1 MiB and at most 16 TiB, not \(disk.byteCount) bytes.")

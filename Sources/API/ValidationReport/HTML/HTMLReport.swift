@@ -89,6 +89,7 @@ public struct HTMLReport {
                 fact("Started", FigureText.moment(run.began), machineReadable: FigureText.iso8601(run.began))
                 fact("Duration", FigureText.milliseconds(run.milliseconds))
                 fact("Tests", "\(run.results.count) of \(run.results.count + run.options.skipped.count)")
+                if run.subject.nodes.count > 3 { fact("Node pairs", run.subject.pairing == .ring ? "Neighbors in a ring" : "All") }
                 if !run.options.requestedBy.isEmpty { fact("Requested by", run.options.requestedBy) }
             }
             tally

@@ -25,24 +25,6 @@ struct ValidationPlan: Sendable {
         let byRank = Dictionary(grouping: ordered) { $0.test.test.disturbance.rank }
         steps = byRank.keys.sorted().flatMap { rank in (byRank[rank] ?? []).flatMap(\.steps) }
     }
-
-    /// Every two nodes once, in rounds in which each node appears at most once: a round can run side by side.
-    ///
-    /// The circle method of round-robin tournaments: one stays, the others move on by one place each round.
-    static func pairs(_ nodes: [NodeName]) -> [(NodeName, NodeName)] {
-        var seats: [NodeName?] = nodes
-        if seats.count % 2 == 1 { seats.append(nil) }
-        guard seats.count >= 2 else { return [] }
-        var pairs: [(NodeName, NodeName)] = []
-        for _ in 1..<seats.count {
-            for index in 0..<seats.count / 2 {
-                guard let one = seats[index], let other = seats[seats.count - 1 - index] else { continue }
-                pairs.append((one, other))
-            }
-            seats.insert(seats.removeLast(), at: 1)
-        }
-        return pairs
-    }
 }
 
 extension Disturbance {

@@ -17,6 +17,7 @@ struct ValidationOrder: Sendable {
     var cluster: ClusterName?
     var hasWitness: Bool
     var requestedBy: String
+    var pairing: NodePairing
 }
 
 /// Carries out one validation: facts, plan, steps, judging, clean-up, report.
@@ -122,6 +123,7 @@ struct ValidationRunner: Sendable {
             nodes: targets.map(\.node), shares: order.shares, cluster: order.cluster, hasWitness: order.hasWitness,
             namedDisks: order.disks)
         var facts = CollectedFacts(subject: subject, inventories: inventories, silent: silent)
+        facts.subject.pairing = order.pairing
         facts.subject.testableDisks = facts.testableDisks(named: order.disks, allEmpty: order.allEmptyDisks)
         return facts
     }

@@ -63,7 +63,7 @@ struct LabUp: AsyncParsableCommand {
     enum WitnessKind: String, ExpressibleByArgument, CaseIterable { case auto, disk, none }
 
     @OptionGroup var lab: LabOptions
-    @Option(help: "The number of nodes, 1 to 16.") var nodes = 2
+    @Option(help: "The number of nodes, 1 to 32.") var nodes = 2
     @Option(help: "The number of Corosync links, 1 or 2. The second link uses the network cluster2.") var links = 1
     @Option(help: ArgumentHelp("Limit the bandwidth of each node on the migration network, for example to 1Gbit.", valueName: "rate"))
     var migrationLimit: String?

@@ -29,6 +29,7 @@ struct ValidateCommand: AsyncParsableCommand {
               apus validate --token $(ssh n2 apus node token) --yes
               apus validate --token $(ssh n2 apus node token) --all-empty-disks --yes
               apus validate n1 n2 --tests network,system --skip network/throughput
+              apus validate --all-pairs --tests network
               apus validate --list
 
             EXIT CODES
@@ -56,6 +57,8 @@ struct ValidateCommand: AsyncParsableCommand {
     @Option(
         name: .customLong("share"), help: ArgumentHelp("Test the file share that is mounted at this path on all nodes.", valueName: "path"))
     var shares: [String] = []
+    @Flag(help: "Run the network and migration tests between all pairs of nodes, not only between neighbors in a ring.")
+    var allPairs = false
     @Flag(help: "Run without prompts.") var yes = false
     @Flag(help: "List the tests and exit.") var list = false
     @Option(help: ArgumentHelp("Test the nodes of this lab. See `apus lab`.", valueName: "prefix")) var lab: String?
@@ -100,7 +103,7 @@ struct ValidateCommand: AsyncParsableCommand {
         var request = StartValidationRequest(
             nodes: nodes, tokens: try TokenWords.read(tokens), tests: tests.flatMap { $0 }, skip: skip.flatMap { $0 },
             disks: disks.map { DiskID($0) },
-            allEmptyDisks: allEmptyDisks ? true : nil, shares: shares)
+            allEmptyDisks: allEmptyDisks ? true : nil, shares: shares, allPairs: allPairs ? true : nil)
         let client: NodeClient
         if let targets = try await labTargets() {
             client = targets.client

@@ -24,11 +24,11 @@ public enum HypervisorCatalogue {
         .hypervisor, "passthrough", "Device passthrough", proves: "The report lists any obstacles to device passthrough.",
         cure: "Enable the IOMMU in the firmware and with intel_iommu=on. VMs with passthrough devices cannot be live-migrated.")
     public static let liveMigration = ValidationTest(
-        .hypervisor, "live-migration", "Live migration", proves: "Live migration works in both directions between every pair of nodes.",
+        .hypervisor, "live-migration", "Live migration", proves: "Live migration works in both directions between the tested nodes.",
         needs: [.twoNodes], disturbance: .guest,
         cure: "Check the step that failed. Both nodes need compatible versions, a common CPU model and a working migration network.")
     public static let quickMigration = ValidationTest(
-        .hypervisor, "quick-migration", "Quick migration", proves: "Quick migration works in both directions between every pair of nodes.",
+        .hypervisor, "quick-migration", "Quick migration", proves: "Quick migration works in both directions between the tested nodes.",
         needs: [.twoNodes], disturbance: .guest,
         cure: "Check the step that failed. Both nodes need compatible versions, a common CPU model and a working migration network.")
 }

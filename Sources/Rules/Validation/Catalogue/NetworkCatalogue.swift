@@ -27,10 +27,10 @@ public enum NetworkCatalogue {
         .network, "names", "Name resolution", proves: "Forward and reverse name resolution work on each node for every node.",
         needs: [.twoNodes], cure: "Add all nodes to /etc/hosts on each node, or correct the DNS records.")
     public static let udp = ValidationTest(
-        .network, "udp", "Cluster messages", proves: "Corosync UDP traffic passes in both directions between every pair of nodes.",
+        .network, "udp", "Cluster messages", proves: "Corosync UDP traffic passes in both directions between the tested nodes.",
         needs: [.twoNodes], cure: "Allow UDP ports 5405 to 5408 between the nodes in both directions.")
     public static let tcp = ValidationTest(
-        .network, "tcp", "API and migration connections", proves: "Every node can open API and migration connections to every other node.",
+        .network, "tcp", "API and migration connections", proves: "The tested nodes can open API and migration connections to each other.",
         needs: [.twoNodes],
         cure:
             """
@@ -42,7 +42,7 @@ public enum NetworkCatalogue {
         .network, "firewall", "Firewall", proves: "No firewall drops traffic between the nodes.",
         needs: [.twoNodes], cure: "Add a rule that accepts the port from the other nodes, for example with nft or firewall-cmd.")
     public static let mtu = ValidationTest(
-        .network, "mtu", "MTU", proves: "Packets of the configured MTU size pass between every pair of nodes.",
+        .network, "mtu", "MTU", proves: "Packets of the configured MTU size pass between the tested nodes.",
         needs: [.twoNodes], cure: "Set the same MTU on all adapters and switch ports of the network.")
     public static let loss = ValidationTest(
         .network, "loss", "Packet loss", proves: "No packets are lost in a burst of several hundred.",

@@ -39,6 +39,8 @@ public struct ValidationSubject: Hashable, Sendable, Codable {
     public var hasWitness: Bool
     /// Disks that the operator named to be written to, whether that can be or not.
     public var namedDisks: [DiskID]?
+    /// Which pairs of nodes are tested. nil in the reports of older versions, which tested all pairs.
+    public var pairing: NodePairing?
 
     public init(
         nodes: [NodeName], testableDisks: [DiskID] = [], shares: [String] = [], cluster: ClusterName? = nil, hasWitness: Bool = false,

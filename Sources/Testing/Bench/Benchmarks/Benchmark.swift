@@ -19,6 +19,8 @@ enum Benchmark: String, CaseIterable, Sendable {
     case memoryStream = "memory-stream-4G"
     case commit = "commit-1k"
     case commitMany = "commit-64-writers"
+    case manyNodes = "nodes-32"
+    case manyVMs = "vms-1000"
     case failoverHeld = "failover-witness-held"
     case failoverTaken = "failover-witness-taken"
     case simulateRate = "simulate-rate"
@@ -39,6 +41,7 @@ enum Benchmark: String, CaseIterable, Sendable {
             .machines
         case .memoryStream: .stream
         case .commit, .commitMany: .commit
+        case .manyNodes, .manyVMs: .largeCluster
         case .failoverHeld, .failoverTaken: .failover
         case .simulateRate: .rules
         }
@@ -47,7 +50,7 @@ enum Benchmark: String, CaseIterable, Sendable {
 
 /// Benchmarks that share labs. One stage after the other: a lab that is up takes some of the machine also when it is idle.
 enum Stage: CaseIterable, Sendable {
-    case machines, stream, commit, failover, rules
+    case machines, stream, commit, failover, largeCluster, rules
 }
 
 /// What a stage is given.
@@ -60,7 +63,7 @@ struct StageSettings: Sendable {
 
 extension Stage {
     /// Prefixes of all labs that a stage may have built.
-    static let prefixes = [ApusSide.prefix, VirshSide.prefix, CommitBench.prefix, EtcdSide.prefix, FailoverBench.prefix]
+    static let prefixes = [ApusSide.prefix, VirshSide.prefix, CommitBench.prefix, EtcdSide.prefix, FailoverBench.prefix, LargeClusterBench.prefix]
 
     /// Builds what the stage needs, and hands each of its benchmarks to `measure` with the way to its rows. The labs stay up.
     ///
@@ -88,6 +91,13 @@ extension Stage {
             for benchmark in wanted {
                 try await measure(benchmark) {
                     benchmark == .commit ? try await bench.oneWriter(benchmark) : try await bench.manyWriters(benchmark)
+                }
+            }
+        case .largeCluster:
+            let bench = LargeClusterBench(settings: settings)
+            for benchmark in wanted {
+                try await measure(benchmark) {
+                    benchmark == .manyNodes ? try await bench.manyNodes(benchmark) : try await bench.manyVMs(benchmark)
                 }
             }
         case .failover:

@@ -9,6 +9,7 @@ extension Bench {
     /// processor when it is left alone.
     func serviceMemory(_ benchmark: Benchmark) async throws -> [Row] {
         let client = try apus.client("n1")
+        let service = ServiceUsage(node: try apus.lab.node("n1"))
         var names: [VMName] = []
         do {
             for number in 1...20 {
@@ -23,16 +24,10 @@ extension Bench {
                     throw BenchError("Node n1 does not list all of its VMs.")
                 }
                 try await Task.sleep(for: .seconds(1))
-                samples.append(try residentMegabytes())
+                samples.append(try service.residentMegabytes())
             }
             progress("\(benchmark.rawValue)  \(apus.name): \(samples.map(shortNumber).joined(separator: ", ")) MB")
-            var shares: [Double] = []
-            for _ in 0..<runs {
-                let before = try processorTime()
-                let start = ContinuousClock.now
-                try await Task.sleep(for: .seconds(10))
-                shares.append((try processorTime() - before) / (ContinuousClock.now - start) * 100)
-            }
+            let shares = try await service.cpuPercentages(samples: runs)
             progress("\(benchmark.rawValue)  at rest: \(shares.map(shortNumber).joined(separator: ", ")) % of a core")
             for name in names { try await client.deleteMachine(name) }
             return [
@@ -44,10 +39,27 @@ extension Bench {
             throw error
         }
     }
+}
 
-    private func services() throws -> [Int32] { try apus.lab.node("n1").member.processes(named: "apusd") }
+/// The CPU and memory usage of `apusd` on a lab node.
+struct ServiceUsage: Sendable {
+    let node: LabNode
 
-    /// What all threads of the node service on the first node have taken of the processors (schedstat of proc(5)).
+    /// Measures the percentage of a core in consecutive periods of 10 seconds.
+    func cpuPercentages(samples: Int) async throws -> [Double] {
+            var shares: [Double] = []
+            for _ in 0..<samples {
+                let before = try processorTime()
+                let start = ContinuousClock.now
+                try await Task.sleep(for: .seconds(10))
+                shares.append((try processorTime() - before) / (ContinuousClock.now - start) * 100)
+            }
+        return shares
+    }
+
+    private func services() -> [Int32] { node.member.processes(named: "apusd") }
+
+    /// What all threads of the node service have taken of the processors (schedstat of proc(5)).
     private func processorTime() throws -> Duration {
         try services().reduce(.zero) { sum, process in
             let threads = try FileManager.default.contentsOfDirectory(atPath: "/proc/\(process)/task")
@@ -59,14 +71,14 @@ extension Bench {
         }
     }
 
-    /// Of the node service on the first node (proc(5), VmRSS), in units of a million bytes.
-    private func residentMegabytes() throws -> Double {
-        let processes = try services()
+    /// Of the node service (proc(5), VmRSS), in units of a million bytes.
+    func residentMegabytes() throws -> Double {
+        let processes = services()
         let sizes = processes.compactMap { process -> Double? in
             text("/proc/\(process)/status")?.split(separator: "\n").first { $0.hasPrefix("VmRSS:") }
                 .flatMap { Double($0.filter(\.isNumber)) }
         }
-        guard let kibibytes = sizes.max() else { throw BenchError("apusd is not running on node n1.") }
+        guard let kibibytes = sizes.max() else { throw BenchError("apusd is not running on node \(node.name).") }
         return kibibytes * 1_024 / 1e6
     }
 }
