@@ -310,7 +310,10 @@ let package = Package(
         program("Sources/Testing/Simulate", ["Simulation", argumentParser]),
         program(
             "Sources/Testing/Bench",
-            ["ClusterAPI", "ClusterModel", "Lab", "NodeClient", "NodeIdentity", "Processes", "QEMU", "QMP", "Validation", argumentParser, logging]),
+            [
+                "ClusterAPI", "ClusterModel", "Lab", "NodeClient", "NodeIdentity", "Processes", "QEMU", "QMP", "Validation", argumentParser,
+                logging,
+            ]),
 
         // Pure, or with parts that need no lab.
         tests("ClusterModelTests", ["ClusterModel"]),

@@ -25,8 +25,15 @@ struct MetricsText {
     private static func escaped(_ text: String, quotes: Bool = false) -> String {
         // Names need none, and there are thousands of them.
         guard text.utf8.contains(where: { "\\\"\n".utf8.contains($0) }) else { return text }
-        let escaped = text.replacing("\\", with: "\\\\").replacing("\n", with: "\\n")
-        return quotes ? escaped.replacing("\"", with: "\\\"") : escaped
+        // By scalar, because a quote that is followed by a combining mark is a different `Character`.
+        return text.unicodeScalars.reduce(into: "") { escaped, scalar in
+            switch scalar {
+            case "\n": escaped += "\\n"
+            case "\\": escaped += "\\\\"
+            case "\"" where quotes: escaped += "\\\""
+            default: escaped.unicodeScalars.append(scalar)
+            }
+        }
     }
 
     /// Whole numbers without a fraction, as people expect bytes.

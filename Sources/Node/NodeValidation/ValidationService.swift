@@ -64,7 +64,9 @@ public actor ValidationService: ValidationOperations, Service {
         if let state = await service.context?.engine.view?.state { order.hasWitness = state.witness.witness != .none }
         let targets = try targets(request, in: cluster)
         // A recent report may cover only the ring.
-        if order.pairing == .ring, let seconds = request.unlessWithinSeconds, let recent = recentReport(for: targets.map(\.node), withinSeconds: seconds) {
+        if order.pairing == .ring, let seconds = request.unlessWithinSeconds,
+            let recent = recentReport(for: targets.map(\.node), withinSeconds: seconds)
+        {
             for target in targets { await target.close() }
             return recent
         }

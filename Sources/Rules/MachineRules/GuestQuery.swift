@@ -20,7 +20,9 @@ public enum GuestQuery: String, CaseIterable, Sendable {
     ///
     /// - Parameter adapters: The MAC addresses of the VM. Their interfaces come first, so that containers cannot crowd them out.
     public func apply(_ response: Data, to info: inout GuestInfo, adapters: [MACAddress]) {
-        func decode<Value: Decodable>(_ type: Value.Type) -> Value? { try? JSONDecoder().decode(Response<Value>.self, from: response).return }
+        func decode<Value: Decodable>(_ type: Value.Type) -> Value? {
+            try? JSONDecoder().decode(Response<Value>.self, from: response).return
+        }
         switch self {
         case .interfaces: info.interfaces = Self.sanitize(decode([Interface].self) ?? [], adapters: adapters)
         case .hostName: info.hostName = Self.printable(decode(Names.self)?.hostName)

@@ -134,7 +134,8 @@ public struct LabBuilder: Sendable {
 
     /// Names that this lab can have given, whoever remembers them.
     private static func namespaces(of prefix: String) -> [String] {
-        let members = [Member.switches, .san, .client] + (1...LabDescription.maximumNodes).map { Member.node(NodeName(unchecked: "n\($0)")) }
+        let members =
+            [Member.switches, .san, .client] + (1...LabDescription.maximumNodes).map { Member.node(NodeName(unchecked: "n\($0)")) }
         return members.map { $0.namespace(prefix: prefix) }.filter { Files.exists(Keeper.namespaces + "/" + $0) }
     }
 

@@ -30,7 +30,9 @@ public struct LabDescription: Hashable, Sendable, Codable {
         guard (1...6).contains(prefix.utf8.count), prefix.utf8.allSatisfy({ (UInt8(ascii: "a")...UInt8(ascii: "z")).contains($0) }) else {
             throw .invalid("Invalid lab prefix \"\(prefix)\". Use 1 to 6 lowercase letters.")
         }
-        guard (1...Self.maximumNodes).contains(nodeCount) else { throw .invalid("A lab must have 1 to \(Self.maximumNodes) nodes, not \(nodeCount).") }
+        guard (1...Self.maximumNodes).contains(nodeCount) else {
+            throw .invalid("A lab must have 1 to \(Self.maximumNodes) nodes, not \(nodeCount).")
+        }
         guard (1...16).contains(disks.count) else { throw .invalid("A lab's SAN must have 1 to 16 disks, not \(disks.count).") }
         for disk in disks where disk.byteCount < 1 << 20 || disk.byteCount > 1 << 44 || disk.byteCount % (1 << 20) != 0 {
             throw .invalid("The size of a lab disk must be a multiple of 1 MiB and at most 16 TiB, not \(disk.byteCount) bytes.")

@@ -62,7 +62,9 @@ extension GuestMachine {
             print $monitor '{"execute":"qmp_capabilities"}{"execute":"query-block"}';
             while (<$monitor>) { if (/inserted/) { print; last } }
             """#
-        let disks = try await stage.node(node).exec(["perl", "-MIO::Socket::UNIX", "-e", query, "/run/apus/machines/\(name)/events.sock"])
+        let disks = try await stage.node(node).exec([
+            "perl", "-MIO::Socket::UNIX", "-e", query, "/run/apus/machines/\(name)/qmp-events.sock",
+        ])
         let rules = try await stage.node(node).exec(["nft", "list", "ruleset"])
         try #require(disks.output.contains("inserted") && rules.isSuccess, "\(disks) \(rules)")
         return (disks.output + rules.output).matches(of: /"(?:iops|bps)": [1-9]\d*|over \d+ bytes/).map { String($0.output) }.sorted()

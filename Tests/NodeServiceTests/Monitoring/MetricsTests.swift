@@ -57,6 +57,13 @@ struct MetricsTests {
         return metrics
     }
 
+    @Test("A mount point from a guest cannot end its label")
+    func combiningMark() {
+        var text = MetricsText()
+        text.add(.gauge, "apus_x", "X.", [(["mountpoint": "\"\u{301}\\\u{301}"], 1)])
+        #expect(text.text.hasSuffix("apus_x{mountpoint=\"\\\"\u{301}\\\\\u{301}\"} 1\n"))
+    }
+
     @Test("A coordinator's page is what Prometheus reads, with units, totals and states") func page() throws {
         let page = try MetricsReader(try Self.metrics().page.text)
         #expect(page["apus_node_cpu_seconds_total", ["node": "n1", "mode": "busy"]] == 1.5)

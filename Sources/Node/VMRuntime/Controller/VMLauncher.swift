@@ -83,7 +83,8 @@ struct QEMULauncher: VMLauncher, NodeComponent {
             guard await filters.isNews(error) else { return }
             let name = machine.name
             recordEvent(
-                name, "Anti-spoofing filters are not active on \(node), so \(name) and other VMs there can send from any address "
+                name,
+                "Anti-spoofing filters are not active on \(node), so \(name) and other VMs there can send from any address "
                     + "and without rate limits: \(error)",
                 .warning)
         }

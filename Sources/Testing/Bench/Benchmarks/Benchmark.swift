@@ -63,7 +63,9 @@ struct StageSettings: Sendable {
 
 extension Stage {
     /// Prefixes of all labs that a stage may have built.
-    static let prefixes = [ApusSide.prefix, VirshSide.prefix, CommitBench.prefix, EtcdSide.prefix, FailoverBench.prefix, LargeClusterBench.prefix]
+    static let prefixes = [
+        ApusSide.prefix, VirshSide.prefix, CommitBench.prefix, EtcdSide.prefix, FailoverBench.prefix, LargeClusterBench.prefix,
+    ]
 
     /// Builds what the stage needs, and hands each of its benchmarks to `measure` with the way to its rows. The labs stay up.
     ///

@@ -57,7 +57,8 @@ struct LargeClusterBench: Sendable {
             try Row(name + "-list", unit: "s", ours: list, peer: "limit", peers: [1], goal: .medianAtMost(1)),
             try Row(name + "-idle", unit: "% of a core", ours: idle, peer: "no VMs", peers: empty, goal: .atMostPeer(times: 1, plus: 0.5)),
             try Row(
-                name + "-memory", unit: "MB", ours: [try service.residentMegabytes()], peer: "limit", peers: [250], goal: .medianAtMost(250)),
+                name + "-memory", unit: "MB", ours: [try service.residentMegabytes()], peer: "limit", peers: [250], goal: .medianAtMost(250)
+            ),
         ]
     }
 

@@ -47,13 +47,13 @@ struct ServiceUsage: Sendable {
 
     /// Measures the percentage of a core in consecutive periods of 10 seconds.
     func cpuPercentages(samples: Int) async throws -> [Double] {
-            var shares: [Double] = []
-            for _ in 0..<samples {
-                let before = try processorTime()
-                let start = ContinuousClock.now
-                try await Task.sleep(for: .seconds(10))
-                shares.append((try processorTime() - before) / (ContinuousClock.now - start) * 100)
-            }
+        var shares: [Double] = []
+        for _ in 0..<samples {
+            let before = try processorTime()
+            let start = ContinuousClock.now
+            try await Task.sleep(for: .seconds(10))
+            shares.append((try processorTime() - before) / (ContinuousClock.now - start) * 100)
+        }
         return shares
     }
 
