@@ -109,6 +109,10 @@ struct MetricsTests {
     /// The names of all metrics that there are.
     private static func allNames() throws -> Set<String> {
         var metrics = try metrics()
+        var guest = GuestInfo()
+        guest.memory = GuestMemoryUsage(usedBytes: 1, totalBytes: 2)
+        guest.fileSystems = [GuestFileSystem(mountPoint: "/", type: "ext4", usedBytes: 1, totalBytes: 2)]
+        metrics.machines[0].guest = guest
         let machine = Measured.machine("web", UsageCounts.Figure.allCases.map { ($0, "all", 1) })
         metrics.load = LoadAccount(of: Measured.node, Measured.sample(after: 0, [machine]))
         return Set(try MetricsReader(metrics.page.text).kinds.keys)
