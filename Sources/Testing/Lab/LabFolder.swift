@@ -14,12 +14,10 @@ struct LabFolder: Sendable {
     var disks: String { Self.diskRoot + "/" + prefix }
     /// Written first: what the lab consists of.
     var description: String { path + "/lab.json" }
-    var authority: String { path + "/authority" }
     var hosts: String { path + "/hosts" }
     var tgtdLog: String { path + "/san/tgtd.log" }
 
     func disk(lun: Int) -> String { "\(disks)/lun\(lun).img" }
-    func member(_ member: Member) -> String { path + "/" + member.name }
     /// `/etc/apus`, `/var/lib/apus` and `/run/apus` of a node.
     func etc(_ node: NodeName) -> String { path + "/\(node)/etc" }
     func state(_ node: NodeName) -> String { path + "/\(node)/state" }

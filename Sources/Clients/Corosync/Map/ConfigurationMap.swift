@@ -62,12 +62,6 @@ public final class ConfigurationMap: Sendable {
         try await value(key, within: limit)?.integer
     }
 
-    /// The text behind a key; nil when there is none.
-    public func text(_ key: String, within limit: Duration = .seconds(5)) async throws(CorosyncError) -> String? {
-        guard case .text(let text) = try await value(key, within: limit) else { return nil }
-        return text
-    }
-
     /// All keys that begin with `prefix`. The match is one of text: `nodelist.node.1` also finds 10; end it with a dot.
     public func values(
         prefix: String, in map: Map = .configuration, within limit: Duration = .seconds(5)

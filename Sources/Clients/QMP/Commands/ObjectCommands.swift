@@ -34,10 +34,6 @@ public enum QMPTLSEndpoint: String, Sendable {
 }
 
 extension QMPCommand where Self == QMPCommands.ObjectAdd {
-    public static func objectAdd(type: String, id: String, properties: [String: QMPValue] = [:]) -> Self {
-        Self(type: type, id: id, properties: properties)
-    }
-
     /// X.509 credentials (qemu(1), "TLS setup for network services").
     ///
     /// - Parameters:

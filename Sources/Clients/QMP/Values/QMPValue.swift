@@ -76,7 +76,5 @@ extension QMPValue: ExpressibleByStringLiteral, ExpressibleByBooleanLiteral, Exp
 }
 
 extension QMPValue {
-    public var stringValue: String? { if case .string(let text) = self { text } else { nil } }
-    public var boolValue: Bool? { if case .bool(let flag) = self { flag } else { nil } }
     public subscript(member: String) -> QMPValue? { if case .object(let object) = self { object[member] } else { nil } }
 }

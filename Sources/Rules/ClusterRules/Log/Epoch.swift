@@ -13,6 +13,4 @@ public enum Epoch {
         let generation = highest >> 48
         return generation == 0xFFFF ? nil : (generation + 1) << 48 | UInt64(node) << 32
     }
-    /// How often the cluster was forced until then.
-    public static func generation(of epoch: UInt64) -> UInt64 { epoch >> 48 }
 }
