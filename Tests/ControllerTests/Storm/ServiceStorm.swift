@@ -61,7 +61,7 @@ final class ServiceStorm {
         site = SharedSite(StormSite(state: state, clock: clock, defect: defect))
         random = SeededGenerator(seed: seed)
         nodes = members.map { StormNode($0, site: site, directory: "\(directory)/\($0.name)") }
-        for node in nodes { try node.repair() }
+        for node in nodes { try await node.repair() }
     }
 
     // MARK: Faults
@@ -100,7 +100,7 @@ final class ServiceStorm {
         if faulty.count * 2 < nodes.count, faulty.allSatisfy({ !site.current[$0].isAwake }) { try await awaitRecovery() }
         for node in nodes.shuffled(using: &random) where faulty.remove(node.node.id) != nil {
             site.update { $0.record("REPAIR of \(node.node.name)") }
-            try node.repair()
+            try await node.repair()
             try await wait(steps: 1 + random.below(8))
         }
         try await awaitRecovery()

@@ -76,10 +76,11 @@ final class StormNode {
     }
 
     /// Removes all faults, and starts the service if it is down.
-    func repair() throws {
+    func repair() async throws {
         change { ($0.isOn, $0.isPartitioned, $0.reachesSAN, $0.service) = (true, false, true, .running) }
         if service == nil { service = try StormService(node, site: site, directory: directory) }
         thaw()
+        _ = await service?.finishRounds()
     }
 
     private func thaw() {

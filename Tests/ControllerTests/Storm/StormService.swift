@@ -58,8 +58,10 @@ final class StormService {
         await executor.runUntilIdle()
     }
 
+    /// Waits for the rounds in progress.
+    ///
     /// - Returns: false if the host is frozen.
-    private func finishRounds() async -> Bool {
+    func finishRounds() async -> Bool {
         if let rounds {
             let (wait, signal) = AsyncStream.makeStream(of: Void.self)
             ports.site.update { $0[ports.id].onFreeze = signal }
