@@ -345,6 +345,7 @@ enum Samples {
         values + [
             VMStatus(machine: machine, state: .stopped, owner: nil, epoch: 0), FrameReply(firstFrameMilliseconds: nil),
             CreateMachineRequest(definition: definition), Firmware.bios, Firmware.uefi,
+            RestartMachineRequest(force: true), ConvertDisksRequest(isThin: true, disks: ["root"]),
             Firmware.kernel(path: "/k", initrd: nil, commandLine: ""), DiskContent.empty, DiskContent.foreign("ext4 file system"),
             DiskContent.damaged("both headers are unreadable"),
         ] + cases(of: VMRunState.self) + cases(of: MigrationPhase.self) + cases(of: MigrationOutcome.self) + cases(of: MigrationKind.self)

@@ -34,7 +34,7 @@ extension FailoverCoordinator {
         }
         let staying = running.compactMap { state.machines[$0.machine.name] }.filter { !underWay.contains($0.name) }
         // The node itself shuts them down; see `ClusterFollower.shutDownForDraining`.
-        for machine in staying where machine.policy?.departure == .stop {
+        for machine in staying where machine.policy?.departure == .stop && !machine.isSavedByDrain(of: node) {
             let since = departures[machine.name]?.since ?? clock.now
             departures[machine.name, default: Departure()].since = since
             guard clock.now - since > .seconds(60) else { continue }

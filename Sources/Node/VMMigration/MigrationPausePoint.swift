@@ -1,7 +1,7 @@
 import Executors
 import Foundation
 
-/// Stops a migration at a phase while a file of that name exists, so that a fault can be tried out exactly there.
+/// Stops a migration, save or revert at a phase while a file of that name exists, so that a fault can be tried out exactly there.
 ///
 /// For drills and tests: `touch /run/apus/hold/pre-switchover` holds the next migration of this node in that phase until the file is
 /// gone, at most ``limit``. Nothing is held unless an administrator makes the file.
@@ -14,6 +14,12 @@ package struct MigrationPausePoint: Sendable {
     package func wait(at phase: String) async {
         let file = folder + "/" + phase
         guard access(file, F_OK) == 0 else { return }
+        // Reports the arrival in the file, without creating one that was just removed.
+        let descriptor = open(file, O_WRONLY | O_CLOEXEC)
+        if descriptor >= 0 {
+            _ = write(descriptor, "reached", 7)
+            close(descriptor)
+        }
         let end = ContinuousClock.now + Self.limit
         while access(file, F_OK) == 0, ContinuousClock.now < end, !Task.isCancelled {
             await pause(for: .milliseconds(10))

@@ -31,7 +31,7 @@ package actor LocalMachine {
     /// Caches what the guest reports.
     package nonisolated let poller: GuestPoller
     /// Copies are begun and cleared away by one at a time.
-    let copyGate = SerialGate()
+    package let copyGate = SerialGate()
 
     /// What it may need of its node. Of a QEMU that was found nobody knows it.
     package enum Need: CaseIterable {

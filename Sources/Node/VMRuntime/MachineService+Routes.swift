@@ -6,6 +6,7 @@ extension MachineService {
     package static let routes: [Route<MachineService>] = [
         operatorRoutes,
         peerRoutes,
+        powerRoutes,
         Route.channels { try await $0.openChannel($1, of: $2, isPassedOn: $3) },
     ].flatMap { (group: [Route<MachineService>]) in group }
 

@@ -144,7 +144,7 @@ extension MachineService: OperatorOperations {
         let end = ContinuousClock.now + .seconds(30)
         while true {
             let status = try await machine(name)
-            if status.processID != nil || ContinuousClock.now > end { return status }
+            if status.processID != nil && status.state != .starting || ContinuousClock.now > end { return status }
             do { try await Task.sleep(for: .milliseconds(100)) } catch { return status }
         }
     }

@@ -36,7 +36,9 @@ struct EventCodeTests {
     func everyCode() throws {
         let events = try finalState().history.dropFirst()
         // A cluster is created at level 1.
-        #expect(Set(EventCode.allCases.map(\.rawValue)).subtracting(events.compactMap(\.code)) == [EventCode.clusterCreated.rawValue])
+        #expect(
+            Set(EventCode.allCases.map(\.rawValue)).subtracting(PowerTests.codes.map(\.rawValue)).subtracting(events.compactMap(\.code))
+                == [EventCode.clusterCreated.rawValue])
         for event in events {
             let text = event.sentence + (event.cause ?? "")
             #expect(event.code != nil && !text.contains("{") && !text.contains("Optional") && !text.contains("machine"), "\(text)")

@@ -41,14 +41,14 @@ public enum Endpoints {
         deadline: .seconds(60))
     public static let takeSnapshot = Endpoint<SnapshotRequest, MachineSnapshot>(
         .post, "/v1/machines/{name}/snapshots", "Create a snapshot of a VM (all its disks must be thin-provisioned)", for: .operators,
-        allowsTagLimitedUsers: true, deadline: .seconds(60), task: { "Taking the snapshot \($0.name) of \($1)" })
+        allowsTagLimitedUsers: true, deadline: .seconds(36_000), task: { "Taking the snapshot \($0.name) of \($1)" })
     public static let deleteSnapshot = Endpoint<NoContent, NoContent>(
         .delete, "/v1/machines/{name}/snapshots/{snapshot}", "Delete a snapshot", for: .operators, allowsTagLimitedUsers: true,
         deadline: .seconds(600), task: { "Deleting a snapshot of \($1)" })
     public static let revertMachine = Endpoint<NoContent, VMStatus>(
         .post, "/v1/machines/{name}/snapshots/{snapshot}/revert",
-        "Revert a stopped VM to a snapshot and discard all later changes to its disks", for: .operators, allowsTagLimitedUsers: true,
-        deadline: .seconds(600), task: { "Reverting \($1)" })
+        "Revert a VM to a snapshot and discard all later changes to its disks", for: .operators, allowsTagLimitedUsers: true,
+        deadline: .seconds(36_000), task: { "Reverting \($1)" })
     public static let deletedMachines = Endpoint<NoContent, [DeletedMachineStatus]>(
         .get, "/v1/deleted-machines", "List the deleted VMs that you can undelete, newest first", for: .operators,
         allowsTagLimitedUsers: true, deadline: .seconds(5))
@@ -81,7 +81,7 @@ public enum Endpoints {
         deadline: .seconds(60), task: { "Deleting \($1)" })
     public static let startMachine = Endpoint<NoContent, VMStatus>(
         .post, "/v1/machines/{name}/start", "Start a VM on its owner node", for: .operators, allowsTagLimitedUsers: true,
-        deadline: .seconds(60), task: { "Starting \($1)" })
+        deadline: .seconds(36_000), task: { "Starting \($1)" })
     public static let stopMachine = Endpoint<StopMachineRequest, VMStatus>(
         .post, "/v1/machines/{name}/stop", "Shut down or power off a VM", for: .operators, allowsTagLimitedUsers: true,
         deadline: .seconds(300), task: { "\($0.force ? "Powering off" : "Shutting down") \($1)" })

@@ -32,10 +32,20 @@ extension MachineBackup: Described {
     }
 }
 
-extension SnapshotRequest: Described {}
+extension SnapshotRequest: Described {
+    public static var notes: [String: Note] {
+        ["description": "One line of at most 500 characters.", "includesMemory": "Whether the snapshot also stores the VM's memory."]
+    }
+}
 
 extension MachineSnapshot: Described {
-    public static var notes: [String: Note] { ["disks": "Names of the disks in the snapshot, including disks that were detached later."] }
+    public static var notes: [String: Note] {
+        [
+            "disks": "Names of the disks in the snapshot, including disks that were detached later.",
+            "memoryByteCount": "Size of the stored memory. Absent if the snapshot has only disks.",
+            "changedHardware": "Hardware that has changed since the snapshot. If present, a revert restores only the disks.",
+        ]
+    }
 }
 
 extension DeletedMachineStatus: Described { public static var notes: [String: Note] { ["byteCount": "Total size of the VM's disks."] } }

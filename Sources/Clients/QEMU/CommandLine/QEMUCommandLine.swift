@@ -18,6 +18,8 @@ public struct MachineHostSettings: Hashable, Sendable {
     public var kernelNetworkFeatures: [String]
     /// Whether the machine waits for its memory from another node (`migrate-incoming` tells it from where).
     public var isIncoming: Bool
+    /// Whether QEMU waits for the saved memory of a VM that this node owns.
+    public var loadsMemory = false
     public var uefi: UEFIFirmware
     /// Sockets at which thin disks read what was never written on them, by NBD; by ``VMDisk/name``.
     public var origins: [String: String] = [:]
@@ -159,7 +161,7 @@ private struct Builder {
         if layout >= .paravirtual { addBalloon() }
         // Nothing runs before the node service says `cont`, also not when a migration has come in: ownership is settled first.
         add("-S")
-        if host.isIncoming { add("-incoming", "defer") }
+        if host.isIncoming || host.loadsMemory { add("-incoming", "defer") }
     }
 
     // MARK: The process

@@ -7,9 +7,14 @@ import NodeContext
 
 /// Planned downtime of hosts.
 extension MembershipService: MaintenanceOperations {
-    public func shutDownCluster() async throws(APIError) -> ClusterChange {
+    public func shutDownCluster() async throws(APIError) -> ClusterChange { try await shutDownCluster(savesVMs: false) }
+
+    func shutDownCluster(savesVMs: Bool) async throws(APIError) -> ClusterChange {
         let cluster = try requireMember().cluster
         let state = try await openState()
+        guard !savesVMs || state.hasLevel(ClusterState.operationsLevel) else {
+            throw error(.refused, "VMs cannot be saved until all nodes are updated. Shut down the cluster without saving.")
+        }
         let (engine, by) = (context.engine, requester)
         return try await begin(.shutDownCluster, of: cluster.rawValue) { report in
             // First nobody takes machines any more, then all let go of theirs: none moves from node to node.
@@ -18,7 +23,9 @@ extension MembershipService: MaintenanceOperations {
                 for node in now.nodes.values.sorted(by: { $0.id < $1.id }) where node.presence == .up {
                     guard drain ? node.service != .draining : node.takesMachines else { continue }
                     try await engine.propose(
-                        .pauseNode(node: node.id, drain: drain, reason: "The cluster is shutting down.", untilUp: true), requestedBy: by)
+                        .pauseNode(
+                            node: node.id, drain: drain, reason: "The cluster is shutting down.", untilUp: true,
+                            savesVMs: savesVMs && drain ? true : nil), requestedBy: by)
                 }
             }
             return try await Self.awaitShutdown(state.lastEventID, engine, report)

@@ -14,6 +14,7 @@ extension MembershipService {
         Route(Endpoints.resumeNode) { try await $0.resumeNode($1.name(), $1.body) },
         Route(Endpoints.fenceNode) { try await $0.fenceNode($1.name()) },
         Route(Endpoints.confirmNodeOff) { try await $0.confirmNodeOff($1.name()) },
+        Route(Endpoints.saveCluster) { service, _ in try await service.shutDownCluster(savesVMs: true) },
         Route(Endpoints.shutDownCluster) { service, _ in try await service.shutDownCluster() },
         Route(Endpoints.updateCluster) { try await $0.updateCluster($1.body) },
         Route(Endpoints.updateStatus) { service, _ in try await service.updateStatus() },

@@ -7,11 +7,12 @@ import QEMU
 import VMProcess
 
 /// The interface of ``VMController``, which documents each member. The roster hands out only this, so the controller's state is private.
-protocol ManagedVM: MigrationHandle {
+protocol ManagedVM: MigrationHandle, PowerHandle {
     // MARK: Requests
 
     func start() async throws(APIError) -> Bool
     func stop(force: Bool) async throws(APIError)
+    func reboot(force: Bool) async throws(APIError)
     func openChannel(_ kind: MachineChannelKind) async throws(APIError) -> any MachineChannel
     func shutDownForDrain(isOverdue: Bool) async
     func close() async

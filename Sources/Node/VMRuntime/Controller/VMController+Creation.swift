@@ -74,6 +74,7 @@ extension VMController {
         await ifFree(for: .discard) {
             if inLog.machine.moves != nil { return await DiskMove.clearAwayMoves(self) }
             await allocator.finish("unused extents", inLog.name.rawValue, .tidy(machine: inLog.name))
+            do { try await refreshStored() } catch { log("failed to save the VM state", error, .error) }
         }
     }
 }

@@ -194,6 +194,7 @@ extension VMController {
             throw error(.refused, "\(name) is being transferred to another node. Try again in a moment.")
         }
         if [.move, .change, .copy].contains(purpose), let refusal = LiveRestore.restoringRefusal(self) { throw error(.refused, refusal) }
+        if [.move, .change, .copy].contains(purpose), let local { try await requireActiveDisks(local) }
         if !purpose.overtakes, let local {
             do { try await local.clearAwayCopies() } catch { throw translate(error, while: "Cleaning up a disk copy of \(name)") }
         }

@@ -14,6 +14,11 @@ import VMProcess
 extension VMController {
     /// Boots the machine, whose record names this node.
     func launch(_ machine: VirtualMachine) async throws {
+        since.restartDeadline = nil
+        if let entry = await logEntry {
+            if let image = entry.savedState { return try await launch(from: image) }
+            if entry.isPaused == true { try await commit(.boot, basedOn: entry) }
+        }
         var machine = try await Reconfiguration.applyPending(self, to: machine)
         if machine.reverting != nil { machine = try await Snapshots.finishReverting(self) }
         let started: LocalMachine
@@ -46,9 +51,11 @@ extension VMController {
     }
 
     /// Builds the machine: adapters, QEMU, monitor. It does not run yet.
-    func build(_ machine: VirtualMachine, _ layout: HardwareLayout, acceleration: Acceleration, incoming: Bool) async throws -> LocalMachine
-    {
-        let launch = Launch(machine: machine, folder: folder, layout: layout, acceleration: acceleration, isIncoming: incoming)
+    func build(
+        _ machine: VirtualMachine, _ layout: HardwareLayout, acceleration: Acceleration, incoming: Bool, loadsMemory: Bool = false
+    ) async throws -> LocalMachine {
+        let launch = Launch(
+            machine: machine, folder: folder, layout: layout, acceleration: acceleration, isIncoming: incoming, loadsMemory: loadsMemory)
         var started: MachineProcess?
         isLaunching = true
         defer { isLaunching = false }
@@ -56,7 +63,9 @@ extension VMController {
             let process = try await tools.launcher.start(launch) { try await LiveRestore.showOrigin(self, of: machine, to: $0) }
             started = process
             let local = try await LocalMachine.attach(
-                to: process, machine: machine, state: incoming ? .incoming : .starting, logger: logger)
+                to: process, machine: machine, state: incoming || loadsMemory ? .incoming : .starting, logger: logger)
+            // As after a migration, the guest's clock is set when it resumes.
+            if loadsMemory { await local.set(.starting) }
             local.noteFollowed(machine)
             // Now, because memory stays charged to the cgroup in which it was first touched.
             await tools.launcher.applyScope(to: process, of: machine)

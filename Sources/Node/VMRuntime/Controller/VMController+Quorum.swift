@@ -81,6 +81,7 @@ extension VMController {
             recordEvent(name, "\(name) was paused on \(node) at \(timeOfDay) because the node lost quorum.", .warning)
             logger.warning("VM paused for want of quorum", metadata: ["vm": "\(name)"])
         case .resume:
+            if try await isStoppedForImage(local) { return try await carryOut(.care, local) }
             guard await mayKeepRunning(since: stored.epoch) else { return }
             try await local.run()
             quorum.isHeld = false
@@ -138,6 +139,8 @@ extension VMController {
         get async {
             guard let process, !process.hasEnded, stored.incoming == nil else { return nil }
             guard let local else { return stored.machine.definition }
+            // Fencing would destroy the memory of a paused guest, too.
+            if await logEntry?.isPaused == true, !isMigrating, stored.outgoing == nil { return stored.machine.definition }
             let isResumable = quorum.isHeld && !isMigrating && stored.outgoing == nil
             return await knownCondition(of: local) == .running || isResumable ? stored.machine.definition : nil
         }

@@ -34,14 +34,16 @@ extension VMController {
         await followDesiredState()
         LiveRestore.keepShowingOrigin(self)
         var action = triage(.pending)
-        if action == .observe { action = triage(await observeQEMU()) }
+        let entry = local == nil ? nil : await logEntry
+        let isPaused = entry?.isPaused == true && entry?.savedState == nil
+        if action == .observe { action = triage(await observeQEMU(), isPaused: isPaused) }
         switch action {
         case .observe, .wait: return
         // A QEMU that does not answer is asked again in the next round, and counts as running until then.
         case .refreshState: if let local { try? await settleState(local) }
         case .checkDrain: await endRest()
         case .sleep: since.nextRound = clock.now + Self.restInterval
-        case .care: if let local { await care(for: local) }
+        case .care: if let local { await care(for: local, in: isPaused ? .paused : .running) }
         case .decide(let qemu):
             let mayStart = gate.mayStart
             guard let life = await life(qemu), await settle(life), mayStart || !life.next.setsGoing else { return }
@@ -49,9 +51,10 @@ extension VMController {
         }
     }
 
-    private func triage(_ qemu: ReconcileTriage.Observation) -> ReconcileTriage.Action {
+    private func triage(_ qemu: ReconcileTriage.Observation, isPaused: Bool = false) -> ReconcileTriage.Action {
         var triage = ReconcileTriage()
         triage.qemu = qemu
+        triage.isPaused = isPaused
         triage.mayStart = gate.mayStart
         triage.isEpochOpen = gate.openEpoch != nil
         triage.isSettled = isSettled
@@ -164,6 +167,7 @@ extension VMController {
         life.isLeaving = stored.outgoing != nil
         life.isFirstLook = !isSettled
         life.shouldRun = stored.shouldRun
+        life.isRestarting = since.restartDeadline.map { clock.now < $0 } ?? false
         life.crashPolicy = machine.definition.onCrash
         return life
     }
@@ -230,16 +234,16 @@ extension VMController {
 
     // MARK: While it runs
 
-    private func care(for local: LocalMachine) async {
+    private func care(for local: LocalMachine, in state: VMRunState) async {
         if let note = rest.note, note.hasPrefix(Self.ownerUnknown) || note == Self.withoutQuorum { rest.note = nil }
-        if await local.state != .running, await local.state != .ioError { await local.set(.running) }
+        if await local.state != state, await local.state != .ioError { await local.set(state) }
         await watchPostCopy(local)
         await TPMTransfer.settleTPM(self, local)
         await Reconfiguration.finishInterrupted(self, local)
         await tools.launcher.filterSenders(of: local.machine)
         await followNetworks(local)
         if arrival == nil { await local.steerFrames(.byFlow) }
-        if arrival == nil { await local.poller.pollIfDue(local.machine.definition) }
+        if arrival == nil, state == .running { await local.poller.pollIfDue(local.machine.definition) }
         await tools.launcher.applyScope(to: local.process, of: local.machine)
         _ = await giveRoom(local)
         await LiveRestore.bringOverOrigin(self, local)

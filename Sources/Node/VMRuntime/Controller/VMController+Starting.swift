@@ -38,6 +38,7 @@ extension VMController {
             life.log = logFacts(await registry.state) ?? nil
         }
         do {
+            if let entry = life.log?.machine, entry.isPaused == true { try await commit(.resume, basedOn: entry) }
             switch life.onStartRequest {
             case .boot: try await startAnew()
             case .resume: try await local.run()
@@ -59,7 +60,7 @@ extension VMController {
         try await boot()
     }
 
-    private func boot() async throws(APIError) {
+    func boot() async throws(APIError) {
         _ = try await unlessEnded { () async throws(APIError) in try await ownedRecord() }
         let memory = try await memory()
         let needed = stored.machine.definition.memoryMiB
@@ -103,6 +104,7 @@ extension VMController {
             if isMigrating {
                 throw error(.refused, "\(name) is being migrated. Cancel the migration first with: apus vm migrate \(name) --cancel")
             }
+            since.restartDeadline = nil
             // What was sent elsewhere may be another node's by now.
             if stored.outgoing != nil { _ = try await ownedRecord() }
             if !force, let local, try await !shutDown(local) { return }
@@ -119,8 +121,11 @@ extension VMController {
     /// Asks the guest and waits for it. Until it has shut down nothing else is wanted of the machine than before.
     ///
     /// - Returns: false when somebody ended it by force meanwhile, which is done then.
-    private func shutDown(_ local: LocalMachine) async throws(APIError) -> Bool {
+    func shutDown(_ local: LocalMachine) async throws(APIError) -> Bool {
         do {
+            if await logEntry?.isPaused == true {
+                throw error(.refused, "\(name) is paused and cannot shut down. Use --force, or first run: apus vm resume \(name)")
+            }
             switch try await local.condition() {
             case .shutdown, .broken: return true
             case .paused, .ioError:
@@ -179,6 +184,7 @@ extension VMController {
 
     /// Asks the guest to shut down. If the shutdown is overdue and the guest was already asked, powers the VM off.
     func shutDownForDrain(isOverdue: Bool) async {
+        if await scheduleDrainSave() { return }
         if isOverdue, since.askedToShutDown != nil { await endForShutdown() } else { await askToShutDown() }
     }
 
@@ -208,7 +214,7 @@ extension VMController {
     ///
     /// - Returns: false when it was for another reason.
     func beginRest() async throws -> Bool {
-        guard since.askedToShutDown != nil, await mustRest else { return false }
+        guard await logEntry?.savedState != nil || since.askedToShutDown != nil, await mustRest else { return false }
         try update { $0.awaitsNode = true }
         return true
     }

@@ -45,6 +45,7 @@ extension VMController {
         case .resume: try await local?.run()
         case .retryDisk: if let local { try await retryDisk(local) }
         case .start:
+            if life.log?.machine?.savedState != nil { try await endQEMU() }
             // Asked to shut down, it is to be off, however it ended.
             if local == nil, try await beginRest() { return }
             try await restart()
@@ -117,6 +118,7 @@ extension VMController {
 
     func restart() async throws {
         let breakdown = await local?.breakdown
+        let isSaved = await logEntry?.savedState != nil
         // A source that still holds the memory asks for it within this time; booting from disk would throw that away.
         if let expected = stored.incoming, let peer = peers.client(of: expected.source),
             let theirs = try? await peer.ownMigrations(), theirs.contains(where: { $0.id == expected.migration && $0.record == nil })
@@ -132,7 +134,7 @@ extension VMController {
         // Whoever reads "stopped" meanwhile would start it.
         rest.state = .starting
         try await endQEMU()
-        if let count = attempts.crashed(at: clock.now) {
+        if !isSaved, let count = attempts.crashed(at: clock.now) {
             rest.state = .crashed
             rest.note =
                 "The VM crashed \(count) times within \(Int(StartAttempts.crashWindow.seconds)) s and remains stopped. "
@@ -153,6 +155,7 @@ extension VMController {
         attempts.started(at: clock.now)
         rest.note = nil
         rest.state = .stopped
+        if isSaved { return }
         let why = breakdown.map { ". \($0.sentence)" } ?? "."
         recordEvent(name, "\(name) restarted on \(node)\(why)", .warning)
     }
@@ -180,7 +183,7 @@ extension VMController {
             if elapsed < StartAttempts.patience * 10, !notes.ranHere, let last = machine.arrival?.from { others[last] = nil }
             // The next start uses the pending definition.
             var starting = machine
-            starting.machine.definition = machine.planned ?? machine.machine.definition
+            if machine.savedState == nil { starting.machine.definition = machine.planned ?? machine.machine.definition }
             guard let successor = place([starting], on: others, beside: state.machines.values).nodes[name] else { return }
             guard case .applied = try await give(machine, to: successor) else { return }
             recordEvent(name, "\(name) was reassigned to \(state.name(of: successor)). \(rest.note ?? "")", .warning)
@@ -202,6 +205,9 @@ extension VMController {
             if !owners.isEmpty, !owners.contains(node) {
                 return "\(name) may run only on \(owners.map(\.rawValue).joined(separator: ", "))."
             }
+            if let image = inLog?.savedState {
+                return await obstacle(toLoading: image) ?? host.obstacle(toStarting: stored.machine.definition, on: node)
+            }
             return host.obstacle(toStarting: inLog?.planned ?? inLog?.machine.definition ?? stored.machine.definition, on: node)
         }
     }
@@ -212,7 +218,7 @@ extension VMController {
         guard let state = await registry.state, var machine = state.machines[name], machine.epoch < .max, machine.owner == registry.nodeID
         else { throw error(.refused, "\(name) is being transferred to another node. Try again in a moment.") }
         machine.desired = .running
-        machine.machine.definition = machine.planned ?? machine.machine.definition
+        if machine.savedState == nil { machine.machine.definition = machine.planned ?? machine.machine.definition }
         do {
             let others = try await factsOfTakers(in: state).filter { $0.key != machine.owner }
             let placement = place([machine], on: others, beside: state.machines.values)

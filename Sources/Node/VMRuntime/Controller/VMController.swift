@@ -62,6 +62,9 @@ actor VMController: ManagedVM {
         var arrived: Duration?
         /// Its guest was last asked to shut down because the node is drained.
         var askedToShutDown: Duration?
+        var drainSave: DrainSave?
+        /// Until this time, a guest shutdown completes a requested restart.
+        var restartDeadline: Duration?
         /// An adapter of it cannot be put into its network.
         var unplugged: Duration?
         /// Its post-copy link is broken.
@@ -102,6 +105,7 @@ actor VMController: ManagedVM {
             }
             if note == nil || copies.restoring.problem != nil { note = LiveRestore.restoringNote(self) ?? note }
             if let copying = copies.progress?.fraction { note = "Copying disks: \(Int(copying * 100))%." }
+            if let memory = copies.memory { note = memory.note }
             if let making = copies.making { note = making.note }
             if stored.incoming != nil { state = .incoming }
             if record == nil, stored.incoming == nil, local == nil { state = .unknown }
@@ -193,5 +197,6 @@ actor VMController: ManagedVM {
         guard let inLog, inLog.owner == registry.nodeID else { return }
         if queue.lock.isFree { await Snapshots.finishInterrupted(self) }
         await tidyRoom(inLog)
+        await saveForDrain()
     }
 }

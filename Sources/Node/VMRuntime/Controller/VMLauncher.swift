@@ -28,6 +28,8 @@ struct Launch: Sendable {
     var acceleration: Acceleration
     /// QEMU waits for a migration, and its taps are not attached to their bridges yet.
     var isIncoming: Bool
+    /// QEMU waits for a memory image. Unlike in a migration, this node already owns the VM.
+    var loadsMemory = false
 }
 
 /// Launches QEMU on this host.
@@ -60,6 +62,7 @@ struct QEMULauncher: VMLauncher, NodeComponent {
                 firmwareVariables: attachments.firmwareVariables, taps: definition.taps, seed: CloudInitSeed(of: definition)?.image,
                 kernelNetworkFeatures: host.kernelNetworkFeatures, isIncoming: launch.isIncoming)
             settings.vhostNet = host.hypervisor.vhostNet
+            settings.loadsMemory = launch.loadsMemory
             settings.origins = try await origins(user)
             var commandLine = try QEMUCommandLine(definition, layout: launch.layout, on: settings)
             try await commandLine.lendKernel(of: host.machineUser, to: user, in: folder)

@@ -72,6 +72,8 @@ extension MigrationHandle {
             setRecord(OwnershipRecord(vmID: machine.definition.id, owner: node, epoch: request.epoch))
             becomeOwner()
             await arrived.local.set(.running)
+            // Only `cont` activates the disks, so a paused guest runs for a moment.
+            if await logEntry?.isPaused == true { try await arrived.local.pause() }
             return await reply(took: took, from: arrived)
         case .alreadyRuns:
             let arrived = arrival ?? adoptedArrival(request.migration)
@@ -149,6 +151,8 @@ extension MigrationHandle {
         while true {
             if local.process.hasEnded { return .none }
             let copy = try await local.arrival()
+            // The guest has run here and was paused afterwards.
+            if copy == .received, stored.incoming == nil { return .running }
             guard copy == .receiving, ContinuousClock.now < end else { return copy }
             try await Task.sleep(for: .milliseconds(1))
         }

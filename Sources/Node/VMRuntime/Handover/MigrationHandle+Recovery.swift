@@ -88,6 +88,8 @@ extension MigrationHandle {
             now, with: OwnershipRecord(vmID: record.vmID, owner: node, epoch: now.epoch + 2), of: stored.machine)
         setRecord(ours)
         ranOn(under: ours)
+        // An interrupted save also ends here. Its entry is in the log by now, or the new epoch rejects it.
+        guard await logEntry?.savedState == nil else { return }
         if stored.shouldRun { try await local.run() }
         await closeOutgoing()
     }

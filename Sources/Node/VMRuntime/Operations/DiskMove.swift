@@ -60,7 +60,7 @@ enum DiskMove {
         }
     }
 
-    private static func withDiskMove(_ vm: isolated some VMHandle, _ body: (DiskProgress) async throws -> Void) async throws(APIError) {
+    static func withDiskMove(_ vm: isolated some VMHandle, _ body: (DiskProgress) async throws -> Void) async throws(APIError) {
         try await vm.withOperationLock(for: .copy) { () async throws(APIError) in
             guard !vm.isMigrating else { throw vm.error(.refused, "\(vm.name) is being migrated. Move its disks after the migration.") }
             try vm.registry.requireReplication(or: vm.error(.refused, "Disks cannot be moved with a fixed list of nodes."))

@@ -53,7 +53,10 @@ enum Reconfiguration {
         }
         try await check(vm, wanted, named: request.definition.name, inLog.machine, isRunning: vm.local != nil)
 
-        let change = DefinitionChange(from: current, to: wanted, plugs: vm.local?.process.plugs(for: current.machineType))
+        // A saved guest keeps its devices until it boots again.
+        let noPlugs = inLog.savedState.map { _ in PluggablePlaces(disks: 0..<0, interfaces: 0..<0) }
+        let change = DefinitionChange(from: current, to: wanted, plugs: vm.local?.process.plugs(for: current.machineType) ?? noPlugs)
+        if let conflict = inLog.savedStateConflict(with: change.now) { throw vm.error(.refused, conflict) }
         let machine = try await allocateSpace(vm, for: wanted, inLog.machine)
         if change.later != inLog.planned {
             try await vm.registry.settle(.planMachine(machine: name, definition: change.later), requestedBy: vm.requester) {
@@ -92,8 +95,9 @@ enum Reconfiguration {
             if (old.isThin == true) != (disk.isThin == true) {
                 throw vm.error(
                     .invalid,
-                    "Disk \(disk.name) of \(current.name) is \(old.isThin == true ? "thin" : "thick") and cannot be converted. "
-                        + "Add another disk and copy the data inside the guest.")
+                    "Disk \(disk.name) of \(current.name) is \(old.isThin == true ? "thin" : "thick"). "
+                        + "Convert it with: apus vm convert-disks \(current.name) \(old.isThin == true ? "thick" : "thin") --disk \(disk.name)"
+                )
             }
             guard disk.byteCount < old.byteCount else { continue }
             throw vm.error(

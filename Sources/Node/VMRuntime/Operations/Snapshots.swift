@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import ClusterRules
 import DiskImages
 import Foundation
 import Logging
@@ -8,9 +9,11 @@ import NodeContext
 import NodeStorage
 import QEMU
 import QMP
+import VMMigration
 import VMProcess
 
-/// Creates, lists, deletes and reverts the snapshots of a VM. They are stored in its thin disks.
+/// Creates, lists, deletes and reverts the snapshots of a VM. They are stored in its thin disks, and their descriptions and
+/// memory images are recorded in the log.
 enum Snapshots {
     static func all(_ vm: isolated some VMHandle) async throws(APIError) -> [MachineSnapshot] {
         try await vm.withOperationLock(for: .copy) { () async throws(APIError) in
@@ -18,12 +21,13 @@ enum Snapshots {
         }
     }
 
-    static func create(_ vm: isolated some VMHandle, _ request: SnapshotRequest) async throws(APIError) -> MachineSnapshot {
+    static func create(_ vm: isolated some PowerHandle, _ request: SnapshotRequest) async throws(APIError) -> MachineSnapshot {
         try await vm.withOperationLock(for: .change) { () async throws(APIError) in
             guard !vm.isMigrating else { throw vm.error(.refused, "\(vm.name) is being migrated. Take the snapshot after the migration.") }
             do {
                 let machine = try await finishSnapshots(vm)
                 try requireThin(vm, machine)
+                try await checkDetails(vm, of: request)
                 if let known = try await list(vm).first(where: { $0.name == request.name }) {
                     let disks = (known.disks ?? []).joined(separator: ", ")
                     throw vm.error(
@@ -33,7 +37,16 @@ enum Snapshots {
                 }
                 try await makeRoomForSnapshot(vm, machine)
                 try await mark(vm, request.name)
-                do { try await take(vm, request.name) } catch {
+                var details = SnapshotDetails(description: request.description?.isEmpty == true ? nil : request.description)
+                do {
+                    if request.includesMemory == true {
+                        details.memory = try await takeWithMemory(vm, request.name)
+                    } else {
+                        try await take(vm, request.name)
+                    }
+                } catch {
+                    // The lock may be lost to a power-off, or the disks inactive. ``finishInterrupted(_:)`` cleans up.
+                    if request.includesMemory == true { throw error }
                     // What fails again here is done by ``finishSnapshots()``.
                     do {
                         try await remove(vm, request.name)
@@ -45,13 +58,42 @@ enum Snapshots {
                     }
                     throw error
                 }
-                try await mark(vm, nil)
+                if try await !record(vm, .addSnapshot(name: request.name, details: details)) { try await mark(vm, nil) }
                 guard let snapshot = try await list(vm).first(where: { $0.name == request.name }) else {
                     throw vm.error(.failed, "The snapshot was taken but cannot be found.")
                 }
                 return snapshot
             } catch { throw vm.translate(error, while: "Taking a snapshot of \(vm.name)") }
         }
+    }
+
+    private static func checkDetails(_ vm: isolated some VMHandle, of request: SnapshotRequest) async throws(APIError) {
+        let hasMemory = request.includesMemory == true
+        guard hasMemory || request.description != nil else { return }
+        let entry = try await vm.entryForPowerChange()
+        if let problem = entry.snapshotProblem(description: request.description, hasMemory: hasMemory) { throw vm.error(.invalid, problem) }
+        if hasMemory, vm.local == nil, entry.savedState == nil {
+            throw vm.error(.refused, "\(vm.name) is stopped and has no memory to save. Start it, or take the snapshot without memory.")
+        }
+    }
+
+    /// Captures the disks and the memory while the guest is stopped. The snapshot of a saved VM shares its image.
+    private static func takeWithMemory(_ vm: isolated some PowerHandle, _ snapshot: SnapshotName) async throws -> MemoryImage {
+        if let saved = await vm.logEntry?.savedState {
+            try await take(vm, snapshot)
+            return saved
+        }
+        let local = try await vm.requireGuest()
+        let image = try await MemoryImages.capture(vm, local) { try await take(vm, snapshot) }
+        try await GuestControl.continueGuest(vm, local)
+        return image
+    }
+
+    /// - Returns: False if the configuration level is too low for the change.
+    private static func record(_ vm: isolated some VMHandle, _ change: PowerChange) async throws -> Bool {
+        guard await vm.registry.state?.hasLevel(ClusterState.operationsLevel) == true else { return false }
+        try await vm.commit(change, basedOn: vm.entryForPowerChange())
+        return true
     }
 
     private static func take(_ vm: isolated some VMHandle, _ snapshot: SnapshotName) async throws {
@@ -73,18 +115,18 @@ enum Snapshots {
                     if isPartial { return }
                     throw unknown(vm, snapshot)
                 }
-                try await mark(vm, snapshot)
+                if try await !record(vm, .removeSnapshot(name: snapshot)) { try await mark(vm, snapshot) }
                 try await remove(vm, snapshot)
                 try await mark(vm, nil)
+                await MemoryImages.freeUnused(vm)
             } catch { throw vm.translate(error, while: "Deleting a snapshot of \(vm.name)") }
         }
     }
 
-    static func revert(_ vm: isolated some VMHandle, to snapshot: SnapshotName) async throws(APIError) {
+    /// A VM that is running is powered off, reverted and started again.
+    static func revert(_ vm: isolated some PowerHandle, to snapshot: SnapshotName) async throws(APIError) {
         try await vm.withOperationLock(for: .change) { () async throws(APIError) in
-            guard vm.local == nil else {
-                throw vm.error(.refused, "\(vm.name) is not stopped. Stop it first with: apus vm stop \(vm.name)")
-            }
+            guard !vm.isMigrating else { throw vm.error(.refused, "\(vm.name) is being migrated. Revert it after the migration.") }
             do {
                 var machine = try await finishSnapshots(vm)
                 guard let kept = try await list(vm).first(where: { $0.name == snapshot }) else { throw unknown(vm, snapshot) }
@@ -94,14 +136,18 @@ enum Snapshots {
                         "\(vm.name) no longer has any disk of snapshot \(snapshot). First add one of the disks again with its original "
                             + "size: apus vm set \(vm.name) disk.\(kept.disks?.first ?? "root")=SIZE,thin")
                 }
+                try vm.registry.requireReplication(or: vm.error(.refused, "A VM cannot be reverted with a fixed list of nodes."))
+                let wasRunning = vm.local != nil
+                try await vm.endQEMU()
                 // The configuration has it first: with some disks reverted and some not, no node may start the machine.
-                machine.reverting = snapshot
-                try await vm.commit(machine)
+                if try await !record(vm, .revert(snapshot: snapshot)) {
+                    machine.reverting = snapshot
+                    try await vm.commit(machine)
+                    vm.recordEvent(vm.name, "\(vm.name) was reverted to snapshot \(snapshot).")
+                }
+                if let remark = kept.remark(for: machine) { vm.recordEvent(vm.name, remark) }
                 _ = try await finishReverting(vm)
-                vm.recordEvent(
-                    vm.name,
-                    (["\(vm.name) was reverted to snapshot \(snapshot)."] + [kept.remark(for: machine)].compactMap(\.self))
-                        .joined(separator: " "))
+                if wasRunning { try await vm.boot() }
             } catch { throw vm.translate(error, while: "Reverting \(vm.name)") }
         }
     }
@@ -122,6 +168,8 @@ enum Snapshots {
     ///
     /// - Returns: The machine as it is then.
     static func finishSnapshots(_ vm: isolated some VMHandle) async throws -> VirtualMachine {
+        // The service may have stopped between the log entry that completed a snapshot and its own note of that.
+        try await vm.refreshStored()
         if let partial = vm.stored.machine.partialSnapshot {
             try await remove(vm, partial)
             try await mark(vm, nil)
@@ -142,6 +190,7 @@ enum Snapshots {
         // Others came later, or were taken out: nothing of them is lost.
         for disk in machine.definition.disks where kept.disks?.contains(disk.name) == true {
             try await image(vm, of: disk.name, machine).revert(to: snapshot.rawValue)
+            await vm.tools.departures.pausePoint.wait(at: "disk-reverted")
         }
         machine.reverting = nil
         try await vm.commit(machine)
@@ -162,7 +211,14 @@ enum Snapshots {
 
     private static func list(_ vm: isolated some VMHandle) async throws -> [MachineSnapshot] {
         let partial = vm.stored.machine.partialSnapshot
-        return MachineSnapshot.all(of: try await pieces(vm).filter { $0.snapshot != partial })
+        let (details, definition) = (await vm.logEntry?.snapshots, vm.stored.machine.definition)
+        return MachineSnapshot.all(of: try await pieces(vm).filter { $0.snapshot != partial }).map { snapshot in
+            guard let details = details?[snapshot.name.rawValue] else { return snapshot }
+            var snapshot = snapshot
+            (snapshot.description, snapshot.memoryByteCount) = (details.description, details.memory?.byteCount)
+            if let changed = details.memory?.changedHardware(in: definition), !changed.isEmpty { snapshot.changedHardware = changed }
+            return snapshot
+        }
     }
 
     private static func pieces(_ vm: isolated some VMHandle) async throws -> [SnapshotPiece] {
@@ -225,7 +281,7 @@ enum Snapshots {
                 thick.isEmpty
                     ? "\(machine.name) has no disk."
                     : "\(machine.name) has thick disks, which do not support snapshots: \(thick.joined(separator: ", ")). "
-                        + "Back it up instead: apus vm backup \(machine.name) DIRECTORY")
+                        + "Stop the VM and convert them with: apus vm convert-disks \(machine.name) thin")
         }
     }
 

@@ -113,6 +113,7 @@ struct DiskCopies {
     /// The current and recent backup jobs, oldest first.
     var backups: [Backup] = []
     var restoring = Restoring()
+    var memory: MemoryTransfer?
     /// Copies the detached disks of a running VM to another volume.
     var detachedDisks: Task<Void, any Error>?
 }

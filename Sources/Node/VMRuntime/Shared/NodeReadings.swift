@@ -145,6 +145,7 @@ extension VMStatus {
     func with(_ inLog: ClusterMachine?) -> VMStatus {
         var status = self
         (status.policy, status.planned) = (inLog?.policy, inLog?.planned)
+        (status.savedAt, status.isPausedByUser) = (inLog?.savedState?.savedAt.date, inLog?.isPaused)
         status.namedAt = inLog?.naming?.time.date
         status.backedUpAt = inLog?.backups?.values.compactMap(\.madeAt).max()?.date
         return status

@@ -14,14 +14,16 @@ struct ShutDownCluster: RemoteCommand {
 
             EXAMPLES
               apus cluster shutdown
+              apus cluster shutdown --save
               SHUTDOWNCMD "apus cluster shutdown --yes; shutdown -h now"      in upsmon.conf of each host
             """)
+    @Flag(help: "Save the VMs, so that they continue where they stopped. A VM that cannot be saved is shut down.") var save = false
     @Flag(help: "Do not ask for confirmation.") var yes = false
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        if !yes { try Question(text: "Shut down all VMs in the cluster?", refusal: "Nothing was changed.").confirm() }
-        try await follow(try await client.shutDownCluster(), asking: client)
+        if !yes { try Question(text: "\(save ? "Save" : "Shut down") all VMs in the cluster?", refusal: "Nothing was changed.").confirm() }
+        try await follow(try await client.call(save ? Endpoints.saveCluster : Endpoints.shutDownCluster), asking: client)
     }
 }
 

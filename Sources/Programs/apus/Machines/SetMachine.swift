@@ -61,6 +61,7 @@ struct SetMachine: RemoteCommand {
               drain=live|quick|stop  when its node is drained, use live migration, use
                                      quick migration, or shut down the VM and start it
                                      again when the node is resumed
+              drain=save             save the VM, and continue it when the node is resumed
 
             EXAMPLES
               apus vm set web memory=4GiB vcpus=2
@@ -153,7 +154,10 @@ enum PolicyText {
                 policy.failback = .init(from: from, to: to)
             }
         case "drain":
-            guard let departure = MachinePolicy.Departure(rawValue: value.lowercased()) else { throw wrong("live, quick or stop") }
+            policy.savesOnDrain = value.lowercased() == "save" ? true : nil
+            guard let departure = policy.savesOnDrain == true ? .stop : MachinePolicy.Departure(rawValue: value.lowercased()) else {
+                throw wrong("live, quick, stop or save")
+            }
             policy.departure = departure == .live ? nil : departure
         default:
             throw ValidationError(
@@ -171,7 +175,7 @@ enum PolicyText {
             "owners=\(list(policy.possibleOwners, "any"))", "prefer=\(list(policy.preferredOwners, "none"))",
             "apart=\(policy.apart ?? "none")", "together=\(policy.together ?? "none")",
             "failures=\(policy.failureLimit.map { "\($0.count)/\($0.hours)h" } ?? "any")", "failback=\(failback)",
-            "drain=\((policy.departure ?? .live).rawValue)",
+            policy.departure == .stop && policy.savesOnDrain == true ? "drain=save" : "drain=\((policy.departure ?? .live).rawValue)",
         ]
     }
 }

@@ -6,15 +6,15 @@ import NodeClient
 
 struct SnapshotCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "snapshot", abstract: "Manage the disk snapshots of a VM.",
+        commandName: "snapshot", abstract: "Manage the snapshots of a VM.",
         discussion: """
-            All disks of the VM must be thin-provisioned. A snapshot contains the disks at one point in time, but not the memory, so a \
-            reverted VM starts as if it had lost power at that time. A snapshot uses as much space as the guest writes after it. It is \
-            stored on the same volume as the disks, so it is not a backup.
+            All disks of the VM must be thin-provisioned. A snapshot contains the disks at one point in time, and optionally the memory. \
+            Without memory, a reverted VM starts as if it had lost power at that time. A snapshot uses as much space as the guest \
+            writes after it. It is stored on the same volume as the disks, so it is not a backup.
 
             EXAMPLES
               apus vm snapshot create web before-upgrade
-              apus vm stop web && apus vm snapshot revert web before-upgrade && apus vm start web
+              apus vm snapshot revert web before-upgrade
               apus vm snapshot delete web before-upgrade
             """,
         subcommands: [List.self, Create.self, Revert.self, Delete.self])
@@ -32,9 +32,11 @@ struct SnapshotCommand: AsyncParsableCommand {
         func run(asking client: NodeClient) async throws {
             let snapshots = try await client.snapshots(of: name)
             try show(snapshots) {
-                var table = Table("NAME", "TAKEN", "DISKS")
+                var table = Table("NAME", "TAKEN", "DISKS", ">MEMORY", "DESCRIPTION")
                 for snapshot in snapshots {
-                    table.add(snapshot.name.rawValue, Units.time(snapshot.takenAt), snapshot.disks?.joined(separator: ", "))
+                    table.add(
+                        snapshot.name.rawValue, Units.time(snapshot.takenAt), snapshot.disks?.joined(separator: ", "),
+                        snapshot.memoryByteCount.map { Units.bytes($0) }, snapshot.description)
                 }
                 return table.text(none: "\(name) has no snapshots.")
             }
@@ -43,25 +45,33 @@ struct SnapshotCommand: AsyncParsableCommand {
 
     struct Create: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Take a snapshot of the disks of a running or stopped VM.",
+            abstract: "Take a snapshot of a running or stopped VM.",
             discussion: """
-                EXAMPLE
+                EXAMPLES
                   apus vm snapshot create web before-upgrade
+                  apus vm snapshot create web signed-in --memory --description "Before the schema change"
                 """)
         @Argument(help: "The name of the VM.", completion: Completions.machines, transform: VMName.parse) var name: VMName
         @Argument(help: "The name of the new snapshot.", transform: SnapshotName.parse) var snapshot: SnapshotName
+        @Flag(help: "Include the memory. The guest is paused while it is written.") var memory = false
+        @Option(help: ArgumentHelp("Describe the snapshot in one line.", valueName: "text")) var description: String?
         @OptionGroup var connection: ConnectionOptions
 
         func run(asking client: NodeClient) async throws {
-            let taken = try await client.takeSnapshot(of: name, SnapshotRequest(name: snapshot))
+            let request = SnapshotRequest(name: snapshot, description: description, includesMemory: memory ? true : nil)
+            let taken = try await OrderProgress.showing(name, on: client) {
+                try await client.call(Endpoints.takeSnapshot, name, body: request)
+            }
             try show(taken) { "The snapshot \(taken.name) of \(name) was created." }
         }
     }
 
     struct Revert: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Revert the disks of a stopped VM to a snapshot.",
+            abstract: "Revert a running or stopped VM to a snapshot.",
             discussion: """
+                A running VM is powered off and started again. If the snapshot includes memory, the guest continues from that memory.
+
                 Data written after the snapshot is lost, unless another snapshot contains it. Disks that were added later, and detached \
                 disks, are not changed. The command asks for confirmation in the same way as `apus vm delete`.
 
@@ -81,9 +91,10 @@ struct SnapshotCommand: AsyncParsableCommand {
                 let question = "Discard all data that \(name) wrote after the snapshot \(snapshot)?"
                 try Question(text: question, refusal: "\(name) was not changed.", warning: remark).confirm()
             }
-            let status = try await client.revertMachine(name, to: snapshot)
+            let status = try await OrderProgress.showing(name, on: client) { try await client.revertMachine(name, to: snapshot) }
+            let next = status.processID == nil ? "Start it with: apus vm start \(name)" : "It is running."
             try show(status) {
-                ["\(name) was reverted to \(snapshot).", kept?.remark(for: status.machine), "Start it with: apus vm start \(name)"]
+                ["\(name) was reverted to \(snapshot).", kept?.remark(for: status.machine), next]
                     .compactMap(\.self).joined(separator: " ")
             }
         }

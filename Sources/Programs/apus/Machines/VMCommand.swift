@@ -18,8 +18,10 @@ struct VMCommand: AsyncParsableCommand {
             """,
         subcommands: [
             List.self, Show.self, CreateMachine.self, ImportMachine.self, Start.self, Stop.self, MachineConsole.self, MachineScreen.self,
+            RestartMachine.self, ResetMachine.self, PauseMachine.self, ResumeMachine.self, SaveMachine.self,
             SetMachine.self, EditMachine.self,
-            RenameMachine.self, CloneMachine.self, BackUpMachine.self, MoveDisks.self, SnapshotCommand.self, MigrateMachine.self,
+            RenameMachine.self, CloneMachine.self, BackUpMachine.self, MoveDisks.self, ConvertDisks.self, SnapshotCommand.self,
+            MigrateMachine.self,
             Delete.self,
             RestoreMachine.self,
         ])
@@ -70,7 +72,7 @@ struct VMCommand: AsyncParsableCommand {
             for status in machines {
                 let definition = status.machine.definition
                 table.add(
-                    status.machine.name.rawValue, status.state.rawValue, status.owner?.rawValue,
+                    status.machine.name.rawValue, status.displayState, status.owner?.rawValue,
                     Units.mebibytes(definition.memoryMiB), String(definition.vcpus),
                     Units.bytes(definition.disks.reduce(0) { $0.addingReportingOverflow($1.byteCount).partialValue }), tags(of: definition),
                     status.guest?.addresses(of: definition).first?.addressText, status.note)
@@ -102,7 +104,8 @@ struct VMCommand: AsyncParsableCommand {
                 ("Name", definition.name.rawValue),
                 ("Description", definition.description?.trimmingCharacters(in: .whitespacesAndNewlines)),
                 ("Tags", List.tags(of: definition)),
-                ("State", status.state.rawValue),
+                ("State", status.displayState),
+                ("Saved", status.savedAt.map { Units.time($0) }),
                 ("Note", status.note),
                 ("Node", status.owner?.rawValue ?? "none"),
                 ("Process", status.processID.map(String.init)),
@@ -173,7 +176,7 @@ struct VMCommand: AsyncParsableCommand {
 
     struct Start: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Start a VM on the node that owns it.",
+            abstract: "Start a VM on the node that owns it, or continue a paused or saved VM.",
             discussion: """
                 EXAMPLE
                   apus vm start web
@@ -182,7 +185,7 @@ struct VMCommand: AsyncParsableCommand {
         @OptionGroup var connection: ConnectionOptions
 
         func run(asking client: NodeClient) async throws {
-            let status = try await client.startMachine(name)
+            let status = try await OrderProgress.showing(name, on: client) { try await client.startMachine(name) }
             try show(status) { "\(name) is \(status.state.rawValue)\(status.owner.map { " on \($0)" } ?? "")." }
         }
     }

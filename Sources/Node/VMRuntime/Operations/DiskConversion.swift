@@ -1,0 +1,83 @@
+import ClusterAPI
+import ClusterModel
+import DiskImages
+import MachineRules
+import NodeContext
+import NodeStorage
+
+/// Converts the disks of a stopped VM between thick and thin provisioning.
+///
+/// A conversion is a ``DiskMove`` within the volume: one log entry switches both the location and the format of a disk.
+enum DiskConversion {
+    static func convert(_ vm: isolated some VMHandle, _ request: ConvertDisksRequest) async throws(APIError) {
+        try await DiskMove.withDiskMove(vm) { progress in
+            guard vm.local == nil, await vm.logEntry?.savedState == nil else {
+                throw vm.error(.refused, "The disks of \(vm.name) cannot be converted while it is running or saved. Shut it down first.")
+            }
+            // A pending definition names the old format.
+            let machine = try await Reconfiguration.applyPending(vm, to: Snapshots.finishSnapshots(vm))
+            let disks = try await select(vm, request, of: machine)
+            // A thick disk is read twice, and a thin one is written over zeros.
+            progress.begin(total: disks.reduce(0) { $0 + 2 * $1.byteCount })
+            for disk in disks {
+                do { try await convert(vm, disk, progress) } catch {
+                    await DiskMove.clearAwayMoves(vm)
+                    throw error
+                }
+                try await DiskMove.endMoves(vm)
+            }
+        }
+    }
+
+    private static func select(
+        _ vm: isolated some VMHandle, _ request: ConvertDisksRequest, of machine: VirtualMachine
+    ) async throws -> [VMDisk] {
+        let known = machine.definition.disks.map(\.name)
+        if let unknown = request.disks?.first(where: { !known.contains($0) }) {
+            throw vm.error(.notFound, "\(vm.name) has no disk \(unknown). See: apus vm show \(vm.name)")
+        }
+        let disks = machine.definition.disks.filter { (request.disks ?? known).contains($0.name) && ($0.isThin == true) != request.isThin }
+        guard !disks.isEmpty else {
+            throw vm.error(.refused, "These disks of \(vm.name) are already \(request.isThin ? "thin" : "thick").")
+        }
+        for disk in disks where disk.isThin == true {
+            guard try await ThinImage(in: vm.storage.bytes(of: machine.extents(of: disk.name))).snapshots().isEmpty else {
+                throw vm.error(.refused, "Disk \(disk.name) of \(vm.name) has snapshots, which would be lost. Delete them first.")
+            }
+        }
+        return disks
+    }
+
+    private static func convert(_ vm: isolated some VMHandle, _ disk: VMDisk, _ progress: DiskProgress) async throws {
+        let (extents, wasThin) = (vm.stored.machine.extents(of: disk.name), disk.isThin == true)
+        guard let id = extents.first?.disk, case .clusterSharedVolume(_, let volume)? = await vm.registry.state?.disks[id]?.use else {
+            throw vm.error(.failed, "The volume of disk \(disk.name) is not part of the cluster. See: apus disk list")
+        }
+        let source = try await vm.storage.bytes(of: extents, byteCount: wasThin ? nil : disk.byteCount)
+        var size = disk.byteCount
+        if !wasThin {
+            size = ThinRoom.first(for: size, used: try await ThinImage.neededByteCount(for: source) { progress.advance(to: $0) })
+        }
+        let order = RoomOrder.move(machine: vm.name, disks: [disk.name], volume: volume, sizes: [disk.name: size])
+        guard let machine = try await vm.allocator.change(order).machine, let move = machine.moves?[disk.name] else {
+            throw vm.error(.failed, "Failed to allocate space for disk \(disk.name) of \(vm.name).")
+        }
+        try vm.update { $0.machine = machine }
+        let target = try await vm.storage.bytes(of: move.extents).finishingWrites
+        if wasThin {
+            try await target.zero(at: 0, count: target.byteCount) { progress.advance(to: $0) }
+            progress.endStep(of: disk.byteCount)
+            try await ThinImage(in: source).write(to: target) { progress.advance(to: UInt64($0 * Double(disk.byteCount))) }
+        } else {
+            progress.endStep(of: disk.byteCount)
+            try await ThinImage(in: target).make(byteCount: disk.byteCount, in: vm.configuration.directories.state)
+            try await ThinImage(in: target).fill(from: source) { progress.advance(to: $0) }
+        }
+        progress.endStep(of: disk.byteCount)
+        var converted = machine.completing([disk.name])
+        for index in converted.definition.disks.indices where converted.definition.disks[index].name == disk.name {
+            converted.definition.disks[index].isThin = wasThin ? nil : true
+        }
+        try await vm.commit(converted)
+    }
+}
