@@ -311,7 +311,8 @@ let package = Package(
         program(
             "Sources/Testing/Bench",
             [
-                "ClusterAPI", "ClusterModel", "Lab", "NodeClient", "NodeIdentity", "Processes", "QEMU", "QMP", "Validation", argumentParser,
+                "ClusterAPI", "ClusterModel", "ClusterRules", "Lab", "NodeClient", "NodeIdentity", "Processes", "QEMU", "QMP", "Simulation",
+                "Validation", argumentParser,
                 logging,
             ]),
 

@@ -17,7 +17,7 @@ extension MigrationTests {
                 (["vm", "migrate", "web10", "--to", "n9"], 1, "There is no node n9. Available nodes: n1, n2."),
                 (["vm", "migrate", "web10", "--to", "n1"], 1, "web10 is already on n1. Specify another node with --to."),
                 (["vm", "migrate", "web99", "--to", "n2"], 1, "There is no VM web99. See: apus vm list"),
-                (["vm", "migrate", "web10"], 2, "Specify the destination: apus vm migrate web10 --to NODE"),
+                (["vm", "migrate", "web10", "--plan", "--detach"], 2, "--plan cannot be combined with --detach"),
                 (["vm", "migrate", "web10", "--to", "N2"], 2, "is not a valid node name"),
                 (["vm", "migrate", "web10", "--cancel"], 1, "web10 is not being migrated."),
                 (["vm", "start", "web10"], 1, "web10 is already running."),

@@ -13,6 +13,9 @@ enum KernelCounters {
         var idle: UInt64
     }
 
+    /// The number of logical CPUs that are online.
+    static var cpuCount: Int { sysconf(Int32(_SC_NPROCESSORS_ONLN)) }
+
     struct Process: Hashable, Sendable {
         /// Processor time of all its threads, in ticks.
         var ticks: UInt64

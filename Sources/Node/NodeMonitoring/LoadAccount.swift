@@ -17,6 +17,7 @@ struct LoadAccount: Sendable {
 
     init(of node: NodeName, _ first: LoadSample) {
         load = NodeLoad(node: node, cpu: 0, memoryBytes: 0, memoryUsedBytes: 0, history: [], machines: [])
+        load.cpuCount = KernelCounters.cpuCount
         (last, minute) = (first, first)
         add(first)
     }

@@ -21,6 +21,7 @@ extension NodeService {
         add(HostPackages.routes) { $0.packages }
         add(SupportService.routes) { $0.support }
         add(MembershipService.routes) { try $0.requireCluster().membership }
+        add(PlacementService.routes) { try $0.requireCluster().placement }
         add(UserService.routes) { try $0.requireCluster().users }
         add(BackupService.routes) { try $0.requireCluster().backups }
         add(NetworkService.routes) { try $0.requireCluster().networks }

@@ -45,6 +45,7 @@ public struct NodeService: Service {
         let backups: BackupService
         let networks: NetworkService
         let notifications: NotificationService
+        let placement: PlacementService
         let failover: FailoverCoordinator
         let notifier: Notifier
     }
@@ -100,6 +101,7 @@ public struct NodeService: Service {
                 membership: membership, users: users, backups: backups,
                 networks: NetworkService(environment: environment, context: context, host: networks, storage: storage, machines: machines),
                 notifications: NotificationService(environment: environment, context: context),
+                placement: PlacementService(environment: environment, machines: machines),
                 failover: FailoverCoordinator(
                     environment: environment, context: context, machines: machines, storage: storage, volumes: access),
                 notifier: Notifier(context: context, logger: logger))
@@ -136,7 +138,11 @@ public struct NodeService: Service {
                     group.addTask { await volumes.endInterruptedTransfers() }
                     group.addTask { await hypervisorMonitor.run() }
                     group.addTask { await monitoring.run() }
-                    guard let cluster else { return }
+                    guard let cluster, let context else { return }
+                    let balancer = LoadBalancer(log: context, machines: machines, logger: environment.logger) {
+                        try await monitoring.loads()
+                    }
+                    group.addTask { await balancer.run() }
                     group.addTask { await cluster.membership.run() }
                     group.addTask { await cluster.users.run() }
                     group.addTask { await cluster.backups.run() }

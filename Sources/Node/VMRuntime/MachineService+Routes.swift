@@ -5,6 +5,7 @@ extension MachineService {
     /// The endpoints that this component handles.
     package static let routes: [Route<MachineService>] = [
         operatorRoutes,
+        placementRoutes,
         peerRoutes,
         powerRoutes,
         Route.channels { try await $0.openChannel($1, of: $2, isPassedOn: $3) },

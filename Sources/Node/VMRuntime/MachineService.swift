@@ -61,6 +61,7 @@ package struct MachineService: MachinePart, NodeComponent {
     package func run() async {
         await withTaskGroup(of: Void.self) { group in
             group.addTask { await follower.run() }
+            group.addTask { await tools.readiness.run(on: self) }
             group.addTask { await heartbeat?.run() }
             group.addTask { _ = await roster.askAll { await FileBackup.endInterruptedBackup($0) } }
             await group.waitForAll()
@@ -325,13 +326,14 @@ extension MachineService: OperatorOperations {
         if let stranger = (policy.possibleOwners + policy.preferredOwners).first(where: { state.node(named: $0) == nil }) {
             throw error(.invalid, "There is no node \(stranger) in the cluster. See: apus node list")
         }
-        let command = ClusterCommand.setPolicy(machine: name, policy: policy)
-        if let obstacle = state.obstacle(to: command) { throw error(.refused, obstacle) }
-        switch await registry.order(command) {
-        case .applied: return try await machine(name)
-        case .rejected(let reason), .notTaken(let reason): throw error(.refused, reason)
-        case .unknown(let reason): throw error(.timeout, reason)
-        }
+        if policy.startAfter?.isEmpty == true { policy.startAfter = nil }
+        if policy.isExcludedFromBalancing == false { policy.isExcludedFromBalancing = nil }
+        do {
+            try await registry.settle(.setPolicy(machine: name, policy: policy), requestedBy: requester) { [policy] in
+                $0.machines[name]?.policy ?? MachinePolicy() == policy
+            }
+        } catch { throw translate(error, while: "Changing the policy of \(name)") }
+        return try await machine(name)
     }
 
     public func balance() async throws(APIError) -> [BalanceMove] {

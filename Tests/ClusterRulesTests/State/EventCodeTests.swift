@@ -18,6 +18,23 @@ struct EventCodeTests {
         return last
     }
 
+    /// The events of start dependencies and balancing, which need level 14.
+    private func placementEvents() throws -> [ClusterEvent] {
+        var state = try StateFixture.cluster(nodes: 2)
+        (state.level, state.history) = (ClusterState.operationsLevel, [])
+        let (dc, sql) = (StateFixture.machine("dc", number: 7), StateFixture.machine("sql", number: 8))
+        var policy = MachinePolicy()
+        policy.startAfter = [dc.name]
+        let move = BalanceMove(machine: sql.name, from: NodeName(unchecked: "node1"), to: NodeName(unchecked: "node2"), reason: "r")
+        let commands: [ClusterCommand] = [
+            .addMachine(machine: dc, owner: StateFixture.id(1), epoch: 1), .addMachine(machine: sql, owner: StateFixture.id(1), epoch: 1),
+            .setPolicy(machine: sql.name, policy: policy), .removeMachine(machine: dc.name, epoch: 1), .startMachine(machine: sql.name),
+            .setBalancing(change: BalancingChange(isEnabled: true)), .recordBalancing(move: move),
+        ]
+        for command in commands { try apply(command, at: StateFixture.place(), to: &state) }
+        return state.history
+    }
+
     private func event(_ code: EventCode) throws -> ClusterEvent {
         try #require(try finalState().history.first { $0.code == code.rawValue })
     }
@@ -34,7 +51,7 @@ struct EventCodeTests {
 
     @Test("Every code is recorded, and its message has no placeholder")
     func everyCode() throws {
-        let events = try finalState().history.dropFirst()
+        let events = try finalState().history.dropFirst() + placementEvents()
         // A cluster is created at level 1.
         #expect(
             Set(EventCode.allCases.map(\.rawValue)).subtracting(PowerTests.codes.map(\.rawValue)).subtracting(events.compactMap(\.code))

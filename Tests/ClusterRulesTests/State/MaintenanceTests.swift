@@ -116,15 +116,6 @@ struct MaintenanceTests {
         #expect(state.update?.isUnderWay == false && state.history.last?.sentence == "\(node.name) is up to date.")
     }
 
-    @Test("Guests of a low priority shut down first, and keep those of a high one waiting for a while only")
-    func shutdownOrder() {
-        #expect(ShutdownOrder.rank(of: [0, 1, 2], after: .seconds(1)) == 2)
-        #expect(ShutdownOrder.rank(of: [0, 1], after: .seconds(1)) == 1)
-        #expect(ShutdownOrder.rank(of: [0, 1, 2], after: .seconds(61)) == 1)
-        #expect(ShutdownOrder.rank(of: [0, 1, 2], after: .seconds(121)) == 0)
-        #expect(ShutdownOrder.rank(of: [], after: .seconds(300)) == 0)
-    }
-
     private struct Unexpected: Error {
         var what: String
         init(_ what: String) { self.what = what }

@@ -5,6 +5,8 @@ public struct NodeLoad: Hashable, Sendable, Codable {
     public var node: NodeName
     /// The part of all its processors that was in use: 0 to 1.
     public var cpu: Double
+    /// The number of logical CPUs; nil from an older version.
+    public var cpuCount: Int?
     public var memoryBytes: UInt64
     /// What a new program could not have: `MemTotal` less `MemAvailable` (proc(5)).
     public var memoryUsedBytes: UInt64

@@ -158,6 +158,10 @@ extension MachinePolicy: Described {
             "apart": "Anti-affinity group: VMs with the same value run on different nodes.",
             "together": "Affinity group: VMs with the same value run on the same node.",
             "savesOnDrain": "With the departure `stop`: the VM is saved instead of shut down.",
+            "startAfter": "VMs that must be ready before this VM starts automatically. Absent for none.",
+            "readiness": "Check that this VM must pass before its dependents start. Absent if it only has to run.",
+            "readinessTimeoutSeconds": "How long its dependents wait for this VM. Absent for 300.",
+            "isExcludedFromBalancing": "Whether balancing must not migrate the VM.",
             "failureLimit": .init(
                 .object([.init("count", .integer(minimum: 1)), .init("hours", .integer(minimum: 1))]),
                 "After this many failovers within this many hours, the VM stays stopped until an administrator acts."),

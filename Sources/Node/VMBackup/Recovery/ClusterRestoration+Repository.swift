@@ -38,6 +38,7 @@ extension ClusterRestoration {
                 failures.append("\(former.name) was not restored: \(error)")
             }
         }
+        try await restoreDependencies()
         // The share can have another path on the new nodes.
         let formerLocation = backup.backupPlans?.first { $0.name == writer }?.repository
         let plans = try await restorePlans(
@@ -88,6 +89,7 @@ extension ClusterRestoration {
         let state = try await state()
         guard var policy = former.policy, let restored = state.machines[name], restored.machine.definition.id == id, restored.policy == nil
         else { return true }
+        policy.startAfter = nil
         policy.forget { state.node(named: $0) == nil }
         try await order(.setPolicy(machine: name, policy: policy)) { [policy] in $0.machines[name]?.policy ?? MachinePolicy() == policy }
         return true

@@ -47,6 +47,7 @@ package struct ClusterRestoration: Sendable {
             try await carryOut(plan, report)
             if isFirst { try await restoreSettings() }
         }
+        try await restoreDependencies()
         try await restorePeople()
         let plans = try await restorePlans(backup.backupPlans ?? [])
         let started = startsMachines ? try await start(report) : nil
@@ -117,8 +118,10 @@ package struct ClusterRestoration: Sendable {
         try await order(.addMachine(machine: machine.machine, owner: owner, epoch: machine.epoch)) {
             $0.machines[machine.name]?.machine.definition.id == id
         }
-        guard let policy = machine.policy, policy != MachinePolicy() else { return }
-        try await order(.setPolicy(machine: machine.name, policy: policy)) { $0.machines[machine.name]?.policy == policy }
+        var policy = machine.policy ?? MachinePolicy()
+        policy.startAfter = nil
+        guard policy != MachinePolicy() else { return }
+        try await order(.setPolicy(machine: machine.name, policy: policy)) { [policy] in $0.machines[machine.name]?.policy == policy }
     }
 
     // MARK: People and settings
@@ -180,6 +183,9 @@ package struct ClusterRestoration: Sendable {
         if let levels = backup.fencingOrder, state.fencingOrder == nil {
             try await order(.setFencingOrder(levels: levels)) { $0.fencingOrder == levels }
         }
+        if let settings = backup.balancing, state.balancing == nil {
+            try await order(.setBalancing(change: BalancingChange(to: settings))) { $0.balancing == settings }
+        }
         if let percent = backup.memoryPercent, state.memoryPercent == nil {
             try await order(.setMemoryPromise(percent: percent)) { $0.memoryPercent == percent }
         }
@@ -198,10 +204,14 @@ package struct ClusterRestoration: Sendable {
     /// - Returns: Why some were not started: sentences.
     func start(_ report: @Sendable (String) async -> Void) async throws -> [String] {
         var problems: [String] = []
-        for (_, alike) in Dictionary(grouping: toStart(try await state()), by: \.rank).sorted(by: { $0.key < $1.key }) {
+        let due = toStart(try await state())
+        // An owner does not start a VM with onCrash=stop automatically.
+        let dependents = Set(due.filter { $0.policy?.startAfter != nil && $0.machine.definition.onCrash == .restart }.map(\.name))
+        for (_, alike) in Dictionary(grouping: due.filter { !dependents.contains($0.name) }, by: \.rank).sorted(by: { $0.key < $1.key }) {
             problems += await alike.map(\.name).mapAtOnce(start).values.compactMap(\.self)
             await report("VMs requested to start: \(alike.count)")
         }
+        try await startInOrder(dependents)
         return problems.sorted()
     }
 

@@ -21,6 +21,7 @@ protocol ManagedVM: MigrationHandle, PowerHandle {
 
     var due: VMController.Due? { get }
     var isToStart: Bool { get }
+    var awaitsDependencies: Bool { get }
     func isDue(by inLog: ClusterMachine) -> Bool
     func mustSettle(isKnown: Bool) -> Bool
     func reconcile() async
@@ -51,6 +52,8 @@ extension ManagedVM {
         return MeasuredMachine(definition: stored.machine.definition, processID: local.process.processID)
     }
 
-    /// The memory that is committed to the local QEMU, in MiB, and its process ID; nil without a QEMU.
-    var promise: (mebibytes: Int, process: Int32)? { local.map { (HostMemory.needs(of: stored.machine.definition), $0.process.processID) } }
+    /// The memory that is committed to the VM, in MiB, and its process ID; nil unless it has a QEMU or waits for its dependencies.
+    var promise: (mebibytes: Int, process: Int32?)? {
+        local != nil || awaitsDependencies ? (HostMemory.needs(of: stored.machine.definition), local?.process.processID) : nil
+    }
 }

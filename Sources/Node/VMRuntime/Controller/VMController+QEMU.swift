@@ -35,6 +35,7 @@ extension VMController {
         notes.stored.epoch = epoch
         notes.isUnsaved = true
         notes.ranHere = true
+        dependencyWait = nil
         saveAgain()
         do {
             // Building it took a while.

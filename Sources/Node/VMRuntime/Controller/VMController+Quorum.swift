@@ -258,7 +258,7 @@ extension VMController {
         if let local {
             return await local.guest.problem
         }
-        if stored.awaitsNode == true { return nil }
+        if stored.awaitsNode == true || awaitsDependencies { return nil }
         switch rest.state {
         case .crashed, .lost: return rest.note ?? "The VM stopped unexpectedly on \(node)."
         default: return inLog.desired == .running && stored.shouldRun ? "The VM is not running on \(node). \(rest.note ?? "")" : nil

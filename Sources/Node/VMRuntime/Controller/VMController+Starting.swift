@@ -62,6 +62,8 @@ extension VMController {
 
     func boot() async throws(APIError) {
         _ = try await unlessEnded { () async throws(APIError) in try await ownedRecord() }
+        // This also releases the memory that is reserved for a waiting VM.
+        endDependencyWait()
         let memory = try await memory()
         let needed = stored.machine.definition.memoryMiB
         guard memory.available >= needed else {
@@ -235,7 +237,7 @@ extension VMController {
         }
     }
 
-    private var mustRest: Bool {
+    var mustRest: Bool {
         get async {
             guard let id = registry.nodeID, let state = await registry.state, let own = state.nodes[id] else { return false }
             return own.service != .active && (own.isRestarting == true || state.machines[name]?.policy?.departure == .stop)

@@ -22,7 +22,7 @@ extension VMController {
         let step = life.next
         let isUsual =
             [.wait, .care, .retryDisk, .rest, .awaitSource, .forget].contains(step) || step == .leaveCrashed && rest.state == .crashed
-        if !isUsual {
+        if !isUsual, !awaitsDependencies {
             logger.notice(
                 "next", metadata: ["vm": "\(name)", "step": "\(step)", "qemu": "\(life.qemu.map { "\($0)" } ?? "none")"])
         }
@@ -131,6 +131,7 @@ extension VMController {
                 + "It does not start VMs automatically until you resume it: apus node resume \(node)"
             return
         }
+        if try await deferStartForDependencies() { return }
         // Whoever reads "stopped" meanwhile would start it.
         rest.state = .starting
         try await endQEMU()
@@ -172,7 +173,7 @@ extension VMController {
     }
 
     /// Lets a node have the machine that may start it. It has its turn here and no QEMU, so nobody has to be fenced.
-    private func giveAway(after elapsed: Duration) async {
+    func giveAway(after elapsed: Duration) async {
         guard gate.mayStart, let id = registry.nodeID, let state = await registry.state, let machine = state.machines[name],
             machine.owner == id, machine.desired == .running, machine.epoch < .max, process == nil
         else { return }

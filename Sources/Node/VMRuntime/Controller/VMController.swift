@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import ClusterRules
 import Foundation
 import Logging
 import MachineRules
@@ -23,6 +24,8 @@ actor VMController: ManagedVM {
     var isLaunching = false
     var rest = Rest()
     var attempts = StartAttempts()
+    /// Set from the first attempt of an automatic start until the VM is launched or stopped.
+    var dependencyWait: DependencyWait?
     var queue = LockQueue()
     var quorum = QuorumNotes()
     var since = Since()
@@ -191,6 +194,7 @@ actor VMController: ManagedVM {
 
     /// Takes up what the configuration says, and clears away what broke off.
     func tidy(_ inLog: ClusterMachine?) async {
+        if !stored.shouldRun { endDependencyWait() }
         await retireArrival()
         await followLog()
         if stored.machine.isIncomplete == true { return await finishIncomplete() }

@@ -26,18 +26,18 @@ extension ClusterFollower {
         let isLate = own.isRestarting == true && (!canLeave || elapsed > Self.departureTime)
         // The whole cluster goes off.
         let isSiteOff = state.nodes.values.allSatisfy { $0.presence != .up || $0.isRestarting == true }
-        let rank = isSiteOff ? ShutdownOrder.rank(of: await runningRanks(state), after: elapsed) : 0
+        let due = isSiteOff ? ShutdownOrder.due(in: state, running: await runningMachines(), after: elapsed) : nil
         for machine in state.machines(ownedBy: id)
-        where machine.desired == .running && machine.rank >= rank && (isLate || machine.policy?.departure == .stop) {
+        where machine.desired == .running && due?.contains(machine.name) != false && (isLate || machine.policy?.departure == .stop) {
             await roster[machine.name]?.shutDownForDrain(isOverdue: isSiteOff && elapsed > ShutdownOrder.limit)
         }
     }
 
-    /// Of all machines that run, on nodes that answer.
-    private func runningRanks(_ state: ClusterState) async -> [Int] {
+    /// The VMs that run on the nodes that respond.
+    private func runningMachines() async -> [VMName] {
         var running = Array(await roster.askAll { await $0.local != nil }.filter(\.value).keys)
         let theirs = await peers.answers { (peer) async throws(APIError) in try await peer.ownMachines() }
         running += theirs.values.joined().filter { $0.processID != nil }.map(\.machine.name)
-        return running.compactMap { state.machines[$0]?.rank }
+        return running
     }
 }

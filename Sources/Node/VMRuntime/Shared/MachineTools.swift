@@ -20,6 +20,7 @@ struct MachineTools: Sendable {
     let launcher: any VMLauncher
     let clock: any NodeClock
     let certificateWarning = CertificateWarning()
+    let readiness = ReadinessMonitor()
     let heartbeat: HeartbeatProcess
 }
 

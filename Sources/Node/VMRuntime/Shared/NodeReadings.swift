@@ -38,7 +38,7 @@ extension MachinePart {
         var (promised, untouched) = (0, 0)
         for case let running? in await roster.askAll({ await $0.promise }).values {
             promised += running.mebibytes
-            untouched += max(running.mebibytes - Int((HostFacts.residentBytes(of: running.process) ?? 0) >> 20), 0)
+            untouched += max(running.mebibytes - Int((running.process.flatMap(HostFacts.residentBytes) ?? 0) >> 20), 0)
         }
         let extra = host.total * (percent - MemoryPromise.usual) / 100
         let available = host.available - untouched - HostMemory.reserve(of: host.total) + extra

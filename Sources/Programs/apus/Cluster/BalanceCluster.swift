@@ -9,7 +9,7 @@ struct BalanceCluster: RemoteCommand {
         commandName: "balance", abstract: "Recommend migrations that balance the load across the nodes.",
         discussion: """
             The command recommends as few migrations as possible and shows the reason for each. With --apply, it live-migrates the VMs one \
-            at a time.
+            at a time. To balance continuously, use `apus cluster auto-balance`.
 
             EXAMPLES
               apus cluster balance

@@ -13,6 +13,7 @@ struct ClusterCommand: AsyncParsableCommand {
               apus cluster status
               apus cluster quorum
               apus cluster balance
+              apus cluster what-if n2
               apus cluster update
               apus cluster shutdown
               apus cluster backup /mnt/elsewhere/prod.json
@@ -20,7 +21,7 @@ struct ClusterCommand: AsyncParsableCommand {
             """,
         subcommands: [
             CreateCluster.self, ClusterStatus.self, ClusterQuorum.self, ClusterFencing.self, ClusterMemory.self, BalanceCluster.self,
-            UpdateCluster.self,
+            AutoBalanceCommand.self, WhatIfCommand.self, UpdateCluster.self,
             ShutDownCluster.self, StartCluster.self, BackUpCluster.self, RestoreCluster.self, DestroyCluster.self,
         ])
 }

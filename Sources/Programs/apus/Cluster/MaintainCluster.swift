@@ -10,7 +10,8 @@ struct ShutDownCluster: RemoteCommand {
             Use this command before power maintenance, or in a UPS shutdown script. Guests are shut down in order of priority, lowest \
             first. VMs that are still running after four minutes are powered off. The hosts stay on.
 
-            When a node is back up, its VMs start again, highest priority first. You can safely run the command twice, or on every host.
+            When a node is back up, its VMs start again, highest priority first. A VM with the setting after= shuts down before \
+            its dependencies and starts after them. You can safely run the command twice, or on every host.
 
             EXAMPLES
               apus cluster shutdown

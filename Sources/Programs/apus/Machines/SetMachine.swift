@@ -47,6 +47,14 @@ struct SetMachine: RemoteCommand {
               priority=high|normal|low
                                      start order after a failover, and share of CPU time
                                      on a busy host
+              after=VM,VM|none       after a failover or a cold start, start only when
+                                     these VMs are ready; shut down before them
+              ready=running|agent|port:389|120s
+                                     when this VM is ready: it runs, its guest agent or
+                                     a TCP port responds, or it has run for some time;
+                                     without an agent, use port:192.0.2.5/24:389
+              readyTimeout=300s      how long other VMs wait for this VM
+              balance=yes|no         let balancing migrate the VM
               owners=n1,n2|any       possible owners: the only nodes that can run the VM
               prefer=n1,n2|none      preferred owners, in order of preference
               apart=GROUP|none       anti-affinity: run the VMs of a group on different
@@ -68,6 +76,8 @@ struct SetMachine: RemoteCommand {
               apus vm set web iops.root=500 rate.lan=100Mbit/s
               apus vm set web cdrom=debian-12
               apus vm set db priority=high prefer=n1 failback=22-6
+              apus vm set sql after=dc1
+              apus vm set dc1 ready=port:389
               apus vm set dc1 apart=domain-controllers tags=directory description="Domain controller"
             """)
     @Argument(help: "The name of the VM.", completion: Completions.machines, transform: VMName.parse) var name: VMName
@@ -129,6 +139,19 @@ enum PolicyText {
         case "priority":
             guard let priority = MachinePolicy.Priority(rawValue: value.lowercased()) else { throw wrong("high, normal or low") }
             policy.priority = priority
+        case "after":
+            policy.startAfter = try word()?.split(separator: ",", omittingEmptySubsequences: false).map { try VMName.parse(String($0)) }
+        case "ready":
+            policy.readiness = MachinePolicy.Readiness(value)
+            guard policy.readiness != nil || value.lowercased() == "running" else {
+                throw wrong("running, agent, port:389, port:192.0.2.5/24:389, or a time from 1s to 60min")
+            }
+        case "readytimeout":
+            guard let seconds = MachinePolicy.Readiness.seconds(value) else { throw wrong("a time from 1s to 60min") }
+            policy.readinessTimeoutSeconds = seconds == MachinePolicy.Readiness.defaultTimeoutSeconds ? nil : seconds
+        case "balance":
+            guard ["yes", "no"].contains(value.lowercased()) else { throw wrong("yes or no") }
+            policy.isExcludedFromBalancing = value.lowercased() == "no" ? true : nil
         case "owners": policy.possibleOwners = try nodes("any")
         case "prefer": policy.preferredOwners = try nodes("none")
         case "apart": policy.apart = word()
@@ -162,6 +185,7 @@ enum PolicyText {
         default:
             throw ValidationError(
                 "Unknown setting \"\(key)\". Valid settings: start, priority, owners, prefer, apart, together, failures, failback, drain, "
+                    + "after, ready, readyTimeout, balance, "
                     + VMDefinitionFile.settings.map(\.key).joined(separator: ", ") + ".")
         }
         if let mistake = policy.mistake { throw ValidationError(mistake) }
@@ -173,6 +197,10 @@ enum PolicyText {
         return [
             "start=\(policy.startsByItself ? "auto" : "manual")", "priority=\(policy.priority.rawValue)",
             "owners=\(list(policy.possibleOwners, "any"))", "prefer=\(list(policy.preferredOwners, "none"))",
+            "after=\(policy.startAfter?.map(\.rawValue).joined(separator: ",") ?? "none")",
+            "ready=\(policy.readiness?.description ?? "running")",
+            "readyTimeout=\(policy.readinessTimeoutSeconds ?? MachinePolicy.Readiness.defaultTimeoutSeconds)s",
+            "balance=\(policy.isExcludedFromBalancing == true ? "no" : "yes")",
             "apart=\(policy.apart ?? "none")", "together=\(policy.together ?? "none")",
             "failures=\(policy.failureLimit.map { "\($0.count)/\($0.hours)h" } ?? "any")", "failback=\(failback)",
             policy.departure == .stop && policy.savesOnDrain == true ? "drain=save" : "drain=\((policy.departure ?? .live).rawValue)",

@@ -95,10 +95,12 @@ struct VMCommand: AsyncParsableCommand {
 
         func run(asking client: NodeClient) async throws {
             let status = try await client.machine(name)
-            try show(status) { Self.text(status) }
+            let hasCheck = status.state == .running && status.policy?.readiness != nil && !connection.json
+            let readiness = hasCheck ? try await client.call(Endpoints.readiness, name) : nil
+            try show(status) { Self.text(status, readiness: readiness) }
         }
 
-        static func text(_ status: VMStatus) -> String {
+        static func text(_ status: VMStatus, readiness: ReadinessStatus? = nil) -> String {
             let definition = status.machine.definition
             var pairs: [(String, String?)] = [
                 ("Name", definition.name.rawValue),
@@ -128,6 +130,7 @@ struct VMCommand: AsyncParsableCommand {
                 ("Display", definition.vnc ? "VNC" : "none"),
                 ("After a crash", definition.onCrash == .restart ? "restart" : "stay stopped"),
                 ("Backup freeze", definition.freezesForBackup == false ? "off" : nil),
+                ("Ready", readiness.map { "\($0.state == .ready ? "yes" : "no"). \($0.detail)" }),
                 ("Policy", status.policy.map { PolicyText.settings(of: $0).joined(separator: " ") }),
             ]
             for disk in definition.disks {

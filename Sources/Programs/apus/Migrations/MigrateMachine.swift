@@ -15,6 +15,7 @@ struct MigrateMachine: RemoteCommand {
             exit code is 1 if the migration would be rejected or would not converge.
 
             EXAMPLES
+              apus vm migrate web                      select the best node
               apus vm migrate web --to n2
               apus vm migrate web --to n2 --plan
               apus vm migrate web --to n2 --max-downtime 100ms --bandwidth 1Gbit
@@ -24,7 +25,8 @@ struct MigrateMachine: RemoteCommand {
             """)
     @Argument(help: "The name of the VM.", completion: Completions.machines, transform: VMName.parse) var name: VMName
     @Option(
-        name: .customLong("to"), help: ArgumentHelp("The destination node.", valueName: "node"), completion: Completions.nodes,
+        name: .customLong("to"), help: ArgumentHelp("The destination node. (default: the best node for the VM)", valueName: "node"),
+        completion: Completions.nodes,
         transform: NodeName.parse)
     var destination: NodeName?
     @Flag(help: "Use quick migration: pause the VM, copy its memory once, and resume it.") var quick = false
@@ -64,7 +66,6 @@ struct MigrateMachine: RemoteCommand {
             }
             return
         }
-        if destination == nil { throw ValidationError("Specify the destination: apus vm migrate \(name) --to NODE") }
         if plan, detach { throw ValidationError("--plan cannot be combined with --detach, because it starts no migration.") }
         if quick, postCopy || noAutoConverge || compression != nil || maxDowntime != nil || maxBlackout != nil {
             throw ValidationError(
@@ -73,10 +74,11 @@ struct MigrateMachine: RemoteCommand {
     }
 
     func run(asking client: NodeClient) async throws {
-        guard !cancel, let destination else {
+        if cancel {
             let status = try await client.cancelMigration(of: name)
             return try show(status) { status.record?.message ?? "The migration of \(name) is being canceled." }
         }
+        let destination = try await selectDestination(with: client)
         var order = MigrationOrder(
             vm: name, destination: destination, kind: quick ? .quick : .live, bandwidthBitsPerSecond: bandwidth,
             autoConverge: !noAutoConverge, postCopy: postCopy)
@@ -88,6 +90,13 @@ struct MigrateMachine: RemoteCommand {
             return try show(status) { "\(name) is being migrated to \(destination). See: apus migration list" }
         }
         try await carryOut(order, with: client)
+    }
+
+    private func selectDestination(with client: NodeClient) async throws -> NodeName {
+        if let destination { return destination }
+        let best = try await client.call(Endpoints.bestNode, name)
+        if !connection.json { Console.print(Table.list([("Best node:", best.reason)])) }
+        return best.node
     }
 
     private func showPlan(for order: MigrationOrder, from client: NodeClient) async throws {

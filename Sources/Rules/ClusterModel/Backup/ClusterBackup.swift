@@ -16,6 +16,8 @@ public struct ClusterBackup: Hashable, Sendable, Codable {
     public var fencingOrder: [FencingLevel]?
     /// nil for the usual one.
     public var memoryPercent: Int?
+    /// The settings of automatic balancing; nil for the defaults.
+    public var balancing: BalancingSettings?
     public var receivers: [NotificationReceiver]
     public var users: [ClusterUser]
     /// nil for none, and in backups of earlier versions.
@@ -42,6 +44,7 @@ public struct ClusterBackup: Hashable, Sendable, Codable {
         quorum = state.quorum
         fencingOrder = state.fencingOrder
         memoryPercent = state.memoryPercent
+        balancing = state.balancing
         receivers = (state.receivers ?? [:]).values.map(\.receiver).sorted { $0.name < $1.name }
         signOn = state.signOn
         networks = state.machineNetworks.flatMap { $0.isEmpty ? nil : $0.values.sorted { $0.name < $1.name } }

@@ -35,6 +35,10 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
     case setFencingOrder(levels: [FencingLevel])
     /// How much of its memory each host may promise to guests. From level 6 on.
     case setMemoryPromise(percent: Int)
+    /// Changes the settings of automatic balancing. From level 14 on.
+    case setBalancing(change: BalancingChange)
+    /// Automatic balancing is about to migrate a VM. From level 14 on.
+    case recordBalancing(move: BalanceMove)
     /// The last machine has left a draining node.
     case nodeDrained(node: NodeID)
     /// With `failback` the machines that left it when it was drained come back; that is from level 2 on.
@@ -145,6 +149,7 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
         case .changePower, .pauseNode(_, _, _, _, savesVMs: .some): ClusterState.operationsLevel
         case .setPolicy(_, let policy) where policy.savesOnDrain != nil: ClusterState.operationsLevel
         case .setReceiver, .removeReceiver, .recordDeliveries: 3
+        case .setPolicy(_, let policy) where policy.usesStartOrderOrBalancing: ClusterState.operationsLevel
         case .setPolicy, .raiseLevel, .nodeAwaited, .confirmNodeOff, .setFenceDevice, .setWatchdog, .setFencingOrder,
             .resumeNode(_, failback: .some),
             .pauseNode(_, _, _, untilUp: .some, _):
@@ -158,6 +163,7 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
         case .beginUpdate(let update): update.level
         case .nodeUpdated, .endUpdate: 5
         case .setMemoryPromise: 6
+        case .setBalancing, .recordBalancing: ClusterState.operationsLevel
         case .endSession, .takeProof, .renewAuthority: 7
         case .setSignOn(let provider): provider?.scopes == nil ? 7 : 12
         case .confirmUser: 12

@@ -22,6 +22,8 @@ public struct ClusterMachine: Hashable, Sendable, Codable {
     public var policy: MachinePolicy?
     /// When it failed over, the last ones; nil for never.
     public var failovers: [WallTime]?
+    /// Its recent migrations by automatic balancing; nil for none.
+    public var balancingHistory: [BalancingRecord]?
     /// The node that it left because that was drained.
     public var drainedFrom: NodeID?
     /// It is on its way back to ``drainedFrom``; nil for not.

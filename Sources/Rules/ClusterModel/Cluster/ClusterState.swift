@@ -25,6 +25,9 @@ public struct ClusterState: Hashable, Sendable, Codable {
     /// How much of its memory each host may promise to guests, in percent; nil for ``MemoryPromise/usual``.
     public var memoryPercent: Int?
 
+    /// The settings of automatic balancing; nil for the defaults.
+    public var balancing: BalancingSettings?
+
     /// Who is told of events outside of the cluster; nil while there is nobody.
     public var receivers: [ReceiverName: ReceiverRecord]?
 

@@ -54,6 +54,9 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
     case vmChangesCleared = "vm-changes-cleared"
     case vmRenamed = "vm-renamed"
     case vmPolicyChanged = "vm-policy-changed"
+    case vmDependencyRemoved = "vm-dependency-removed"
+    case vmBalancing = "vm-balancing"
+    case balancingSet = "balancing-set"
     case vmPolicyNodeRemoved = "vm-policy-node-removed"
     case vmPolicyUnrestricted = "vm-policy-unrestricted"
     case vmStarted = "vm-started"
@@ -126,6 +129,8 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
             .updateStarted, .updateCompleted, .updateFailed, .nodeUpdated:
             .noted
         case .memoryOvercommitSet: .memoryChanged
+        case .balancingSet, .vmBalancing: .noted
+        case .vmDependencyRemoved: .machineChanged
         case .nodeAdded: .nodeAdded
         case .nodeEvicted: .nodeEvicted
         case .nodeUp: .nodeUp

@@ -88,6 +88,11 @@ struct EventText {
         case .vmChangesCleared: "\(f.vm) no longer has pending changes."
         case .vmRenamed: "\(f.previousName) was renamed to \(f.vm)."
         case .vmPolicyChanged: "The high availability policy of \(f.vm) was changed."
+        case .vmDependencyRemoved: "\(f.vm) no longer starts after \(f.dependency), because \(f.dependency) was deleted."
+        case .vmBalancing: "Automatic balancing is migrating \(f.vm) from \(f.node) to \(f.destination)."
+        case .balancingSet:
+            "Automatic balancing is \(f.isTrue("enabled") ? "on" : "off"). "
+                + "The thresholds are \(f.cpuPercent)% CPU and \(f.memoryPercent)% memory for \(f.seconds) s."
         case .vmPolicyNodeRemoved: "\(f.evictedNode) was removed from the high availability policy of \(f.vm)."
         case .vmPolicyUnrestricted: "\(f.vm) can now run on any node, because its only possible owner, \(f.evictedNode), was evicted."
         case .vmStarted: "\(f.vm) started on \(f.node)."

@@ -56,6 +56,14 @@ public struct MachinePolicy: Hashable, Sendable, Codable {
     public var apart: String?
     /// Machines with the same word run on one node, as far as it has room.
     public var together: String?
+    /// The VMs that must be ready before this VM starts automatically; nil for none.
+    public var startAfter: [VMName]?
+    /// When the VMs that depend on this VM can start; nil for as soon as it runs.
+    public var readiness: Readiness?
+    /// How long they wait for that; nil for ``Readiness/defaultTimeoutSeconds``.
+    public var readinessTimeoutSeconds: Int?
+    /// True if balancing must not migrate the VM; otherwise nil.
+    public var isExcludedFromBalancing: Bool?
     /// nil for no limit.
     public var failureLimit: FailureLimit?
     /// nil for never.
@@ -92,6 +100,11 @@ public struct MachinePolicy: Hashable, Sendable, Codable {
         return possibleOwners.count + preferredOwners.count < before
     }
 
+    /// Whether it has one of these settings, which need ``ClusterState/operationsLevel``.
+    var usesStartOrderOrBalancing: Bool {
+        startAfter != nil || readiness != nil || readinessTimeoutSeconds != nil || isExcludedFromBalancing != nil
+    }
+
     /// What cannot be meant; nil when all is well.
     public var mistake: String? {
         if let limit = failureLimit, !(1...100).contains(limit.count) || !(1...720).contains(limit.hours) {
@@ -106,6 +119,6 @@ public struct MachinePolicy: Hashable, Sendable, Codable {
         if !possibleOwners.isEmpty, let stranger = preferredOwners.first(where: { !possibleOwners.contains($0) }) {
             return "\(stranger) is a preferred owner, so it must also be a possible owner."
         }
-        return nil
+        return startOrderMistake
     }
 }

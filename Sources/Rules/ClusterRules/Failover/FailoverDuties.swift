@@ -14,7 +14,8 @@ public struct FailoverDuties: Hashable, Sendable {
         (toLeaveOff, orphans) = ([:], [])
         let fenced = Set(state.nodes.values.filter { $0.presence == .fenced }.map(\.id))
         guard !fenced.isEmpty else { return }
-        for machine in state.machines.values.sorted(by: { $0.name < $1.name }) where fenced.contains(machine.owner) {
+        for name in state.machines.compactMap({ fenced.contains($1.owner) ? $0 : nil }).sorted() {
+            guard let machine = state.machines[name] else { continue }
             if machine.desired == .running, let reason = machine.reasonToStayOff(at: now) {
                 toLeaveOff[machine.name] = reason
             } else {

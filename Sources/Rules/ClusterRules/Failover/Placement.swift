@@ -22,104 +22,26 @@ public struct Placement: Hashable, Sendable {
 public func place(
     _ machines: some Sequence<ClusterMachine>, on nodes: [NodeID: NodeFacts], beside others: some Sequence<ClusterMachine> = []
 ) -> Placement {
-    var room = Room(nodes, others: others, leaving: Set(machines.map(\.name)))
+    let machines = Array(machines)
+    // Sorting small keys is much faster than sorting the VMs.
+    let keys = machines.map { ($0.rank, -$0.neededMemory, $0.name) }
+    var pool = NodePool(nodes, others: others, leaving: Set(keys.map { $0.2 }))
     var placement = Placement()
-    for machine in machines.sorted(by: comesBefore) {
-        switch room.choose(for: machine) {
-        case .success(let node): placement.nodes[machine.name] = node
-        case .failure(let reason): placement.left[machine.name] = reason.sentence
+    for index in keys.indices.sorted(by: { keys[$0] < keys[$1] }) {
+        let machine = machines[index]
+        if let best = pool.scores(for: machine).min() {
+            pool.assign(machine, to: best.index)
+            placement.nodes[machine.name] = pool.ids[best.index]
+        } else {
+            placement.left[machine.name] = pool.rejection(of: machine)
         }
     }
     return placement
 }
 
 extension ClusterMachine {
-    fileprivate var neededMemory: Int { desired == .running ? machine.definition.memoryMiB : 0 }
-    public var rank: Int { (policy ?? MachinePolicy()).priority.position }
-}
-
-private func comesBefore(_ left: ClusterMachine, _ right: ClusterMachine) -> Bool {
-    (left.rank, right.neededMemory, left.name) < (right.rank, left.neededMemory, right.name)
-}
-
-private struct NoRoom: Error {
-    var sentence: String
-}
-
-/// What is left of the nodes while one machine after the other gets its place.
-private struct Room {
-    private let nodes: [(id: NodeID, facts: NodeFacts)]
-    private var free: [NodeID: Int]
-    /// How many machines with a word are on a node.
-    private var words: [NodeID: [String: Int]] = [:]
-    /// The result of ``NodeFacts/cpuObstacle(for:)`` on each node. Many VMs share one CPU, and comparing its features is slow.
-    private var cpuObstacles: [VirtualCPU: [NodeID: String]] = [:]
-
-    private struct VirtualCPU: Hashable {
-        var model: String
-        var features: [String]?
-        var addressBits: Int?
-    }
-
-    private mutating func cpuObstacles(for definition: VMDefinition) -> [NodeID: String] {
-        let cpu = VirtualCPU(model: definition.cpuModel, features: definition.cpuFeatures, addressBits: definition.addressBits)
-        if let known = cpuObstacles[cpu] { return known }
-        var found: [NodeID: String] = [:]
-        for (id, facts) in nodes { found[id] = facts.cpuObstacle(for: definition) }
-        cpuObstacles[cpu] = found
-        return found
-    }
-
-    init(_ nodes: [NodeID: NodeFacts], others: some Sequence<ClusterMachine>, leaving: Set<VMName>) {
-        self.nodes = nodes.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
-        free = nodes.mapValues(\.memoryAvailableMiB)
-        for machine in others where !leaving.contains(machine.name) && machine.desired == .running { note(machine, on: machine.owner) }
-    }
-
-    private mutating func note(_ machine: ClusterMachine, on node: NodeID) {
-        for word in [machine.policy?.apart, machine.policy?.together].compactMap(\.self) {
-            words[node, default: [:]][word, default: 0] += 1
-        }
-    }
-
-    mutating func choose(for machine: ClusterMachine) -> Result<NodeID, NoRoom> {
-        let policy = machine.policy ?? MachinePolicy()
-        var reasons: [String] = []
-        var fitting: [(id: NodeID, facts: NodeFacts)] = []
-        let obstacles = cpuObstacles(for: machine.machine.definition)
-        for (id, facts) in nodes {
-            if let lack = facts.lack(for: machine, free: free[id] ?? 0, cpuObstacle: obstacles[id]) {
-                reasons.append("\(facts.node) \(lack)")
-            } else {
-                fitting.append((id, facts))
-            }
-        }
-        // Emulation is many times slower, which outweighs every placement preference.
-        if fitting.contains(where: { $0.facts.acceleration == .kvm }) { fitting.removeAll { $0.facts.acceleration != .kvm } }
-        // A dead switch takes the network from all nodes, and then none is worse than the others.
-        func lost(_ facts: NodeFacts) -> Int {
-            machine.machine.definition.interfaces.count(where: facts.isUnlinked)
-        }
-        func count(_ word: String?, _ id: NodeID) -> Int { word.flatMap { words[id]?[$0] } ?? 0 }
-        func preference(_ facts: NodeFacts) -> Int { policy.preferredOwners.firstIndex(of: facts.node) ?? policy.preferredOwners.count }
-        let best = fitting.min { left, right in
-            (
-                lost(left.facts), count(policy.apart, left.id), count(policy.together, right.id), preference(left.facts),
-                free[right.id] ?? 0, left.id
-            )
-                < (
-                    lost(right.facts), count(policy.apart, right.id), count(policy.together, left.id), preference(right.facts),
-                    free[left.id] ?? 0, right.id
-                )
-        }
-        guard let best else {
-            return .failure(
-                NoRoom(sentence: nodes.isEmpty ? "No node is available to run VMs." : reasons.joined(separator: "; ") + "."))
-        }
-        free[best.id]? -= machine.neededMemory
-        note(machine, on: best.id)
-        return .success(best.id)
-    }
+    var neededMemory: Int { desired == .running ? machine.definition.memoryMiB : 0 }
+    public var rank: Int { (policy?.priority ?? .normal).position }
 }
 
 extension NodeFacts {
@@ -130,14 +52,19 @@ extension NodeFacts {
         lack(for: machine, free: free, cpuObstacle: cpuObstacle(for: machine.machine.definition))
     }
 
-    fileprivate func lack(for machine: ClusterMachine, free: Int, cpuObstacle: String?) -> String? {
+    func lack(for machine: ClusterMachine, free: Int, cpuObstacle: String?) -> String? {
         let owners = machine.policy?.possibleOwners ?? []
         if !owners.isEmpty, !owners.contains(node) { return "is not a possible owner" }
         guard machine.desired == .running else { return nil }
-        let (definition, needed) = (machine.machine.definition, machine.neededMemory)
+        let needed = machine.neededMemory
         if let cpuObstacle { return cpuObstacle }
         if let obstacle = machine.savedState?.obstacle(on: self) { return obstacle }
         if free < needed { return "has \(max(free, 0)) MiB of free memory, but the VM needs \(needed) MiB" }
+        return hardwareObstacle(for: machine.machine.definition)
+    }
+
+    /// The machine type, network or package that the node lacks for a VM. ``NodePool`` caches the result by these inputs.
+    func hardwareObstacle(for definition: VMDefinition) -> String? {
         if !machineTypes.contains(definition.machineType) { return "does not support the machine type \(definition.machineType)" }
         if let lack = definition.interfaces.lazy.compactMap({ self.lack(for: $0) }).first { return lack }
         if let package = missingPackages?.first(where: definition.needs) { return "lacks the Debian package \(package.rawValue)" }

@@ -49,6 +49,8 @@ public func apply(
     case .setWatchdog(let node, let seconds): try state.setWatchdog(of: node, seconds)
     case .setFencingOrder(let levels): try state.setFencingOrder(levels, at: place)
     case .setMemoryPromise(let percent): try state.setMemoryPromise(percent, at: place)
+    case .setBalancing(let change): try state.setBalancing(change, at: place)
+    case .recordBalancing(let move): try state.recordBalancing(move, at: place)
     case .nodeDrained(let node): try state.nodeDrained(node, at: place)
     case .resumeNode(let node, let failback): try state.resumeNode(node, failback: failback ?? false, at: place)
 

@@ -27,6 +27,7 @@ extension ClusterState {
         machines[new] = machine
         recordNaming(of: new, at: place)
         renameInBackups(name, to: new)
+        replaceDependency(name, with: new, at: place)
         recordEvent(.vmRenamed, node: machine.owner, vm: new, with: ["previousName": name.rawValue], at: place)
     }
 
@@ -43,6 +44,7 @@ extension ClusterState {
         (deleted.savedState, deleted.snapshots) = (machine.savedState, machine.snapshots)
         deletedMachines = (deletedMachines ?? []) + [deleted]
         recordEvent(.vmDeleted, node: machine.owner, vm: name, at: place)
+        replaceDependency(name, with: nil, at: place)
     }
 
     mutating func restoreMachine(

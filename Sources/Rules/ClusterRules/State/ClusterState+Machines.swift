@@ -72,6 +72,7 @@ extension ClusterState {
         guard machine.desired == .stopped else { throw .machineNotStopped(name) }
         machines[name] = nil
         recordEvent(.vmDeleted, node: machine.owner, vm: name, at: place)
+        replaceDependency(name, with: nil, at: place)
         // Any node may have a definition of it from an earlier ownership.
     }
 
@@ -145,6 +146,9 @@ extension ClusterState {
     mutating func setPolicy(_ policy: MachinePolicy, of name: VMName, at place: CommandPlace) throws(CommandRejection) {
         let machine = try machine(name)
         if let mistake = policy.mistake { throw .invalidSetting(mistake) }
+        if let names = policy.startAfter, let problem = StartDependencies(in: self).problem(of: name, startingAfter: names) {
+            throw .invalidSetting(problem)
+        }
         machines[name]?.policy = policy == MachinePolicy() ? nil : policy
         recordEvent(.vmPolicyChanged, node: machine.owner, vm: name, at: place)
     }

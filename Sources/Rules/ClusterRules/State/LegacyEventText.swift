@@ -98,6 +98,8 @@ struct LegacyEventText {
         case .vmChangesCleared: "Nothing of \(f.vm) waits for its next start any more."
         case .vmRenamed: "\(f.previousName) is called \(f.vm) now."
         case .vmPolicyChanged: "Where and when \(f.vm) runs was changed."
+        // These events do not occur below level 14.
+        case .vmDependencyRemoved, .vmBalancing, .balancingSet: code.rawValue
         case .vmPolicyNodeRemoved: "\(f.evictedNode) is no owner of \(f.vm) any more."
         case .vmPolicyUnrestricted: "\(f.vm) may run on every node now: \(f.evictedNode) was its only possible owner."
         case .vmStarted: "\(f.vm) is to run on \(f.node)."

@@ -24,6 +24,7 @@ enum Benchmark: String, CaseIterable, Sendable {
     case failoverHeld = "failover-witness-held"
     case failoverTaken = "failover-witness-taken"
     case simulateRate = "simulate-rate"
+    case whatIf = "what-if-8000-vms"
 
     static var names: String { allCases.map(\.rawValue).joined(separator: ", ") }
 
@@ -43,7 +44,7 @@ enum Benchmark: String, CaseIterable, Sendable {
         case .commit, .commitMany: .commit
         case .manyNodes, .manyVMs: .largeCluster
         case .failoverHeld, .failoverTaken: .failover
-        case .simulateRate: .rules
+        case .simulateRate, .whatIf: .rules
         }
     }
 }
@@ -111,7 +112,11 @@ extension Stage {
             }
         case .rules:
             let rate = try SimulateRate(settings.tools, runs: settings.runs, progress: settings.progress)
-            for benchmark in wanted { try await measure(benchmark) { try await rate.rows(benchmark) } }
+            for benchmark in wanted {
+                try await measure(benchmark) {
+                    benchmark == .whatIf ? try WhatIfBench(runs: settings.runs).rows(benchmark) : try await rate.rows(benchmark)
+                }
+            }
         }
     }
 }

@@ -11,31 +11,16 @@ public func balance(_ machines: some Sequence<ClusterMachine>, on nodes: [NodeID
         guard let total = nodes[id]?.memoryTotalMiB, total > 0 else { return 0 }
         return 1 - Double((free[id] ?? 0) - change) / Double(total)
     }
-    /// Whether what its policy asks for is met there no less than where it is.
-    func isAsGood(_ place: NodeID, for machine: ClusterMachine) -> Bool {
-        guard let policy = machine.policy else { return true }
-        func others(on id: NodeID, _ word: KeyPath<MachinePolicy, String?>) -> Int {
-            guard let wanted = policy[keyPath: word] else { return 0 }
-            return places.values.count { $0.name != machine.name && $0.owner == id && $0.policy?[keyPath: word] == wanted }
-        }
-        func rank(_ id: NodeID) -> Int {
-            nodes[id].flatMap { policy.preferredOwners.firstIndex(of: $0.node) } ?? policy.preferredOwners.count
-        }
-        return others(on: place, \.apart) == 0 && others(on: place, \.together) >= others(on: machine.owner, \.together)
-            && rank(place) <= rank(machine.owner)
-    }
-    // An emulating node is no destination in a cluster with KVM, however empty it is.
-    let usable = nodes.filter { $0.value.accelerationProblem == nil }
-    let hasKVM = usable.values.contains { $0.acceleration == .kvm }
-    let ids = usable.filter { !hasKVM || $0.value.acceleration == .kvm }.keys.sorted()
+    let ids = BalancingConstraints.participants(among: nodes)
     while moves.count < 5 {
         guard let full = ids.max(by: { used($0) < used($1) }), let empty = ids.min(by: { used($0) < used($1) }),
             used(full) - used(empty) >= 0.2,
             let source = nodes[full], let destination = nodes[empty]
         else { break }
+        let constraints = BalancingConstraints(places.values, on: nodes)
         let movable = places.values.filter { machine in
-            machine.owner == full && destination.lack(for: machine, free: free[empty] ?? 0) == nil
-                && !moves.contains { $0.machine == machine.name } && isAsGood(empty, for: machine)
+            machine.owner == full && !moves.contains { $0.machine == machine.name }
+                && constraints.allow(machine, on: empty, freeMiB: free[empty] ?? 0)
         }
         func difference(after machine: ClusterMachine) -> Double {
             let memory = machine.machine.definition.memoryMiB

@@ -1,0 +1,32 @@
+import ClusterModel
+
+extension Endpoints {
+    /// Used by `apus vm show`, and by the nodes whose VMs wait for this VM.
+    public static let readiness = Endpoint<NoContent, ReadinessStatus>(
+        .get, "/v1/machines/{name}/readiness", "Run the readiness check of a VM", for: .operators, allowsTagLimitedUsers: true,
+        deadline: .seconds(15))
+    /// `apus vm migrate` without `--to`.
+    public static let bestNode = Endpoint<NoContent, BestNode>(
+        .get, "/v1/machines/{name}/best-node", "Select the best destination for a migration", for: .operators, allowsTagLimitedUsers: true,
+        deadline: .seconds(60))
+    /// `apus cluster what-if`.
+    public static let whatIf = Endpoint<WhatIfRequest, FailureForecast>(
+        .post, "/v1/cluster/what-if", "Predict what happens to each VM if some nodes fail", for: .operators, role: .reader,
+        allowsTagLimitedUsers: true, deadline: .seconds(15))
+    /// `apus cluster auto-balance`.
+    public static let balancing = Endpoint<NoContent, BalancingSettings>(
+        .get, "/v1/cluster/balancing", "Get the settings of automatic balancing", for: .operators, deadline: .seconds(10))
+    /// `apus cluster auto-balance` with arguments.
+    public static let setBalancing = Endpoint<BalancingChange, BalancingSettings>(
+        .post, "/v1/cluster/balancing", "Change the settings of automatic balancing", for: .operators, role: .administrator,
+        deadline: .seconds(30))
+}
+
+/// The request of ``Endpoints/whatIf``.
+public struct WhatIfRequest: Hashable, Sendable, Codable {
+    /// The nodes that are assumed to lose power at the same time.
+    public var nodes: [NodeName]
+
+    /// Creates a request.
+    public init(nodes: [NodeName]) { self.nodes = nodes }
+}

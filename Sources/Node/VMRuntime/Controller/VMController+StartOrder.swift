@@ -1,0 +1,44 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import NodeContext
+
+/// Delays an automatic start until the VM's dependencies are ready.
+extension VMController {
+    /// Whether the VM should run, and only its dependencies keep it from starting.
+    var awaitsDependencies: Bool { isToStart && dependencyWait?.isOver == false }
+
+    /// Returns true if the VM must not start in this round.
+    func deferStartForDependencies() async throws -> Bool {
+        guard local == nil, let state = await registry.state, state.machines[name]?.policy?.startAfter != nil else {
+            endDependencyWait()
+            return false
+        }
+        // A drain does not see a VM without a process, so the VM must not start here afterward.
+        if await mustRest {
+            endDependencyWait()
+            try update { $0.awaitsNode = true }
+            return true
+        }
+        var wait = dependencyWait ?? DependencyWait(at: clock.now)
+        let decision = wait.decide(for: name, in: state, statuses: tools.readiness.statuses(since: wait.began), at: clock.now)
+        switch decision {
+        case .wait(let note):
+            dependencyWait = wait
+            show(.starting, note: note)
+            if state.node(named: node)?.takesMachines == false { await giveAway(after: clock.now - wait.began) }
+            return true
+        case .start(let warnings):
+            endDependencyWait()
+            dependencyWait = wait
+            for warning in warnings { recordEvent(name, warning, .warning) }
+            return false
+        }
+    }
+
+    /// Forgets the wait, so that the next automatic start checks the dependencies again.
+    func endDependencyWait() {
+        if dependencyWait?.isOver == false { show(.stopped, note: nil) }
+        dependencyWait = nil
+    }
+}

@@ -1,0 +1,63 @@
+import ClusterModel
+import Executors
+import Foundation
+import NodeContext
+import NodeHost
+import SwitchoverFrames
+import VMProcess
+
+/// Runs the readiness check of a local VM. It takes no lock and at most about a second.
+enum ReadinessCheck {
+    /// A guest can report any number of addresses.
+    private static let probeLimit = 4
+
+    static func run(_ vm: isolated some ManagedVM) async -> ReadinessStatus {
+        let name = vm.name
+        if vm.awaitsDependencies { return ReadinessStatus(.waiting, "\(name) is waiting for its dependencies.") }
+        guard let local = vm.local, await local.state == .running else { return ReadinessStatus(.notReady, "\(name) is not running.") }
+        let guest = await local.guestInfo
+        switch await vm.registry.state?.machines[name]?.policy?.readiness {
+        case nil: return ReadinessStatus(.ready, "\(name) is running.")
+        case .agent:
+            return guest.reportedAt == nil
+                ? ReadinessStatus(.notReady, "The guest agent of \(name) has not responded.")
+                : ReadinessStatus(.ready, "The guest agent of \(name) has responded.")
+        case .delay(let seconds):
+            // Only a VM that an older version started has no start time.
+            return vm.clock.wallTime.date.timeIntervalSince(guest.startedAt ?? .distantPast) < Double(seconds)
+                ? ReadinessStatus(.notReady, "\(name) has been running for less than \(seconds) s.")
+                : ReadinessStatus(.ready, "\(name) has been running for at least \(seconds) s.")
+        case .port(let port, let address): return await check(port, at: address, of: local.machine.definition, guest: guest)
+        }
+    }
+
+    private static func check(
+        _ port: UInt16, at address: IPNetwork?, of definition: VMDefinition, guest: GuestInfo
+    ) async -> ReadinessStatus {
+        let name = definition.name
+        var probes: [GuestPortProbe] = []
+        for adapter in definition.interfaces {
+            guard let tap = definition.taps[adapter.name] else { continue }
+            let reported = guest.interfaces.filter { $0.mac == adapter.mac }.flatMap(\.addresses)
+            let known = reported + (adapter.addresses ?? []).filter { $0.length == 32 }
+            for ip in (address.map { [$0] } ?? known).filter({ !$0.isSix }).prefix(probeLimit) {
+                let subnet = ip.length <= 30 ? ip.bounds.first : nil
+                probes.append(GuestPortProbe(tap: tap, mac: adapter.mac.bytes, address: ip.bytes, subnet: subnet, port: port))
+            }
+        }
+        var status = ReadinessStatus(
+            .notReady,
+            probes.isEmpty
+                ? "No IPv4 address of \(name) is known. A guest without an agent needs ready=port:ADDRESS/PREFIX:\(port)."
+                : "Port \(port) of \(name) does not respond.")
+        for outcome in await probes.mapAtOnce({ probe in await Result { () async throws in try await probe.run() } }).values {
+            switch outcome {
+            case .success(.open): return ReadinessStatus(.ready, "Port \(port) of \(name) is open.")
+            case .success(.closed): status.detail = "Port \(port) of \(name) is closed."
+            case .success(.noResponse): break
+            case .failure(let error): status.detail = "The check of port \(port) of \(name) failed: \(error)"
+            }
+        }
+        return status
+    }
+}

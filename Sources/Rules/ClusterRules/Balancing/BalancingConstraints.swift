@@ -1,0 +1,37 @@
+import ClusterModel
+
+/// The placement rules for balancing. These migrations are optional, so they must not make any VM's placement worse.
+struct BalancingConstraints {
+    private let nodes: [NodeID: NodeFacts]
+    private var antiAffinity: [String: [NodeID: Int]] = [:]
+    private var affinity: [String: [NodeID: Int]] = [:]
+
+    init(_ machines: some Sequence<ClusterMachine>, on nodes: [NodeID: NodeFacts]) {
+        self.nodes = nodes
+        for machine in machines where machine.desired == .running {
+            if let group = machine.policy?.apart { antiAffinity[group, default: [:]][machine.owner, default: 0] += 1 }
+            if let group = machine.policy?.together { affinity[group, default: [:]][machine.owner, default: 0] += 1 }
+        }
+    }
+
+    /// The nodes that take part in balancing. In a cluster with KVM, nodes that use emulation do not.
+    static func participants(among nodes: [NodeID: NodeFacts]) -> [NodeID] {
+        let usable = nodes.filter { $0.value.accelerationProblem == nil }
+        let hasKVM = usable.values.contains { $0.acceleration == .kvm }
+        return usable.filter { !hasKVM || $0.value.acceleration == .kvm }.keys.sorted()
+    }
+
+    /// Whether a running VM may move to another node, which has `freeMiB` of memory.
+    func allow(_ machine: ClusterMachine, on id: NodeID, freeMiB: Int) -> Bool {
+        let policy = machine.policy ?? MachinePolicy()
+        guard policy.isExcludedFromBalancing != true, let source = nodes[machine.owner], let destination = nodes[id] else { return false }
+        if let group = policy.apart, antiAffinity[group]?[id] != nil { return false }
+        if let peers = policy.together.flatMap({ affinity[$0] }), peers[id, default: 0] < peers[machine.owner, default: 1] - 1 {
+            return false
+        }
+        func preference(_ node: NodeFacts) -> Int { policy.preferredOwners.firstIndex(of: node.node) ?? policy.preferredOwners.count }
+        return preference(destination) <= preference(source)
+            && !machine.machine.definition.interfaces.contains(where: destination.isUnlinked)
+            && destination.lack(for: machine, free: freeMiB) == nil
+    }
+}

@@ -1,0 +1,16 @@
+import ClusterAPI
+import ClusterModel
+
+extension Samples {
+    /// The requests and replies of readiness, what-if and balancing.
+    static var placement: [any Described] {
+        let restart = VMForecast(
+            name: machine.name, node: n1, outcome: .restarts, destination: n2, reason: "The VM waits until dc is ready.")
+        return [
+            ReadinessStatus(.notReady, "Port 389 of web is closed."), MachinePolicy.Readiness.port(389, address: IPNetwork("192.0.2.5/24")),
+            BestNode(node: n2, reason: "n2 is a preferred owner of the VM."), WhatIfRequest(nodes: [n1]),
+            FailureForecast(failedNodes: [n1], hasQuorum: true, summary: "The cluster keeps quorum.", machines: [restart]),
+            BalancingSettings(), BalancingChange(to: BalancingSettings()), BalancingChange(),
+        ]
+    }
+}
