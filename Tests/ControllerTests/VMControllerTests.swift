@@ -97,6 +97,22 @@ struct VMControllerTests {
         }
     }
 
+    @Test("periodic work skips a stopped VM until a request arrives")
+    func idle() async throws {
+        try await withController { rig in
+            func isActive() async throws -> Bool {
+                await rig.reconcile()
+                _ = await rig.controller.report(try rig.inLog, overlap: nil)
+                return rig.controller.roster.active[Rig.web] != nil
+            }
+            #expect(try await isActive())
+            try await rig.controller.stop(force: true)
+            #expect(try await !isActive())
+            #expect(try await rig.controller.start())
+            #expect(rig.controller.roster.active[Rig.web] != nil)
+        }
+    }
+
     @Test("a VM that keeps crashing stays stopped, but one that crashes rarely is always restarted", arguments: [(10, 3), (100, 7)])
     func crashes(secondsApart: Int, launches: Int) async throws {
         try await withController { rig in

@@ -8,6 +8,8 @@ final class MachineRoster: Sendable {
     private let controllers = Mutex<[VMName: any ManagedVM]>([:])
     /// Of machines that migrations bring here, or brought: by the number of the migration.
     private let arrivals = Mutex<[UUID: any ManagedVM]>([:])
+    /// The VMs that periodic work must visit. The others are stopped and need nothing until a request or the log changes them.
+    private let activeNames = Mutex<Set<VMName>>([])
 
     subscript(name: VMName) -> (any ManagedVM)? { controllers.withLock { $0[name] } }
     var all: [VMName: any ManagedVM] { controllers.withLock { $0 } }
@@ -17,6 +19,7 @@ final class MachineRoster: Sendable {
         controllers.withLock { controllers in
             if controllers[name] != nil { return false }
             controllers[name] = controller
+            activate([name])
             return true
         }
     }
@@ -26,6 +29,7 @@ final class MachineRoster: Sendable {
         let wasThere = controllers.withLock { controllers in
             guard controllers[name] === controller else { return false }
             controllers[name] = nil
+            deactivate(name)
             return true
         }
         // One that has another name now still is who arrived.
@@ -34,6 +38,18 @@ final class MachineRoster: Sendable {
 
     func arrival(_ migration: UUID) -> (any ManagedVM)? { arrivals.withLock { $0[migration] } }
     func note(_ migration: UUID, brings controller: any ManagedVM) { arrivals.withLock { $0[migration] = controller } }
+
+    var active: [VMName: any ManagedVM] {
+        let all = all
+        return activeNames.withLock { $0 }.reduce(into: [:]) { $0[$1] = all[$1] }
+    }
+    func activate(_ names: some Sequence<VMName>) { activeNames.withLock { $0.formUnion(names) } }
+    func deactivate(_ name: VMName) { _ = activeNames.withLock { $0.remove(name) } }
+
+    /// Like ``askAll(_:)``, without the VMs that are stopped and idle.
+    func askActive<Answer: Sendable>(_ question: @escaping @Sendable (any ManagedVM) async -> Answer) async -> [VMName: Answer] {
+        await active.mapAtOnce(question)
+    }
 
     /// Asks every controller, all at the same time: no machine waits for another one.
     func askAll<Answer: Sendable>(_ question: @escaping @Sendable (any ManagedVM) async -> Answer) async -> [VMName: Answer] {

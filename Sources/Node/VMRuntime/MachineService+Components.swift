@@ -12,7 +12,7 @@ extension MachineService {
     /// The migrations that this node has sent.
     package var migrationHistory: MigrationHistory { tools.departures.history }
     /// The QEMU processes whose load this node reports.
-    package var measuredMachines: [MeasuredMachine] { get async { await roster.askAll { await $0.measured }.values.compactMap(\.self) } }
+    package var measuredMachines: [MeasuredMachine] { get async { await roster.askActive { await $0.measured }.values.compactMap(\.self) } }
 
     /// Machines that move away from here, and those that are made or backed up here.
     package func tasks(now: Date) async -> [ClusterTask] {
@@ -20,7 +20,7 @@ extension MachineService {
         let migrations = (try? await ownMigrations()) ?? []
         var users: [UUID: String] = [:]
         for runner in tools.departures.runners { users[runner.id] = await runner.requestedBy }
-        let backups = await roster.askAll { await $0.copies.backups }.values.joined()
+        let backups = await roster.askActive { await $0.copies.backups }.values.joined()
         return await migrations.map { ClusterTask($0, requestedBy: users[$0.id], now: now) }
             + maker.creations.map { ClusterTask($0.value, of: $0.key, on: node) }
             + backups.map { ClusterTask($0, on: node) }

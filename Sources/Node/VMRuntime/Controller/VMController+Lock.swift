@@ -52,6 +52,7 @@ extension VMController {
     @discardableResult
     func ifFree(for purpose: OperationLock.Purpose, _ body: nonisolated(nonsending) () async -> Void) async -> Bool {
         guard !isForgotten, let turn = queue.lock.takeIfFree(for: purpose) else { return false }
+        roster.activate([name])
         queue.began[turn.id] = clock.now
         let before = local
         await body()
@@ -90,6 +91,7 @@ extension VMController {
     }
 
     private func take(_ purpose: OperationLock.Purpose, within patience: Duration) async throws(APIError) -> OperationLock.Turn {
+        roster.activate([name])
         let (turn, begins) = queue.lock.ask(for: purpose, isStuck: isStuck)
         queue.began[turn.id] = clock.now
         if !begins, await !waits(turn, within: patience) {

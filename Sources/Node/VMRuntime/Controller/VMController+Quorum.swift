@@ -244,6 +244,7 @@ extension VMController {
         // What lasts for a moment only, as between the end of a QEMU and its start again, is not worth a line.
         let isLasting = problem == nil || problem == quorum.suspicion
         quorum.suspicion = problem
+        if problem == nil, isIdle(inLog) { roster.deactivate(name) }
         guard isLasting, problem != inLog.problem else { return (order, nil) }
         let finding = ReconciliationFinding(
             machine: name, problem: problem,

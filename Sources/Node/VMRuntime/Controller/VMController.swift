@@ -189,6 +189,16 @@ actor VMController: ManagedVM {
         return local == nil ? .atRest : .running
     }
 
+    /// Whether the VM is stopped as the log wants it, and neither ``reconcile()`` nor ``tidy(_:)`` has work left.
+    func isIdle(_ inLog: ClusterMachine) -> Bool {
+        guard local == nil, rest.state == .stopped, queue.lock.isFree, isSettled, since.nextRound > clock.now else { return false }
+        let isStopped = inLog.desired == .stopped && inLog.problem == nil && !stored.shouldRun && stored.isConfirmed == true
+        let isBusy = arrival != nil || stored.outgoing != nil || stored.awaitsNode == true || awaitsDependencies || !copies.backups.isEmpty
+        let machine = inLog.machine
+        let isComplete = machine.isIncomplete != true && machine.partialSnapshot == nil && inLog.withoutLooseRoom == machine
+        return isStopped && !isBusy && isComplete && stored.machine == machine
+    }
+
     /// Whether it is off here, and is to run.
     var isToStart: Bool { local == nil && stored.shouldRun }
 

@@ -36,6 +36,14 @@ actor ClusterFollower: MachinePart {
     private var silentVolumes = SilentVolumes()
     /// Since when this node is drained.
     var drainedSince: ContinuousClock.Instant?
+    private var seen = SeenMachines()
+
+    /// The VMs in the log at the last comparison, and what was derived from them.
+    private struct SeenMachines {
+        var machines: [VMName: ClusterMachine] = [:]
+        var owned: [VMName] = []
+        var overlaps: [VMName: String] = [:]
+    }
 
     init(tools: MachineTools, volumes: (any VolumeRegistration)?, maker: MachineMaker, images: ImageLibrary) {
         self.tools = tools
@@ -101,7 +109,7 @@ actor ClusterFollower: MachinePart {
         return .milliseconds(phase == .isolated ? 50 : 20)
     }
 
-    private var areHeld: Bool { get async { await roster.askAll { await $0.isHeldForQuorum }.values.contains(true) } }
+    private var areHeld: Bool { get async { await roster.askActive { await $0.isHeldForQuorum }.values.contains(true) } }
 
     // MARK: Epochs
 
@@ -124,7 +132,10 @@ actor ClusterFollower: MachinePart {
         await registerAtVolumes(id, isNewEpoch: isNewEpoch)
         // Only now: other nodes changed owners while this one registered.
         guard let state = await registry.state else { return }
-        for inLog in state.machines(ownedBy: id) { await takeUp(inLog) }
+        if isNewEpoch { roster.activate(roster.all.keys) }
+        if isNewEpoch || state.machines != seen.machines { noteChanges(in: state, on: id) }
+        let known = roster.all
+        for name in seen.owned where known[name] == nil { if let inLog = state.machines[name] { await takeUp(inLog) } }
         await settle(&looks, in: state)
         // When quorum was lost meanwhile all of it is compared anew, also when the same epoch goes on after a silence.
         guard gate.openEpoch == epoch else { return }
@@ -140,10 +151,17 @@ actor ClusterFollower: MachinePart {
         await report(id)
     }
 
+    /// Activates the VMs whose entry in the log has changed.
+    private func noteChanges(in state: ClusterState, on id: NodeID) {
+        let overlaps = state.overlapProblems
+        roster.activate(roster.all.keys.filter { seen.machines[$0] != state.machines[$0] || overlaps[$0] != nil })
+        seen = SeenMachines(machines: state.machines, owned: state.machines(ownedBy: id).map(\.name), overlaps: overlaps)
+    }
+
     /// Brings machines and configuration together where that is due. One that waits for its disk does not hold up the others for long.
     private func settle(_ looks: inout DiscardingTaskGroup, in state: ClusterState) async {
         let making = await maker.creations
-        let due = await roster.askAll { controller in
+        let due = await roster.askActive { controller in
             let name = await controller.name
             return await controller.mustSettle(isKnown: state.machines[name] != nil || making[name] != nil)
         }
@@ -231,9 +249,9 @@ actor ClusterFollower: MachinePart {
         await images.tidy()
         let inLog = await registry.state?.machines ?? [:]
         let making = await maker.creations
-        let due = await roster.askAll { await $0.due }.compactMapValues(\.self)
+        let due = await roster.askActive { await $0.due }.compactMapValues(\.self)
         // What could not be tidied the last time may be possible now, also without news.
-        for (name, controller) in roster.all {
+        for (name, controller) in roster.active {
             let (isBeingMade, isDue) = (making[name] != nil, due[name] == .running)
             looks.addTask {
                 // First: nothing is tidied in the middle of a look.
@@ -264,7 +282,7 @@ actor ClusterFollower: MachinePart {
         }
         await noting("register with the volumes") {
             try await volumes.register(
-                exceptFor: { Set(await self.roster.askAll { await $0.ownSessions }.values.joined()) },
+                exceptFor: { Set(await self.roster.askActive { await $0.ownSessions }.values.joined()) },
                 after: { try await self.endForeign() })
         }
     }
@@ -308,9 +326,10 @@ actor ClusterFollower: MachinePart {
         await reportSilentVolumes(id, state)
         var findings = environment.pendingEvents.all
         let told = findings.count
-        let overlaps = state.overlapProblems
-        for inLog in state.machines(ownedBy: id) {
-            guard let (order, finding) = await roster[inLog.name]?.report(inLog, overlap: overlaps[inLog.name]) else { continue }
+        for name in roster.active.keys.sorted() {
+            guard let inLog = state.machines[name], inLog.owner == id,
+                let (order, finding) = await roster[name]?.report(inLog, overlap: seen.overlaps[name])
+            else { continue }
             // What does not become an entry now is tried again.
             if let order { _ = await registry.order(order) }
             if let finding, !findings.contains(where: { $0.machine == inLog.name }) { findings.append(finding) }

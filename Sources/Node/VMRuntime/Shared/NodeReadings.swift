@@ -36,7 +36,7 @@ extension MachinePart {
         let host: (total: Int, available: Int)
         do { host = try HostFacts.memoryMiB() } catch { throw translate(error, while: "Reading the host's memory") }
         var (promised, untouched) = (0, 0)
-        for case let running? in await roster.askAll({ await $0.promise }).values {
+        for case let running? in await roster.askActive({ await $0.promise }).values {
             promised += running.mebibytes
             untouched += max(running.mebibytes - Int((running.process.flatMap(HostFacts.residentBytes) ?? 0) >> 20), 0)
         }
@@ -59,7 +59,7 @@ extension MachinePart {
                 node: node, apusVersion: ApusVersion.current, qemuVersion: qemu.version, acceleration: qemu.acceleration,
                 accelerationEvidence: qemu.evidence, machineTypes: qemu.machineTypes, cpuModels: qemu.cpuModels,
                 memoryTotalMiB: memory.total, memoryAvailableMiB: memory.available, bridges: bridges, disks: disks,
-                machinesRunning: await roster.askAll { await $0.local != nil }.values.count { $0 },
+                machinesRunning: await roster.askActive { await $0.local != nil }.values.count { $0 },
                 acceptsPostCopy: HostFacts.acceptsPostCopy(), bridgeDelays: delays.isEmpty ? nil : delays,
                 unlinkedBridges: unlinked.isEmpty ? nil : unlinked, isCompared: gate.mayStart,
                 layouts: HardwareLayout.allCases.map(\.rawValue), cpuFeatures: qemu.cpuFeatures, cpuVendor: host.cpu.vendor,

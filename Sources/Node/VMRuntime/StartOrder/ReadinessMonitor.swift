@@ -33,7 +33,7 @@ final class ReadinessMonitor: Sendable {
     /// - Returns: Whether any VM is waiting.
     private func poll(on node: some MachinePart) async -> Bool {
         let began = node.clock.now
-        let waiting = await node.roster.askAll { await $0.awaitsDependencies }.filter(\.value).keys
+        let waiting = await node.roster.askActive { await $0.awaitsDependencies }.filter(\.value).keys
         guard !waiting.isEmpty, let state = await node.registry.state else { return false }
         let dependencies = Set(waiting.flatMap { state.machines[$0]?.policy?.startAfter ?? [] })
         let statuses = await Array(dependencies).mapAtOnce { await Self.check($0, in: state, from: node) }
