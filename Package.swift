@@ -155,7 +155,7 @@ let package = Package(
         library(
             "API/NodeClient",
             [
-                "ClusterAPI", "ClusterModel", "NodeIdentity", "Validation", nioCore, nioFoundation, nioHTTP1, nioPosix, nioSSL,
+                "ClusterAPI", "ClusterModel", "NodeIdentity", nioCore, nioFoundation, nioHTTP1, nioPosix, nioSSL,
                 "ByteStreams", nioTLS, nioWebSocket,
                 .product(name: "AsyncHTTPClient", package: "async-http-client"),
             ]),
@@ -248,8 +248,8 @@ let package = Package(
         library(
             "Node/Failover",
             [
-                "ClusterAPI", "ClusterModel", "ClusterRules", "Executors", "FenceAgents", "Heartbeat", "Membership", "NodeContext",
-                "NodeHost", "NodeStorage", "SCSI", "SharedDisks", "Watchdog", logging,
+                "ClusterAPI", "ClusterModel", "ClusterRules", "Executors", "FenceAgents", "Heartbeat", "Membership", "NodeClient",
+                "NodeContext", "NodeHost", "NodeStorage", "SCSI", "SharedDisks", "Watchdog", logging,
             ]),
         library(
             "Node/ClusterAdmin",

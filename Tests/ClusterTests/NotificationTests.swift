@@ -18,15 +18,17 @@ extension ThreeNodeTests {
         let client = try stage.client(of: stage.nodes[0])
         let name = ReceiverName(unchecked: "ops")
         let webhook = Webhook(url: receiver.url, secret: Secret("top secret"))
-        _ = try await client.waiting(.seconds(30)).setReceiver(
-            SetReceiverRequest(receiver: NotificationReceiver(name: name, channel: .webhook(webhook))))
-        let answers = try await client.waiting(.seconds(70)).testReceiver(name)
+        _ = try await client.waiting(.seconds(30)).call(
+            Endpoints.setReceiver, body: SetReceiverRequest(receiver: NotificationReceiver(name: name, channel: .webhook(webhook))))
+        let answers = try await client.waiting(.seconds(70)).call(Endpoints.testReceiver, name)
         #expect(answers.map(\.answer) == Array(repeating: "204 No Content", count: 3), "\(answers)")
 
         // Known to all before the leader goes.
-        try await client.noteEvent(NoteEventRequest(sentence: "The first.", severity: .error))
+        try await client.call(Endpoints.noteEvent, body: NoteEventRequest(sentence: "The first.", severity: .error))
         let isKnown = try await eventually(within: 60) {
-            let (status, last) = (try await client.receivers().first, try await client.events(after: 0).last { $0.severity > .information })
+            let (status, last) = (
+                try await client.call(Endpoints.receivers).first, try await client.events(after: 0).last { $0.severity > .information }
+            )
             return last != nil && status?.sentUpTo ?? 0 >= last?.id ?? 0
         }
         try #require(isKnown)
@@ -39,7 +41,7 @@ extension ThreeNodeTests {
 
         let next = try stage.client(of: left[0])
         try await receiver.turn(off: true)
-        try await next.noteEvent(NoteEventRequest(sentence: "Nobody hears.", severity: .warning))
+        try await next.call(Endpoints.noteEvent, body: NoteEventRequest(sentence: "Nobody hears.", severity: .warning))
         try await Task.sleep(for: .seconds(3))
         try await receiver.turn(off: false)
         try await receiver.wait(for: "Nobody hears.")
@@ -48,7 +50,7 @@ extension ThreeNodeTests {
         let happened = try await next.events(after: 0).filter { $0.severity > .information && $0.id >= told.first?.event.id ?? 0 }
         #expect(told.map(\.event) == Array(happened.prefix(told.count)), "Once, and in order.")
         #expect(told.contains { $0.nodeName == leader.rawValue && $0.cluster == ClusterName(unchecked: "lab") })
-        _ = try await next.waiting(.seconds(30)).removeReceiver(name)
+        _ = try await next.waiting(.seconds(30)).call(Endpoints.removeReceiver, name)
         try await stage.heal()
         try await stage.settle()
     }

@@ -77,7 +77,7 @@ extension TwoNodeTests {
             // The log has room of its own for some hundred changes. From then on a change waits for the witness.
             let note = NoteEventRequest(sentence: String(repeating: "full ", count: 400))
             for _ in 0..<1_000 where await stage.status(struck)?.configuration.contains("cannot write its copy") == false {
-                try await stage.client(of: survivor).noteEvent(note)
+                try await stage.client(of: survivor).call(Endpoints.noteEvent, body: note)
             }
             try await stage.wait(until: "it says that its copy cannot be written", of: [struck]) {
                 $0[struck]?.configuration.contains("cannot write its copy") ?? false

@@ -72,7 +72,7 @@ extension ConsoleTests {
                 try await browser.click(.button, "Remove…")
                 try await browser.click(.button, "Remove")
                 try await browser.see("No API tokens. Select a user to create one.")
-                #expect(try await !stage.client("n1").users().contains { $0.name.rawValue == name })
+                #expect(try await !stage.client("n1").call(Endpoints.users).contains { $0.name.rawValue == name })
                 #expect(try await answer(to: token, stage) == "401")
             }
         }
@@ -119,7 +119,7 @@ extension ConsoleTests {
                 try await tag("payroll", nil)
                 try await browser.wait(until: "payroll is gone", "!document.body.textContent.includes('payroll')")
 
-                _ = try await client.setUser(name, UserRequest(needsSecondFactor: true))
+                try await client.call(Endpoints.setUser, name, body: UserRequest(needsSecondFactor: true))
                 try await browser.see("Your administrator requires two-factor authentication")
                 // A page may have been asking for something just then. That is refused, and waits; the session has not ended.
                 let ask = """
@@ -149,7 +149,7 @@ extension ConsoleTests {
                     try await browser.see(isFirst ? "till" : "the code was already used")
                     if isFirst { try await browser.forgetCookies() }
                 }
-                try await client.removeUser(name)
+                try await client.call(Endpoints.removeUser, name)
                 for machine in ["till", "payroll"] { try await client.deleteMachine(VMName(unchecked: machine)) }
             }
         }
@@ -202,7 +202,7 @@ extension ConsoleTests {
                 try await browser.choose("Errors", from: "Severity")
                 try await browser.click(.button, "Save")
                 try await browser.see(row: "ops", "Errors")
-                let changed = try await stage.client("n1").receivers()
+                let changed = try await stage.client("n1").call(Endpoints.receivers)
                 #expect(changed.map(\.receiver.leastSeverity) == [.error])
                 #expect(changed.map(\.hasSecret) == [true], "The secret was not written anew.")
 

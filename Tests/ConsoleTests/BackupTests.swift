@@ -33,7 +33,7 @@ extension ConsoleTests {
                 // The plan keeps the newest backup of an hour, so it deletes the first of these.
                 try await run(
                     """
-                    export RESTIC_PASSWORD=\(try await client.backupKey().key.exposed)
+                    export RESTIC_PASSWORD=\(try await client.call(Endpoints.backupKey).key.exposed)
                     for minute in 10 20; do
                       restic -q --no-cache -r \(repository) backup --host \(UUID()) --tag machine=other,plan=nightly \
                         --time "2001-06-01 01:$minute:00" /etc/hosts
@@ -122,7 +122,7 @@ extension ConsoleTests {
             try await browser.click(.checkbox, "Verify backups every week")
             try await browser.click(.button, "Save plan")
             try await browser.see("Store the key outside the cluster", within: .seconds(60))
-            let key = try await client.backupKey().key
+            let key = try await client.call(Endpoints.backupKey).key
             try await browser.see(key.exposed)
             try await browser.click(.link, "Close")
             try await browser.see(row: "nightly", "1 VM", "Every day at \(expected.time)", "Not due yet")
@@ -133,14 +133,14 @@ extension ConsoleTests {
             try await browser.click(.button, "Save plan")
             try await browser.see(row: "nightly", "Every day at \(expected.time)")
             try await browser.see("2 hourly, 3 daily, 4 weekly and 12 monthly")
-            let saved = try await client.backupPlans().map(\.plan)
+            let saved = try await client.call(Endpoints.backupPlans).map(\.plan)
             #expect(saved == [expected])
         }
 
         private func verifyBackup(_ stage: ConsoleStage, _ browser: Browser) async throws {
             // Nothing listens there.
             let request = VerifyBackupRequest(machine: VMName(unchecked: "web1"), port: 9, seconds: 1)
-            #expect(try await stage.client("n1").waiting(.seconds(90)).verifyBackup(request).problem != nil)
+            #expect(try await stage.client("n1").waiting(.seconds(90)).call(Endpoints.verifyBackup, body: request).problem != nil)
             try await browser.see(row: "web1", "Verification failed")
             try await browser.click(.button, "Show screenshot of web1")
             try await browser.see("Screenshot of the backup of web1")
@@ -152,7 +152,7 @@ extension ConsoleTests {
 
         private func restoreBackup(_ stage: ConsoleStage, _ browser: Browser) async throws {
             let client = try stage.client("n1")
-            let backups = try await client.keptBackups(of: VMName(unchecked: "web1"))
+            let backups = try await client.call(Endpoints.keptBackups, VMName(unchecked: "web1"))
             let id = String(try #require(backups.first).id.prefix(8))
             let name = VMName(unchecked: "recovered")
             try await stage.open("machines/web1")
@@ -183,9 +183,9 @@ extension ConsoleTests {
         /// VM pages read all known repositories, so a repository without its directory would fail later tests.
         private func removeRepositories(_ stage: ConsoleStage) async throws {
             let client = try stage.client("n1")
-            for repository in try await client.repositories() {
-                for plan in repository.plans { _ = try await client.removeBackupPlan(plan) }
-                _ = try await client.removeRepository(RemoveRepositoryRequest(location: repository.location))
+            for repository in try await client.call(Endpoints.repositories) {
+                for plan in repository.plans { _ = try await client.call(Endpoints.removeBackupPlan, plan) }
+                try await client.call(Endpoints.removeRepository, body: RemoveRepositoryRequest(location: repository.location))
             }
         }
     }

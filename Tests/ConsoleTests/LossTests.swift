@@ -65,7 +65,7 @@ extension ConsoleTests {
                 try await n1.clusterStatus().warnings.contains { $0.hasPrefix("The web console certificate of n2 expires") }
             }
             #expect(isReported)
-            #expect(try await n2.doors().first { $0.node.rawValue == "n2" }?.url == Self.configuredURL)
+            #expect(try await n2.call(Endpoints.doors).first { $0.node.rawValue == "n2" }?.url == Self.configuredURL)
         }
 
         private static let configuredURL = "https://127.0.0.1:17061/"

@@ -54,7 +54,7 @@ extension ConsoleTests {
                 try await browser.choose("shop", from: "Tag")
                 try await browser.see(row: "app1-copy", "Stopped")
                 try await browser.click(.link, "app1-copy")
-                let others = try await stage.client("n1").deletedMachines().count
+                let others = try await stage.client("n1").call(Endpoints.deletedMachines).count
                 try await browser.click(.button, "Delete…")
                 try await browser.write("app1-copy", into: "Type")
                 try await browser.picture("delete a machine")
@@ -79,9 +79,9 @@ extension ConsoleTests {
             try FileManager.default.setAttributes([.modificationDate: changedAt], ofItemAtPath: file.path)
             // Other bytes than the file has tell that these are the ones.
             let half = Data(repeating: 2, count: 1 << 20)
-            let begun = try await client.beginUpload(
-                UploadRequest(fileName: file.lastPathComponent, byteCount: 3 << 20, changedAt: changedAt))
-            _ = try await client.addToUpload(begun.id, from: 0, BinaryContent(half))
+            let begun = try await client.call(
+                Endpoints.beginUpload, body: UploadRequest(fileName: file.lastPathComponent, byteCount: 3 << 20, changedAt: changedAt))
+            try await client.call(Endpoints.addToUpload, begun.id, 0, body: BinaryContent(half))
 
             try await stage.visit("add-image")
             try await browser.give(file: file.path, to: "File")

@@ -25,7 +25,7 @@ extension ConsoleTests {
             try await story { stage, browser in
                 let reader = UserName(unchecked: "rita")
                 let request = UserRequest(role: .reader, password: Secret(ConsoleStage.password))
-                _ = try await stage.client("n1").setUser(reader, request)
+                try await stage.client("n1").call(Endpoints.setUser, reader, body: request)
                 try await browser.forgetCookies()
                 try await stage.visit("nodes/n1", as: reader)
                 try await browser.see("Requires the administrator role.")

@@ -13,7 +13,7 @@ extension ConsoleTests {
             try await story { stage, browser in
                 try await stage.machine("web1")
                 let client = try stage.client("n1")
-                try await client.noteEvent(NoteEventRequest(sentence: Self.strange, severity: .warning))
+                try await client.call(Endpoints.noteEvent, body: NoteEventRequest(sentence: Self.strange, severity: .warning))
                 try await stage.visit("")
                 try await browser.see(Self.strange)
                 for page in Page.all {

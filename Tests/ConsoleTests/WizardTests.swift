@@ -32,7 +32,7 @@ extension ConsoleTests {
                 try await browser.picture("report")
                 let words: String = try await browser.value("document.querySelector('#page').textContent")
                 #expect(words.contains("consistent with the cluster configuration.") && !words.contains("belong to no VM"))
-                try await stage.client("n1").discardMachine(former)
+                try await stage.client("n1").call(Endpoints.discardMachine, former)
             }
         }
 
@@ -46,7 +46,7 @@ extension ConsoleTests {
                 firmware: .bios, disks: [VMDisk(name: "system", byteCount: 64 << 20)], interfaces: [])
             _ = try await client.createMachine(CreateMachineRequest(definition: definition))
             _ = try await client.deleteMachine(definition.name)
-            _ = try await client.addImage(AddImageRequest(name: ImageName(unchecked: "kept"), path: ConsoleStage.image))
+            try await client.call(Endpoints.addImage, body: AddImageRequest(name: ImageName(unchecked: "kept"), path: ConsoleStage.image))
             return definition.id
         }
 

@@ -60,7 +60,7 @@ extension MigrationTests {
 
         @Test("A node describes its own API", .timeLimit(.minutes(4)))
         func openAPI() async throws {
-            let document = try await Stage.get().client(of: Stage.n2).openAPI()
+            let document = try await Stage.get().client(of: Stage.n2).call(Endpoints.openAPI)
             let text = String(decoding: try APICoding.encoder.encode(document), as: UTF8.self)
             for path in ["/machines", "/migrations", "/nodes", "/disks"] { #expect(text.contains(path), "\(path)") }
             #expect(text.contains("\"openapi\""))

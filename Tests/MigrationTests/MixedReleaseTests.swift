@@ -79,9 +79,10 @@ struct MixedReleaseTests {
     private func validate(_ stage: Stage) async throws {
         let client = try stage.client(of: Stage.n1)
         let tests = ["storage/register", "storage/conflict", "storage/preempt", "hypervisor", "cluster"]
-        let first = try await client.startValidation(StartValidationRequest(tests: tests, disks: [try await stage.lab.diskID(lun: 3)]))
-        for try await _ in try await client.followValidation(first.id) {}
-        let run = try await client.validationReport(first.id)
+        let first = try await client.call(
+            Endpoints.startValidation, body: StartValidationRequest(tests: tests, disks: [try await stage.lab.diskID(lun: 3)]))
+        for try await _ in try await client.follow(Endpoints.followValidation, first.id) {}
+        let run = try await client.call(Endpoints.validationReport, first.id)
         #expect(run.results.count > tests.count)
         for result in run.results { #expect(result.verdict < .failure, "\(result.id): \(result.findings)") }
     }

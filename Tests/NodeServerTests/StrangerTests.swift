@@ -50,11 +50,12 @@ struct StrangerTests {
             var bundle = try #require(Samples.bundle)
             bundle.image = Self.large
             let delivery = MembershipDelivery(session: Data([1]), bundle: bundle)
-            let refused = await #expect(throws: APIError.self) { try await client.deliverMembership(delivery) }
+            let refused = await #expect(throws: APIError.self) { try await client.call(Endpoints.deliverMembership, body: delivery) }
             #expect(refused?.message.contains("64 KiB") == true, "\(String(describing: refused))")
             #expect(await server.node.asked.isEmpty)
-            _ = try await client.prepareJoin(JoinPreparation(secret: Data([7]), founder: Samples.n2, cluster: Samples.prod))
-            try await client.deliverMembership(delivery)
+            try await client.call(
+                Endpoints.prepareJoin, body: JoinPreparation(secret: Data([7]), founder: Samples.n2, cluster: Samples.prod))
+            try await client.call(Endpoints.deliverMembership, body: delivery)
             await client.close()
         }
     }

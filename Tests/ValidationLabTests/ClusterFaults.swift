@@ -18,10 +18,11 @@ extension ValidationLab {
             let stage = try ValidationStage.get()
             let client = try stage.client(of: n1)
             do {
-                let token = try await stage.client(of: n2).makeToken(TokenRequest()).token
+                let token = try await stage.client(of: n2).call(Endpoints.makeToken, body: TokenRequest()).token
                 try await follow(
-                    try await client.createCluster(
-                        CreateClusterRequest(
+                    try await client.call(
+                        Endpoints.createCluster,
+                        body: CreateClusterRequest(
                             name: Self.prod, nodes: [], tokens: [token], witness: .disk(try await stage.disk(1)), force: true,
                             validation: .skipped)), client)
                 try await settle(client)
@@ -42,7 +43,8 @@ extension ValidationLab {
             guard try await client.membership().state != .free else { return }
             try await settle(client)
             let end = try await follow(
-                try await client.destroyCluster(DestroyClusterRequest(name: Self.prod, localOnly: false, force: true)), client)
+                try await client.call(
+                    Endpoints.destroyCluster, body: DestroyClusterRequest(name: Self.prod, localOnly: false, force: true)), client)
             let areFree = try await eventually(within: 60) {
                 for name in [n1, n2] { if try await stage.client(of: name).membership().state != .free { return false } }
                 return true
@@ -52,14 +54,16 @@ extension ValidationLab {
             for name in [n1, n2] where !areFree {
                 let local = try stage.client(of: name)
                 guard try await local.membership().state != .free else { continue }
-                try await follow(try await local.destroyCluster(DestroyClusterRequest(name: nil, localOnly: true, force: true)), local)
+                try await follow(
+                    try await local.call(Endpoints.destroyCluster, body: DestroyClusterRequest(name: nil, localOnly: true, force: true)),
+                    local)
             }
         }
 
         /// - Returns: The change as it ended.
         @discardableResult private func follow(_ change: ClusterChange, _ client: NodeClient) async throws -> ClusterChange {
             var last = change
-            for try await now in try await client.followChange(change.id) { last = now }
+            for try await now in try await client.follow(Endpoints.followChange, change.id) { last = now }
             try #require(last.outcome == .done, "\(last.message ?? "\(last)")")
             return last
         }
@@ -77,11 +81,11 @@ extension ValidationLab {
         }
 
         private func validate(_ tests: [String], _ client: NodeClient) async throws -> ValidationRun {
-            let first = try await client.startValidation(StartValidationRequest(tests: tests))
+            let first = try await client.call(Endpoints.startValidation, body: StartValidationRequest(tests: tests))
             var last = first
-            for try await status in try await client.followValidation(first.id) { last = status }
+            for try await status in try await client.follow(Endpoints.followValidation, first.id) { last = status }
             try #require(last.isEnded, "\(last)")
-            return try await client.validationReport(first.id)
+            return try await client.call(Endpoints.validationReport, first.id)
         }
 
         @Test("A healthy one passes, and a node that is down is found") func faults() async throws {
@@ -96,7 +100,7 @@ extension ValidationLab {
                 #expect(try healthy.findings("cluster/witness", .pass).map(\.subject.node).contains(n2))
                 #expect(healthy.subject.hasWitness)
                 // A run has ended when every member has its report.
-                let copy = try await stage.client(of: n2).validationReport(healthy.id)
+                let copy = try await stage.client(of: n2).call(Endpoints.validationReport, healthy.id)
                 #expect(copy == healthy)
 
                 try await stage.node(n2).powerOff()
@@ -115,7 +119,7 @@ extension ValidationLab {
                 try await stage.node(n2).powerOn()
                 try await stage.node(n2).waitForService(seconds: 90)
                 let hasFetched = try await eventually(within: 120) {
-                    (try? await stage.client(of: n2).keptReports())?.contains { $0.id == lonely.id } == true
+                    (try? await stage.client(of: n2).call(Endpoints.keptReports))?.contains { $0.id == lonely.id } == true
                 }
                 #expect(hasFetched, "n2 does not fetch the report of the time when it was off")
             }

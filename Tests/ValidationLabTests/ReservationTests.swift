@@ -19,7 +19,7 @@ extension ValidationLab {
             let ground = try await Ground(luns: [2, 3])
             let status = try await ground.stage.start(Ground.tests.map { "storage/\($0)" }, disks: ground.disks)
             try await ground.wait(for: status.id) { $0.isEnded }
-            let run = try await ground.stage.client(of: ValidationStage.n1).validationReport(status.id)
+            let run = try await ground.stage.client(of: ValidationStage.n1).call(Endpoints.validationReport, status.id)
             #expect(run.results.map(\.id.name) == Ground.tests)
             for result in run.results {
                 // A machine that does other things beside may be slow, which is a warning.
@@ -78,9 +78,9 @@ extension ValidationLab {
                 try await ground.wait(for: status.id) { $0.phase == .testing }
                 try await Task.sleep(for: .milliseconds(pause))
                 let client = try ground.stage.client(of: ValidationStage.n1)
-                _ = try await client.cancelValidation(status.id)
+                try await client.call(Endpoints.cancelValidation, status.id)
                 try await ground.wait(for: status.id) { $0.isEnded }
-                let run = try await client.validationReport(status.id)
+                let run = try await client.call(Endpoints.validationReport, status.id)
                 #expect(run.results.contains { $0.verdict == .cancelled }, "after \(pause) ms")
                 try await ground.expectClean(within: 30)
             }
@@ -99,7 +99,7 @@ extension ValidationLab {
             if name == "n2" {
                 // The node that asked goes on, and tells which one did not do its part.
                 try await ground.wait(for: status.id) { $0.isEnded }
-                let run = try await ground.stage.client(of: ValidationStage.n1).validationReport(status.id)
+                let run = try await ground.stage.client(of: ValidationStage.n1).call(Endpoints.validationReport, status.id)
                 let failures = run.results.flatMap(\.findings).filter { $0.verdict == .failure }
                 #expect(failures.isEmpty || failures.contains { $0.subject.node == ValidationStage.n2 }, "after \(pause) ms: \(failures)")
             }
@@ -120,7 +120,7 @@ extension ValidationLab {
                 try #require(try await eventually(within: 60) { try ground.isMarked(lun: 2) })
                 #expect(node.signal(SIGSTOP, processesNamed: "apusd") == 1)
                 try await ground.wait(for: status.id) { $0.isEnded }
-                run = try await ground.stage.client(of: ValidationStage.n1).validationReport(status.id)
+                run = try await ground.stage.client(of: ValidationStage.n1).call(Endpoints.validationReport, status.id)
                 #expect(try await ground.keys(on: ValidationStage.n1).isEmpty)
                 node.signal(SIGCONT, processesNamed: "apusd")
             } catch {

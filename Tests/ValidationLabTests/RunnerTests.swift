@@ -15,9 +15,9 @@ extension ValidationLab {
 
         @Test("Tests chosen by category and by name run, others do not") func selection() async throws {
             let stage = try ValidationStage.get()
-            let token = try await stage.client(of: Self.n2).makeToken(TokenRequest()).token
+            let token = try await stage.client(of: Self.n2).call(Endpoints.makeToken, body: TokenRequest()).token
             let request = StartValidationRequest(tokens: [token], tests: ["system", "udp", "network/mtu"], skip: ["system/watchdog"])
-            let run = try await stage.follow(try await stage.client(of: Self.n1).startValidation(request))
+            let run = try await stage.follow(try await stage.client(of: Self.n1).call(Endpoints.startValidation, body: request))
             let wanted = SystemCatalogue.tests.filter { $0.id.name != "watchdog" } + [NetworkCatalogue.udp, NetworkCatalogue.mtu]
             #expect(Set(run.results.map(\.id)) == Set(wanted.map(\.id)))
             #expect(run.options.selection == ["system", "udp", "network/mtu", "-system/watchdog"])
@@ -51,7 +51,7 @@ extension ValidationLab {
         @Test("Ctrl-C ends a run early, keeps its report, and nothing is left open") func interrupt() async throws {
             let stage = try ValidationStage.get()
             let before = try (stage.openSockets(of: Self.n1), stage.openSockets(of: Self.n2))
-            let token = try await stage.client(of: Self.n2).makeToken(TokenRequest()).token
+            let token = try await stage.client(of: Self.n2).call(Endpoints.makeToken, body: TokenRequest()).token
             let folder = (stage.lab.tools.apusd as NSString).deletingLastPathComponent
             let process = Process()
             let (output, errors) = (Pipe(), Pipe())
@@ -83,10 +83,11 @@ extension ValidationLab {
             let stage = try ValidationStage.get()
             let node = try stage.node(Self.n2)
             let first = try await {
-                let token = try await stage.client(of: Self.n2).makeToken(TokenRequest()).token
+                let token = try await stage.client(of: Self.n2).call(Endpoints.makeToken, body: TokenRequest()).token
                 try await node.cut(.cluster)
-                return try await stage.client(of: Self.n1).startValidation(
-                    StartValidationRequest(tokens: [token], tests: ["system/entropy", "network/udp", "network/names"]))
+                return try await stage.client(of: Self.n1).call(
+                    Endpoints.startValidation,
+                    body: StartValidationRequest(tokens: [token], tests: ["system/entropy", "network/udp", "network/names"]))
             }()
             try await stage.breaking {
             } mending: {
@@ -142,7 +143,9 @@ extension ValidationLab {
             #expect(isHolding)
             try await stage.restart(stage.node(Self.n1))
             // It was n1's; nobody knows of it any more, and it left no half report.
-            let error = await #expect(throws: APIError.self) { try await stage.client(of: Self.n1).validationReport(first.id) }
+            let error = await #expect(throws: APIError.self) {
+                try await stage.client(of: Self.n1).call(Endpoints.validationReport, first.id)
+            }
             #expect(error?.code == .notFound)
             try await expectSockets(before.0, before.1)
             let again = try await stage.run(["network/gratuitous-arp"])

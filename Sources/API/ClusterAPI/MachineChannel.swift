@@ -63,10 +63,3 @@ public enum ChannelEnding: Error, Hashable, Sendable, CustomStringConvertible {
 /// Part of the query with which a node passes a request on to the owner of the machine. That one does not pass it on again: while a machine moves, two
 /// nodes can take each other for its owner.
 public enum PassedOn { public static let parameter = "passed-on" }
-
-extension OperatorOperations {
-    /// Opens a machine's screen or serial port, on whichever node it runs.
-    public func openChannel(_ kind: MachineChannelKind, of name: VMName) async throws(APIError) -> any MachineChannel {
-        try await openChannel(kind, of: name, isPassedOn: false)
-    }
-}

@@ -9,15 +9,15 @@ import NodeHost
 import NodeStorage
 
 /// Manages the cluster's VM networks. ``HostNetworks`` applies them on each node.
-package struct NetworkService: ClusterComponent, NetworkOperations {
+package struct NetworkService: ClusterComponent {
     package let environment: NodeEnvironment
     package let context: ClusterContext
     package let host: HostNetworks
     package let storage: StorageAccess
-    package let machines: any OperatorOperations
+    package let machines: any MachineOperations
 
     package init(
-        environment: NodeEnvironment, context: ClusterContext, host: HostNetworks, storage: StorageAccess, machines: any OperatorOperations
+        environment: NodeEnvironment, context: ClusterContext, host: HostNetworks, storage: StorageAccess, machines: any MachineOperations
     ) {
         self.environment = environment
         self.context = context

@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import FenceAgents
+import NodeClient
 import NodeContext
 import NodeHost
 import NodeStorage
@@ -40,7 +41,7 @@ private struct APINodes: ClusterNodes, NodeComponent {
     func hostUpdate(of node: NodeName) async throws(APIError) -> HostUpdate { try await host(of: node).hostUpdate() }
     func perform(_ work: HostWork, on node: NodeName) async throws(APIError) { try await host(of: node).work(work) }
 
-    private func operations(of name: NodeName, seconds: Int = 5) throws(APIError) -> any OperatorOperations & PeerOperations {
+    private func operations(of name: NodeName, seconds: Int = 5) throws(APIError) -> any MachineOperations {
         if name == node { local } else { try client(of: name, seconds: seconds) }
     }
 
@@ -48,7 +49,7 @@ private struct APINodes: ClusterNodes, NodeComponent {
         if name == node { HostPackages(configuration) } else { try client(of: name, seconds: 10) }
     }
 
-    private func client(of name: NodeName, seconds: Int) throws(APIError) -> any NodeOperations {
+    private func client(of name: NodeName, seconds: Int) throws(APIError) -> NodeClient {
         guard let client = peers.client(of: name, waiting: .seconds(seconds)) else {
             throw error(.unreachable, "The address of \(name) is not known yet.")
         }

@@ -101,15 +101,13 @@ package final class Peers: Sendable {
 
     /// Asks several nodes at the same time.
     ///
-    /// - Parameters:
-    ///   - local: Answers if this node is among them.
-    ///   - remote: Converts the client of another node to the type of `local`.
-    package func ask<Service: Sendable, Reply: Sendable>(
-        _ names: [NodeName], waiting deadline: Duration, local: Service, remote: @escaping @Sendable (NodeClient) -> Service,
-        _ question: @escaping @Sendable (Service) async throws(APIError) -> Reply
+    /// - Parameter local: Answers if this node is among them.
+    package func ask<Reply: Sendable>(
+        _ names: [NodeName], waiting deadline: Duration, local: RouteTable,
+        _ question: @escaping @Sendable (any EndpointCaller) async throws(APIError) -> Reply
     ) async -> [NodeName: Result<Reply, APIError>] {
         await names.mapAtOnce { name in
-            let peer = name == self.node ? local : self.client(of: name).map { remote($0.waiting(deadline)) }
+            let peer: (any EndpointCaller)? = name == self.node ? local : self.client(of: name, waiting: deadline)
             return await Result { () async throws(APIError) in
                 guard let peer else { throw APIError(.unreachable, "The address of \(name) is not known yet. Try again.") }
                 return try await question(peer)

@@ -6,7 +6,7 @@ import NodeContext
 import Processes
 
 /// Collects logs and host information for a support bundle.
-package struct SupportService: NodeComponent, SupportOperations {
+package struct SupportService: NodeComponent {
     package let environment: NodeEnvironment
 
     package init(environment: NodeEnvironment) {
@@ -25,7 +25,8 @@ package struct SupportService: NodeComponent, SupportOperations {
 
     public func evidence() async throws(APIError) -> [HostEvidence] {
         async let own = try? ownEvidence()
-        let others = await peers.askAll(waiting: .seconds(45)) { (peer) async throws(APIError) in try await peer.ownEvidence() }
+        let others = await peers.askAll(waiting: .seconds(45)) { (peer) async throws(APIError) in try await peer.call(Endpoints.ownEvidence)
+        }
         let theirs = others.map { node, reply in
             switch reply {
             case .success(let evidence): evidence

@@ -37,7 +37,7 @@ actor ClusterLoads: NodeComponent {
     func all() async -> [NodeLoad] {
         if let asked, ContinuousClock.now - asked.at < LoadMeter.interval { return await asked.answers.value }
         let answers = Task {
-            var all = Array(await peers.answers { (peer) async throws(APIError) in try await peer.load() }.values)
+            var all = Array(await peers.answers { (peer) async throws(APIError) in try await peer.call(Endpoints.load) }.values)
             // Of one that has only just begun nothing is known yet.
             if let own = try? await own().load { all.append(own) }
             return all.sorted { $0.node < $1.node }

@@ -27,12 +27,13 @@ extension MonitoringService {
         guard let peer = peers.client(of: name, waiting: .seconds(5)) else {
             throw APIError(.unreachable, "The address of \(name) is not known.", node: node)
         }
-        return try await peer.ownLoadHistory(of: LoadMeans.node, hours: UInt64(hours))
+        return try await peer.call(Endpoints.ownLoadHistory, LoadMeans.node, UInt64(hours))
     }
 
     private func loadHistory(of id: UUID, hours: Int) async -> LoadHistory {
         var history = await sampler.history(of: id, hours: hours, await figures(of: id))
-        let others = await peers.askAll { (peer) async throws(APIError) in try await peer.ownLoadHistory(of: id, hours: UInt64(hours)) }
+        let others = await peers.askAll { (peer) async throws(APIError) in try await peer.call(Endpoints.ownLoadHistory, id, UInt64(hours))
+        }
         for case .success(let other) in others.values { history.fill(from: other) }
         return history
     }

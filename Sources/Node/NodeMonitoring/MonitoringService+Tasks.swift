@@ -8,7 +8,7 @@ import NodeContext
 import Synchronization
 import VMRuntime
 
-extension MonitoringService: TaskOperations {
+extension MonitoringService {
     public func ownTasks() async throws(APIError) -> [ClusterTask] {
         let (now, live) = (Date(), await liveTasks())
         return TaskList.recent(TaskList.updated(TaskList.recent(taskLog.tasks, now: now), with: live), now: now)

@@ -9,7 +9,7 @@ import VMMigration
 import VMRuntime
 
 /// Reports load, load history, capacity forecasts, Prometheus metrics and the task list.
-package struct MonitoringService: NodeComponent, MonitoringOperations {
+package struct MonitoringService: NodeComponent {
     package let environment: NodeEnvironment
     /// nil with a fixed list of nodes.
     let context: ClusterContext?

@@ -10,7 +10,7 @@ import NodeIdentity
 import PAM
 
 /// Who may sign in. A member has the cluster's users; a free node has its own, who come along when it forms a cluster.
-extension UserService: UserOperations {
+extension UserService {
     public func users() async throws(APIError) -> [UserStatus] {
         try await knownUsers().values.sorted { $0.name < $1.name }.map(Self.status)
     }

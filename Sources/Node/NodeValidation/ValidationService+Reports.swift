@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import Logging
+import NodeClient
 import NodeContext
 import ValidationReport
 
@@ -11,7 +12,7 @@ extension ValidationService {
 
     static func reportKeeper(_ service: NodeResources, _ logger: Logger) -> ReportKeeper {
         let (node, peers) = (service.configuration.node, service.peers)
-        let client = { @Sendable (node: NodeName, deadline: Duration) throws(APIError) -> any ValidationOperations in
+        let client = { @Sendable (node: NodeName, deadline: Duration) throws(APIError) -> NodeClient in
             guard let client = peers.client(of: node, waiting: deadline) else {
                 throw APIError(.unreachable, "\(node) is not a member of the cluster.", node: node)
             }
@@ -22,9 +23,9 @@ extension ValidationService {
                 guard let cluster = try? ClusterName(peers.cluster) else { return nil }
                 return (cluster, Set(peers.nodes.map(\.name)))
             },
-            list: { try await client($0, .seconds(5)).keptReports() },
-            report: { try await client($1, .seconds(30)).validationReport($0) },
-            notify: { try await client($0, .seconds(10)).fetchReports(ReportNotice(node: node)) })
+            list: { try await client($0, .seconds(5)).call(Endpoints.keptReports) },
+            report: { try await client($1, .seconds(30)).call(Endpoints.validationReport, $0) },
+            notify: { try await client($0, .seconds(10)).call(Endpoints.fetchReports, body: ReportNotice(node: node)) })
         return ReportKeeper(service.configuration.reports, node: node, neighbours: neighbours) {
             logger.warning("failed to save a validation report", metadata: ["reason": "\($0)"])
         }

@@ -12,7 +12,7 @@ import ValidationReport
 /// Tests the configuration of this node and others, and is what other nodes ask when they do.
 ///
 /// It owns the resources that validation runs hold on this node.
-public actor ValidationService: ValidationOperations, Service {
+public actor ValidationService: Service {
     private nonisolated let service: NodeResources
     private nonisolated let logger: Logger
     private let validations = RunningChanges<ValidationStatus, ValidationRun>(keeping: 16)

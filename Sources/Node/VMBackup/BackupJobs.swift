@@ -5,6 +5,7 @@ import Foundation
 import NodeContext
 import NodeStorage
 import Restic
+import VMRuntime
 
 /// The work that ``BackupCoordinator`` schedules.
 protocol BackupJobs: Sendable {
@@ -20,7 +21,7 @@ protocol BackupJobs: Sendable {
 /// Performs the jobs on restic repositories.
 struct RepositoryJobs: BackupJobs, NodeComponent {
     let environment: NodeEnvironment
-    let machines: any PeerOperations
+    let machines: MachineService
     let catalog: BackupCatalog
     let verifier: BackupVerifier
     let checker: RepositoryChecker

@@ -5,7 +5,7 @@ import Membership
 import NodeContext
 
 /// The configuration as a file, and what comes back from it.
-extension BackupService: BackupOperations {
+extension BackupService {
     public func backUpCluster() async throws(APIError) -> ClusterBackupFile {
         let view = try await memberView()
         guard view.standing.isCurrent, let backup = ClusterBackup(of: view.state) else {

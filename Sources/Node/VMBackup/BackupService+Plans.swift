@@ -10,7 +10,7 @@ import Restic
 import VMRuntime
 
 /// Plans by which machines are backed up. ``BackupCoordinator`` carries them out.
-extension BackupService: BackupPlanOperations {
+extension BackupService {
     public func backupPlans() async throws(APIError) -> [BackupPlanStatus] {
         let (state, now) = (try await memberView().state, Date())
         return (state.backups?.plans ?? [:]).values.sorted { $0.plan.name < $1.plan.name }.map { state.status(of: $0, at: now) }

@@ -9,7 +9,7 @@ import NodeStorage
 import Restic
 
 /// Adding, checking and removing backup repositories.
-extension BackupService: RepositoryOperations {
+extension BackupService {
     public func repositories() async throws(APIError) -> [RepositoryStatus] {
         let state = try await memberView().state
         return (state.backups?.locations ?? []).map(state.status(ofRepository:))
@@ -136,13 +136,15 @@ extension BackupService: RepositoryOperations {
     }
 
     private func probeOtherNodes(_ access: RepositoryAccess) async -> [NodeName: RepositoryProbe] {
-        await peers.askAll(waiting: .seconds(90)) { (peer) async throws(APIError) in try await peer.probeRepository(access) }
-            .mapValues { reply in
-                switch reply {
-                case .success(let probe): probe
-                case .failure(let error): RepositoryProbe(id: nil, problem: error.message, hasOtherKey: false, isLocal: false)
-                }
+        await peers.askAll(waiting: .seconds(90)) { (peer) async throws(APIError) in
+            try await peer.call(Endpoints.probeRepository, body: access)
+        }
+        .mapValues { reply in
+            switch reply {
+            case .success(let probe): probe
+            case .failure(let error): RepositoryProbe(id: nil, problem: error.message, hasOtherKey: false, isLocal: false)
             }
+        }
     }
 
     /// Makes `key` the key of new repositories, unless the cluster has one.

@@ -50,7 +50,10 @@ extension MachineService: PeerOperations {
     }
 
     public func backUp(_ machine: VMName, by plan: BackupPlanName) async throws(APIError) {
-        if let owner = try await remoteOwner(of: machine) { return try await owner.backUp(machine, by: plan) }
+        if let owner = try await remoteOwner(of: machine) {
+            try await owner.call(Endpoints.backUpByPlan, machine, plan)
+            return
+        }
         try await RepositoryBackup.backUp(controller(of: machine), by: plan, to: try await catalog.repository(of: plan))
     }
 

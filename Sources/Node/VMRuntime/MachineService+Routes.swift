@@ -6,6 +6,7 @@ extension MachineService {
     package static let routes: [Route<MachineService>] = [
         operatorRoutes,
         placementRoutes,
+        ownerRoutes,
         peerRoutes,
         powerRoutes,
         Route.channels { try await $0.openChannel($1, of: $2, isPassedOn: $3) },
@@ -15,17 +16,12 @@ extension MachineService {
         Route(Endpoints.nodes) { service, _ in try await service.nodes() },
         Route(Endpoints.machines) { service, _ in try await service.machines() },
         Route(Endpoints.machine) { try await $0.machine($1.name()) },
-        Route(Endpoints.cancelBackup) { try await $0.cancelBackup(of: $1.name()) },
-        Route(Endpoints.snapshots) { try await $0.snapshots(of: $1.name()) },
         Route(Endpoints.deletedMachines) { service, _ in try await service.deletedMachines() },
         Route(Endpoints.images) { service, _ in try await service.images() },
         Route(Endpoints.removeImage) { try await $0.removeImage($1.name()) },
         Route(Endpoints.setPolicy) { try await $0.setPolicy(of: $1.name(), $1.body) },
         Route(Endpoints.balance) { service, _ in try await service.balance() },
-        Route(Endpoints.planMigration) { try await $0.planMigration($1.body) },
-        Route(Endpoints.planMigrations) { try await $0.planMigrations(of: $1.name(), $1.body) },
         Route(Endpoints.startMigration) { try await $0.startMigration($1.body) },
-        Route(Endpoints.cancelMigration) { try await $0.cancelMigration(of: $1.name()) },
         Route(Endpoints.migrations) { service, _ in try await service.migrations() },
         Route(Endpoints.disks) { service, _ in try await service.disks() },
         Route(Endpoints.initializeDisk) { try await $0.initializeDisk($1.body) },
@@ -34,10 +30,6 @@ extension MachineService {
         Route(Endpoints.deleteMachine) { try await $0.deleteMachine($1.name()) },
         Route(Endpoints.changeMachine) { try await $0.changeMachine($1.name(), $1.body) },
         Route(Endpoints.backUpMachine) { try await $0.backUpMachine($1.name(), $1.body) },
-        Route(Endpoints.moveDisks) { try await $0.moveDisks(of: $1.name(), $1.body) },
-        Route(Endpoints.takeSnapshot) { try await $0.takeSnapshot(of: $1.name(), $1.body) },
-        Route(Endpoints.deleteSnapshot) { try await $0.deleteSnapshot($1.name("snapshot"), of: $1.name()) },
-        Route(Endpoints.revertMachine) { try await $0.revertMachine($1.name(), to: $1.name("snapshot")) },
         Route(Endpoints.restoreMachine) { try await $0.restoreMachine($1.uuid("id"), $1.body) },
         Route(Endpoints.discardMachine) { try await $0.discardMachine($1.uuid("id")) },
         Route(Endpoints.addImage) { try await $0.addImage($1.body) },
@@ -46,6 +38,29 @@ extension MachineService {
         Route(Endpoints.beginUpload) { try await $0.beginUpload($1.body) },
         Route(Endpoints.endUpload) { try await $0.endUpload($1.uuid("id")) },
         Route(Endpoints.addToUpload) { try await $0.addToUpload($1.uuid("id"), from: $1.number("from"), $1.body) },
+    ]
+
+    private static let ownerRoutes: [Route<MachineService>] = [
+        .onOwner(Endpoints.moveDisks, needsQuorumTo: "move disks") { service, vm, call in
+            try await DiskMove.moveDisks(vm, call.body)
+            return try await service.machine(call.name())
+        },
+        .onOwner(Endpoints.cancelBackup) { _, vm, _ in try await FileBackup.cancelBackup(vm) },
+        .onOwner(Endpoints.snapshots) { _, vm, _ in try await Snapshots.all(vm) },
+        .onOwner(Endpoints.takeSnapshot, needsQuorumTo: "take a snapshot") { _, vm, call in try await Snapshots.create(vm, call.body) },
+        .onOwner(Endpoints.deleteSnapshot, needsQuorumTo: "delete a snapshot") { _, vm, call in
+            try await Snapshots.delete(vm, call.name("snapshot"))
+        },
+        .onOwner(Endpoints.revertMachine, needsQuorumTo: "revert a VM") { service, vm, call in
+            try await Snapshots.revert(vm, to: call.name("snapshot"))
+            return try await service.machine(call.name())
+        },
+        .onOwner(Endpoints.planMigration, needsQuorumTo: "migrate a VM") { _, vm, call in try await MigrationPreflight.plan(vm, call.body)
+        },
+        .onOwner(Endpoints.planMigrations, needsQuorumTo: "migrate a VM") { _, vm, call in
+            try await MigrationPreflight.planAll(vm, call.body.kind)
+        },
+        .onOwner(Endpoints.cancelMigration) { _, vm, _ in try await vm.cancelMigration() },
     ]
 
     private static let peerRoutes: [Route<MachineService>] = [

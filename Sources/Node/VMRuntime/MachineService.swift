@@ -111,7 +111,7 @@ package struct MachineService: MachinePart, NodeComponent {
 
 // MARK: What operators order
 
-extension MachineService: OperatorOperations {
+extension MachineService: MachineOperations {
     public func nodes() async throws(APIError) -> [NodeStatus] { try await nodeStatuses() }
     public func machines() async throws(APIError) -> [VMStatus] { await machineStatuses() }
 
@@ -163,71 +163,18 @@ extension MachineService: OperatorOperations {
         return try await machine(request.definition.name)
     }
 
-    public func moveDisks(of name: VMName, _ request: MoveDisksRequest) async throws(APIError) -> VMStatus {
-        try await requireQuorum(to: "move disks")
-        if let owner = try await remoteOwner(of: name) { return try await owner.moveDisks(of: name, request) }
-        try await DiskMove.moveDisks(controller(of: name), request)
-        return try await machine(name)
-    }
-
     public func backUpMachine(_ name: VMName, _ request: BackupRequest) async throws(APIError) -> MachineBackup {
         guard request.folder.hasPrefix("/") else { throw error(.invalid, "Specify the directory as an absolute path.") }
-        if let owner = try await remoteOwner(of: name) { return try await owner.backUpMachine(name, request) }
+        if let owner = try await remoteOwner(of: name) { return try await owner.call(Endpoints.backUpMachine, name, body: request) }
         return try await FileBackup.backUp(controller(of: name), request)
     }
 
-    public func cancelBackup(of name: VMName) async throws(APIError) {
-        if let owner = try await remoteOwner(of: name) { return try await owner.cancelBackup(of: name) }
-        try await FileBackup.cancelBackup(controller(of: name))
-    }
-
-    public func snapshots(of name: VMName) async throws(APIError) -> [MachineSnapshot] {
-        if let owner = try await remoteOwner(of: name) { return try await owner.snapshots(of: name) }
-        return try await Snapshots.all(controller(of: name))
-    }
-
-    public func takeSnapshot(of name: VMName, _ request: SnapshotRequest) async throws(APIError) -> MachineSnapshot {
-        try await requireQuorum(to: "take a snapshot")
-        if let owner = try await remoteOwner(of: name) { return try await owner.takeSnapshot(of: name, request) }
-        return try await Snapshots.create(controller(of: name), request)
-    }
-
-    public func deleteSnapshot(_ snapshot: SnapshotName, of name: VMName) async throws(APIError) {
-        try await requireQuorum(to: "delete a snapshot")
-        if let owner = try await remoteOwner(of: name) { return try await owner.deleteSnapshot(snapshot, of: name) }
-        try await Snapshots.delete(controller(of: name), snapshot)
-    }
-
-    public func revertMachine(_ name: VMName, to snapshot: SnapshotName) async throws(APIError) -> VMStatus {
-        try await requireQuorum(to: "revert a VM")
-        if let owner = try await remoteOwner(of: name) { return try await owner.revertMachine(name, to: snapshot) }
-        try await Snapshots.revert(controller(of: name), to: snapshot)
-        return try await machine(name)
-    }
-
     // MARK: Moving
-
-    public func planMigration(_ order: MigrationOrder) async throws(APIError) -> MigrationPlan {
-        try await requireQuorum(to: "migrate a VM")
-        if let owner = try await remoteOwner(of: order.vm) { return try await owner.planMigration(order) }
-        return try await MigrationPreflight.plan(controller(of: order.vm), order)
-    }
-
-    public func planMigrations(of name: VMName, _ request: PlanMigrationsRequest) async throws(APIError) -> [DestinationPlan] {
-        try await requireQuorum(to: "migrate a VM")
-        if let owner = try await remoteOwner(of: name) { return try await owner.planMigrations(of: name, request) }
-        return try await MigrationPreflight.planAll(controller(of: name), request.kind)
-    }
 
     public func startMigration(_ order: MigrationOrder) async throws(APIError) -> MigrationStatus {
         try await requireQuorum(to: "migrate a VM")
         if let owner = try await remoteOwner(of: order.vm) { return try await owner.startMigration(order) }
         return try await controller(of: order.vm).migrate(order)
-    }
-
-    public func cancelMigration(of vm: VMName) async throws(APIError) -> MigrationStatus {
-        if let owner = try await remoteOwner(of: vm) { return try await owner.cancelMigration(of: vm) }
-        return try await controller(of: vm).cancelMigration()
     }
 
     public func followMigration(_ id: UUID) async throws(APIError) -> AsyncThrowingStream<MigrationStatus, any Error> {

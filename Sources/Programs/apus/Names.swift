@@ -26,9 +26,13 @@ enum Completions {
     }
     private static func machineNames() async -> [String] { (try? await client.machines().map(\.machine.name.rawValue)) ?? [] }
     private static func nodeNames() async -> [String] { (try? await client.nodes().map(\.name.rawValue)) ?? [] }
-    private static func receiverNames() async -> [String] { (try? await client.receivers().map(\.receiver.name.rawValue)) ?? [] }
-    private static func backupPlanNames() async -> [String] { (try? await client.backupPlans().map(\.plan.name.rawValue)) ?? [] }
-    private static func networkNames() async -> [String] { (try? await client.networks().map(\.network.name.rawValue)) ?? [] }
+    private static func receiverNames() async -> [String] {
+        (try? await client.call(Endpoints.receivers).map(\.receiver.name.rawValue)) ?? []
+    }
+    private static func backupPlanNames() async -> [String] {
+        (try? await client.call(Endpoints.backupPlans).map(\.plan.name.rawValue)) ?? []
+    }
+    private static func networkNames() async -> [String] { (try? await client.call(Endpoints.networks).map(\.network.name.rawValue)) ?? [] }
     private static func imageNames() async -> [String] { (try? await client.images().map(\.name.rawValue)) ?? [] }
     private static func diskNames() async -> [String] { (try? await client.disks().map(\.id.rawValue)) ?? [] }
 }

@@ -16,7 +16,7 @@ extension RemoteCommand {
         var failure: APIError?
         while ContinuousClock.now < giveUp {
             do {
-                for try await change in try await client.followChange(first.id) {
+                for try await change in try await client.follow(Endpoints.followChange, first.id) {
                     giveUp = .now + .seconds(30)
                     if !connection.json {
                         for step in change.steps.dropFirst(shown) { Console.progress("  \(step.text)\n") }

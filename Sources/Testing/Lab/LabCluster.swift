@@ -21,14 +21,15 @@ extension Lab {
         do {
             var tokens: [String] = []
             for node in nodes.dropFirst() {
-                tokens.append(try await NodeClient(socketPath: node.apiSocket).makeToken(TokenRequest()).token)
+                tokens.append(try await NodeClient(socketPath: node.apiSocket).call(Endpoints.makeToken, body: TokenRequest()).token)
             }
             let client = NodeClient(socketPath: first.apiSocket)
-            let change = try await client.createCluster(
-                CreateClusterRequest(
+            let change = try await client.call(
+                Endpoints.createCluster,
+                body: CreateClusterRequest(
                     name: Self.clusterName, nodes: nodes.map(\.name), tokens: tokens, witness: witness, validation: .skipped))
             var shown = 0
-            for try await change in try await client.followChange(change.id) {
+            for try await change in try await client.follow(Endpoints.followChange, change.id) {
                 for step in change.steps.dropFirst(shown) { progress("cluster: \(step.text)") }
                 shown = change.steps.count
                 guard let outcome = change.outcome else { continue }
@@ -47,7 +48,7 @@ extension Lab {
         guard let first = nodes.first else { return }
         do {
             let request = InitializeDiskRequest(disk: try await diskID(lun: lun), label: label)
-            _ = try await NodeClient(socketPath: first.apiSocket).initializeDisk(request)
+            try await NodeClient(socketPath: first.apiSocket).call(Endpoints.initializeDisk, body: request)
         } catch let error as LabError { throw error } catch {
             throw .refused("Cannot create a volume on LUN \(lun) of lab \(folder.prefix): \(error)")
         }

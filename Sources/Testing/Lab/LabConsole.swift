@@ -45,8 +45,8 @@ extension Lab {
     public func makeConsoleUser() async throws(LabError) {
         guard let first = nodes.first else { return }
         do throws(APIError) {
-            _ = try await NodeClient(socketPath: first.apiSocket).setUser(
-                Self.consoleUser, UserRequest(role: .administrator, password: consolePassword))
+            try await NodeClient(socketPath: first.apiSocket).call(
+                Endpoints.setUser, Self.consoleUser, body: UserRequest(role: .administrator, password: consolePassword))
         } catch { throw .refused("Cannot create the web console user on \(first.name): \(error.message)") }
     }
 }

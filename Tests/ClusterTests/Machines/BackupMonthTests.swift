@@ -77,10 +77,11 @@ struct BackupMonthTests {
             return plan
         }
         for plan in plans {
-            _ = try await client.setBackupPlan(
-                SetBackupPlanRequest(plan: plan, login: plan.repository == BackupServer.address ? BackupServer.login : nil))
+            try await client.call(
+                Endpoints.setBackupPlan,
+                body: SetBackupPlanRequest(plan: plan, login: plan.repository == BackupServer.address ? BackupServer.login : nil))
         }
-        let key = try await client.backupKey().key
+        let key = try await client.call(Endpoints.backupKey).key
         var verified: Set<Date> = []
         for night in 1...31 {
             let statuses = try await play(night, stage, machines, server, client)
@@ -97,7 +98,7 @@ struct BackupMonthTests {
         }
         #expect((4...5).contains(verified.count), "\(verified)")
         func nights(_ machine: GuestMachine) async throws -> [Int] {
-            try await client.keptBackups(of: machine.name).map { Int($0.date.timeIntervalSince1970) / 86_400 - today }
+            try await client.call(Endpoints.keptBackups, machine.name).map { Int($0.date.timeIntervalSince1970) / 86_400 - today }
         }
         // A week ends on Sunday, as 4 January 1970 was one.
         let sundays = (1...30).filter { (today + $0) % 7 == 3 }.suffix(2)
@@ -118,7 +119,7 @@ struct BackupMonthTests {
         var statuses: [BackupPlanStatus] = []
         func wait(until what: String, _ isSo: (BackupPlanStatus) -> Bool) async throws {
             let isDone = try await eventually(within: 900, every: 100) {
-                statuses = (try? await client.backupPlans()) ?? []
+                statuses = (try? await client.call(Endpoints.backupPlans)) ?? []
                 return statuses.count == 2 && statuses.allSatisfy { $0.run.map { $0.beganAt >= due } == true && isSo($0) }
             }
             try #require(isDone, "Night \(night): the runs do not \(what). \(statuses)")

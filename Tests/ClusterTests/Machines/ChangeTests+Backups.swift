@@ -22,14 +22,17 @@ extension ChangeTests {
             keep: BackupRetention(days: 1))
         plan.isVerified = false
         func end() async {
-            _ = try? await client.removeBackupPlan(Self.nightly)
-            _ = try? await client.removeRepository(RemoveRepositoryRequest(location: plan.repository))
+            _ = try? await client.call(Endpoints.removeBackupPlan, Self.nightly)
+            _ = try? await client.call(Endpoints.removeRepository, body: RemoveRepositoryRequest(location: plan.repository))
             try? FileManager.default.removeItem(atPath: folder)
             // Other tests count what was deleted.
-            for deleted in (try? await client.deletedMachines()) ?? [] { try? await client.discardMachine(deleted.definition.id) }
+            for deleted in (try? await client.call(Endpoints.deletedMachines)) ?? [] {
+                _ = try? await client.call(Endpoints.discardMachine, deleted.definition.id)
+            }
         }
         do {
-            _ = try await client.setBackupPlan(SetBackupPlanRequest(plan: plan, login: isAtServer ? BackupServer.login : nil))
+            try await client.call(
+                Endpoints.setBackupPlan, body: SetBackupPlanRequest(plan: plan, login: isAtServer ? BackupServer.login : nil))
             try await body(folder)
         } catch {
             await end()
@@ -41,7 +44,7 @@ extension ChangeTests {
     private func awaitEnd(of run: String, _ client: NodeClient, within seconds: Double = 150) async throws -> BackupPlanStatus {
         var last: BackupPlanStatus?
         let hasEnded = try await eventually(within: seconds, every: 200) {
-            last = try? await client.backupPlans().first { $0.plan.name == Self.nightly }
+            last = try? await client.call(Endpoints.backupPlans).first { $0.plan.name == Self.nightly }
             return last?.run?.endedAt != nil
         }
         try #require(hasEnded, "\(run) does not end: \(last.debugDescription)")
@@ -62,8 +65,8 @@ extension ChangeTests {
 
         try await withPlan(client, for: [machine.name, thin.name]) { folder in
             let before = try await machine.journal().last
-            _ = try await client.runBackupPlan(Self.nightly)
-            let twice = await #expect(throws: APIError.self) { try await client.runBackupPlan(Self.nightly) }
+            try await client.call(Endpoints.runBackupPlan, Self.nightly)
+            let twice = await #expect(throws: APIError.self) { try await client.call(Endpoints.runBackupPlan, Self.nightly) }
             #expect(twice?.message.contains("already") == true)
             let first = try await awaitEnd(of: "The first run", client)
             #expect(first.run?.doneCount == 2 && first.run?.problem == nil && first.machines.allSatisfy { !$0.isLate }, "\(first)")
@@ -76,7 +79,7 @@ extension ChangeTests {
             try await machine.bring(to: Self.n2)
             let process = try machine.processes(on: Self.n2)
             let between = try await machine.journal().last
-            _ = try await client.runBackupPlan(Self.nightly)
+            try await client.call(Endpoints.runBackupPlan, Self.nightly)
             let second = try await awaitEnd(of: "The second run", client)
             #expect(second.run?.doneCount == 2, "\(second)")
             // The guest has written some megabytes, and the one that is off nothing.
@@ -86,17 +89,18 @@ extension ChangeTests {
             #expect(whole == 64 && read.map { (1...16).contains($0) } == true, "\(whole.debugDescription), \(read.debugDescription)")
             #expect(try machine.processes(on: Self.n2) == process)
             // Backups of the last 24 hours are kept although the plan keeps one a day.
-            let kept = try await client.keptBackups(of: machine.name)
+            let kept = try await client.call(Endpoints.keptBackups, machine.name)
             #expect(kept.count == 2 && kept.first?.machine == machine.name, "\(kept)")
 
             try await verify(machine, client.waiting(.seconds(200)))
 
             let refusal = await #expect(throws: APIError.self) {
-                try await client.restoreBackup(RestoreBackupRequest(machine: machine.name))
+                try await client.call(Endpoints.restoreBackup, body: RestoreBackupRequest(machine: machine.name))
             }
             #expect(refusal?.message.contains("--as") == true)
             let copy = GuestMachine(machine.stage, number: 8)
-            let restored = try await client.restoreBackup(RestoreBackupRequest(machine: machine.name, name: copy.name))
+            let restored = try await client.call(
+                Endpoints.restoreBackup, body: RestoreBackupRequest(machine: machine.name, name: copy.name))
             #expect(restored.state == .stopped && restored.machine.definition.id != machine.id)
             let journal = try await copy.journal()
             #expect(journal.good && journal.last >= between && between > before, "\(journal)")
@@ -105,7 +109,7 @@ extension ChangeTests {
             try await copy.delete()
 
             try await thin.delete()
-            let again = try await client.restoreBackup(RestoreBackupRequest(machine: thin.name))
+            let again = try await client.call(Endpoints.restoreBackup, body: RestoreBackupRequest(machine: thin.name))
             #expect(again.machine.definition.disks.map(\.isThin) == [true])
             _ = try await client.startMachine(thin.name)
             try await thin.awaitRecords(beyond: last)
@@ -114,17 +118,17 @@ extension ChangeTests {
         let journal = try await machine.journal()
         #expect(journal.good, "\(journal)")
         // A key for as long as there is the cluster, and no plan that anybody would miss.
-        #expect(try await !client.backupKey().key.exposed.isEmpty)
-        #expect(try await client.backupPlans().isEmpty)
+        #expect(try await !client.call(Endpoints.backupKey).key.exposed.isEmpty)
+        #expect(try await client.call(Endpoints.backupPlans).isEmpty)
     }
 
     /// Its backup starts beside it, and is known by a port of its guest.
     private func verify(_ machine: GuestMachine, _ client: NodeClient) async throws {
         let echo = VerifyBackupRequest(machine: machine.name, port: 7, address: IPNetwork("10.77.0.1"), seconds: 150)
-        let report = try await client.verifyBackup(echo)
+        let report = try await client.call(Endpoints.verifyBackup, body: echo)
         #expect(report.answeredBy == "port 7" && report.screen?.starts(with: [0x89] + "PNG".utf8) == true, "\(report)")
-        #expect(try await client.lastVerification(of: machine.name).seconds == report.seconds)
-        #expect(try await client.backupPlans().first?.machines.first?.verifiedAt != nil)
+        #expect(try await client.call(Endpoints.lastVerification, machine.name).seconds == report.seconds)
+        #expect(try await client.call(Endpoints.backupPlans).first?.machines.first?.verifiedAt != nil)
         #expect(try !FileManager.default.fileExists(atPath: machine.stage.node(Self.n2).runtimeFolder + "/machines/.verified"))
     }
 
@@ -149,11 +153,12 @@ extension ChangeTests {
 
         try await BackupServer.with(stage.lab) { server in
             try await withPlan(client, for: [machine.name], isAtServer: true) { _ in
-                _ = try await client.runBackupPlan(Self.nightly)
+                try await client.call(Endpoints.runBackupPlan, Self.nightly)
                 #expect(try await awaitEnd(of: "The run", client).run?.doneCount == 1)
                 try await machine.delete()
                 try await server.limit(to: "2M")
-                let started = try await machine.client(Self.n2).restoreBackup(RestoreBackupRequest(machine: machine.name, start: true))
+                let started = try await machine.client(Self.n2).call(
+                    Endpoints.restoreBackup, body: RestoreBackupRequest(machine: machine.name, start: true))
                 #expect(started.state == .running && started.owner == Self.n2 && started.machine.origin != nil, "\(started)")
                 try await machine.awaitRecords(beyond: 0)
                 let refusal = await #expect(throws: APIError.self) { try await machine.start(to: Self.n1) }
@@ -177,7 +182,7 @@ extension ChangeTests {
                 try await machine.makeWhole()
 
                 _ = try await client.stopMachine(machine.name, force: true)
-                let files = try await client.backUpMachine(machine.name, BackupRequest(folder: folder)).images
+                let files = try await client.call(Endpoints.backUpMachine, machine.name, body: BackupRequest(folder: folder)).images
                 try await run("truncate -s 300M \(data); cmp \(data) \(files["data"] ?? "")", on: stage)
                 let journal = try await stage.lab.journalReport(#require(files["root"]), byteCount: GuestMachine.journalByteCount)
                 #expect(journal.good && journal.boots == 2 && journal.last > written, "\(journal)")
@@ -209,7 +214,7 @@ extension ChangeTests {
         try await BackupServer.with(stage.lab) { server in
             try await withPlan(client, for: [machine.name], isAtServer: true) { _ in
                 try await server.limit(to: "1M")
-                _ = try await client.runBackupPlan(Self.nightly)
+                try await client.call(Endpoints.runBackupPlan, Self.nightly)
                 let isCopying = try await eventually(within: 60, every: 200) {
                     try await client.machine(machine.name).note?.contains(/[1-9]\d?%/) == true
                 }
@@ -222,8 +227,8 @@ extension ChangeTests {
                 #expect(try await machine.run(discard, on: Self.n1) == "0000", "Discards work again after the backup.")
 
                 try await machine.delete()
-                _ = try await client.restoreBackup(RestoreBackupRequest(machine: machine.name))
-                let files = try await client.backUpMachine(machine.name, BackupRequest(folder: folder)).images
+                try await client.call(Endpoints.restoreBackup, body: RestoreBackupRequest(machine: machine.name))
+                let files = try await client.call(Endpoints.backUpMachine, machine.name, body: BackupRequest(folder: folder)).images
                 try await run("cmp \(data) \(try #require(files["data"]))", on: stage)
                 try await machine.delete()
             }
@@ -241,7 +246,7 @@ extension ChangeTests {
         try await machine.bring(to: Self.n1)
         let client = try machine.client(Self.n2)
         try await withPlan(client, for: [machine.name]) { folder in
-            _ = try await client.runBackupPlan(Self.nightly)
+            try await client.call(Endpoints.runBackupPlan, Self.nightly)
             try await Task.sleep(for: .milliseconds(700))
             try await machine.stage.powerOff([Self.n1])
             let status = try await awaitEnd(of: "The run", client, within: 200)
@@ -249,7 +254,7 @@ extension ChangeTests {
             try await machine.stage.powerOn([Self.n1])
             try await machine.makeWhole()
             let copy = GuestMachine(machine.stage, number: 8)
-            _ = try await client.restoreBackup(RestoreBackupRequest(machine: machine.name, name: copy.name))
+            try await client.call(Endpoints.restoreBackup, body: RestoreBackupRequest(machine: machine.name, name: copy.name))
             let journal = try await copy.journal()
             #expect(journal.good && journal.records > 0, "\(journal)")
             try await copy.delete()

@@ -117,8 +117,8 @@ struct ChangeTests {
         let last = try await machine.journal().last
 
         try await client.deleteMachine(machine.name)
-        #expect(try await client.deletedMachines().map(\.definition.name) == [machine.name])
-        let restored = try await machine.client(n2).restoreMachine(copy.id, RestoreMachineRequest())
+        #expect(try await client.call(Endpoints.deletedMachines).map(\.definition.name) == [machine.name])
+        let restored = try await machine.client(n2).call(Endpoints.restoreMachine, copy.id, body: RestoreMachineRequest())
         #expect(restored.owner == n2 && restored.state == .stopped)
         #expect(try await machine.journal().last == last)
         _ = try await client.startMachine(machine.name)
@@ -127,8 +127,10 @@ struct ChangeTests {
             _ = try? await client.stopMachine(name, force: true)
             try await client.deleteMachine(name)
         }
-        for deleted in try await client.deletedMachines() { try await client.discardMachine(deleted.definition.id) }
-        #expect(try await client.deletedMachines().isEmpty)
+        for deleted in try await client.call(Endpoints.deletedMachines) {
+            try await client.call(Endpoints.discardMachine, deleted.definition.id)
+        }
+        #expect(try await client.call(Endpoints.deletedMachines).isEmpty)
         #expect(try await client.disks().flatMap(\.extents).allSatisfy { $0.name.hasPrefix("web1/") })
     }
 
@@ -148,11 +150,11 @@ struct ChangeTests {
         let copied = try await copy.journal()
         #expect(copied.good && copied.last >= before, "\(copied)")
 
-        let backup = try await client.backUpMachine(machine.name, BackupRequest(folder: "/var/lib/apus/backup"))
+        let backup = try await client.call(Endpoints.backUpMachine, machine.name, body: BackupRequest(folder: "/var/lib/apus/backup"))
         #expect(backup.node == n1 && backup.images.keys.sorted() == ["root"])
         // Nothing is written over a backup.
         let second = await #expect(throws: APIError.self) {
-            try await client.backUpMachine(machine.name, BackupRequest(folder: "/var/lib/apus/backup"))
+            try await client.call(Endpoints.backUpMachine, machine.name, body: BackupRequest(folder: "/var/lib/apus/backup"))
         }
         #expect(second?.message.contains("already contains a backup of") == true)
         #expect(try machine.processes(on: n1) == process)
@@ -178,7 +180,8 @@ struct ChangeTests {
             let bytes = Data((0..<(3 << 20) + 2_048).map { UInt8(truncatingIfNeeded: $0 / 2_048 * number) })
             try bytes.write(to: URL(filePath: try stage.node(n1).stateFolder + "/disc\(number).iso"))
             let name = ImageName(unchecked: "disc\(number)")
-            let image = try await client.addImage(AddImageRequest(name: name, path: "/var/lib/apus/disc\(number).iso"))
+            let image = try await client.call(
+                Endpoints.addImage, body: AddImageRequest(name: name, path: "/var/lib/apus/disc\(number).iso"))
             #expect(image.byteCount == UInt64(bytes.count))
             #expect(image.digest == SHA256.hash(data: bytes).map { String(format: "%02x", $0) }.joined())
             names.append(name)
@@ -187,7 +190,7 @@ struct ChangeTests {
         _ = try await change(machine) { $0.cdroms = [CDROMDrive(image: names[0]), CDROMDrive(image: nil)] }
         _ = try await client.startMachine(machine.name)
         try await machine.waitForGuest()
-        let inUse = await #expect(throws: APIError.self) { try await client.removeImage(names[0]) }
+        let inUse = await #expect(throws: APIError.self) { try await client.call(Endpoints.removeImage, names[0]) }
         #expect(inUse?.code == .refused)
 
         let changed = try await change(machine) { $0.cdroms = [CDROMDrive(image: names[1]), CDROMDrive(image: names[0])] }
@@ -196,7 +199,7 @@ struct ChangeTests {
         #expect(record.outcome == .completed, "\(record.message)")
         _ = try await machine.settle()
         _ = try await change(machine) { $0.cdroms = [CDROMDrive(image: nil), CDROMDrive(image: nil)] }
-        for name in names { try await client.removeImage(name) }
+        for name in names { try await client.call(Endpoints.removeImage, name) }
         #expect(try await client.images().isEmpty)
         let journal = try await machine.journal()
         #expect(journal.good, "\(journal)")

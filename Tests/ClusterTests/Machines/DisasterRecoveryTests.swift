@@ -27,7 +27,8 @@ struct DisasterRecoveryTests {
             let definitions = try await ShellLab.with(in: folder) { old in
                 try await old.createMachine("db", mebibytes: 16, isThin: true)
                 try await old.createMachine("web", mebibytes: 192)
-                _ = try await old.client.setUser(user, UserRequest(role: .administrator, password: Secret("correct horse")))
+                try await old.client.call(
+                    Endpoints.setUser, user, body: UserRequest(role: .administrator, password: Secret("correct horse")))
                 try await old.run("apus vm set db priority=high; apus vm start db")
                 try await old.run("apus backup add nightly --to nas --keep 7d,10y --no-verify --at \(time)")
                 try await old.run("apus backup run nightly; apus backup key >key")
@@ -43,9 +44,9 @@ struct DisasterRecoveryTests {
                 #expect(summary.contains("2 of the 2 VMs") && !summary.contains("Restoring db"), "\(summary)")
                 for name in ["db", "web"] { try await new.compare(name, with: name) }
                 #expect(try await new.client.machines().map(\.machine.definition) == definitions)
-                #expect(try await new.client.users().map(\.name) == [user])
+                #expect(try await new.client.call(Endpoints.users).map(\.name) == [user])
                 #expect(try await new.run("apus vm show db").contains("high"))
-                let plan = try #require(try await new.client.backupPlans().first?.plan)
+                let plan = try #require(try await new.client.call(Endpoints.backupPlans).first?.plan)
                 #expect(plan.repository == "/run/nas" && plan.keep == BackupRetention(days: 7, years: 10))
                 try await new.run("apus backup recover /run/nas --start")
                 #expect(try await new.client.machines().map(\.state) == [.running, .stopped])
@@ -61,7 +62,7 @@ struct DisasterRecoveryTests {
 
     private func cutPowerDuringRecovery(in shell: ShellLab) async throws {
         let client = shell.client
-        _ = try await client.recoverCluster(RecoverClusterRequest(location: "/run/nas"))
+        try await client.call(Endpoints.recoverCluster, body: RecoverClusterRequest(location: "/run/nas"))
         let isHalfDone = try await eventually(within: 90, every: 20) {
             try await client.machines().contains { $0.machine.name.rawValue == "web" && $0.machine.isIncomplete == true }
         }
@@ -132,7 +133,7 @@ struct DisasterRecoveryTests {
         #expect(try await shell.run("apus cluster status || true").contains("failed its integrity check"))
         try await shell.refuse("apus backup restore db --as copy --stopped", with: "is damaged")
         // The run stores the data again, which heals the first backup too.
-        let first = try #require(try await shell.client.keptBackups(of: VMName(unchecked: "db")).first).id.prefix(8)
+        let first = try #require(try await shell.client.call(Endpoints.keptBackups, VMName(unchecked: "db")).first).id.prefix(8)
         try await shell.run("apus backup run nightly")
         #expect(try await shell.run("apus backup restore db --id \(first) --as copy --stopped").contains("Using backup \(first) of db"))
         try await shell.compare("copy", with: "db")
@@ -151,15 +152,15 @@ struct DisasterRecoveryTests {
         let other = VMName(unchecked: "other")
         #expect(try await shell.run("apus backup add nightly --every 12h --keep 1d").contains("does not prune 3 backups"))
         try await shell.refuse("apus backup add nightly --adopt", with: "2001-06-01")
-        let plan = try #require(try await shell.client.backupPlans().first?.plan)
+        let plan = try #require(try await shell.client.call(Endpoints.backupPlans).first?.plan)
         #expect(plan.intervalMinutes == 720 && plan.isVerified == false && plan.timeZone == "UTC", "\(plan)")
         try await shell.run("apus backup add nightly --every 1d; apus backup run nightly")
-        #expect(try await shell.client.keptBackups(of: other).count == 3)
+        #expect(try await shell.client.call(Endpoints.keptBackups, other).count == 3)
         try await shell.run("apus backup add nightly --adopt --yes; apus backup run nightly")
-        #expect(try await shell.client.keptBackups(of: other).count == 1)
+        #expect(try await shell.client.call(Endpoints.keptBackups, other).count == 1)
         // Backups of the last 24 hours stay, and so do those at the former location.
         try await shell.run("apus backup add nightly --to next")
-        #expect(try await shell.client.keptBackups(of: VMName(unchecked: "db")).count == 4)
+        #expect(try await shell.client.call(Endpoints.keptBackups, VMName(unchecked: "db")).count == 4)
     }
 
     private func backupOfDrill(_ shell: ShellLab) async throws {

@@ -34,26 +34,28 @@ struct DiskMoveTests {
         let client = try machine.client(n1)
         for (label, disk) in [("csv2", new), ("csv1", old)] {
             let before = try await machine.journal()
-            let status = try await client.moveDisks(of: machine.name, MoveDisksRequest(volume: label))
+            let status = try await client.call(Endpoints.moveDisks, machine.name, body: MoveDisksRequest(volume: label))
             #expect(status.state == .running)
             #expect(try await place(of: machine) == disk)
             try await machine.awaitJournal(beyond: before.last + 50, within: 30)
             let after = try await machine.journal()
             #expect(after.good && after.boots == before.boots, "\(after)")
         }
-        await #expect(throws: APIError.self) { try await client.moveDisks(of: machine.name, MoveDisksRequest(volume: "csv1")) }
         await #expect(throws: APIError.self) {
-            try await client.moveDisks(of: machine.name, MoveDisksRequest(volume: "csv2", disks: ["nothing"]))
+            try await client.call(Endpoints.moveDisks, machine.name, body: MoveDisksRequest(volume: "csv1"))
+        }
+        await #expect(throws: APIError.self) {
+            try await client.call(Endpoints.moveDisks, machine.name, body: MoveDisksRequest(volume: "csv2", disks: ["nothing"]))
         }
 
         _ = try await client.stopMachine(machine.name, force: true)
         let last = try await machine.journal().last
-        _ = try await client.moveDisks(of: machine.name, MoveDisksRequest(volume: "csv2", disks: ["root"]))
+        try await client.call(Endpoints.moveDisks, machine.name, body: MoveDisksRequest(volume: "csv2", disks: ["root"]))
         #expect(try await place(of: machine) == new)
         #expect(try await machine.journal().last == last)
         _ = try await client.startMachine(machine.name)
         try await machine.awaitJournal(beyond: last)
-        _ = try await client.moveDisks(of: machine.name, MoveDisksRequest(volume: "csv1"))
+        try await client.call(Endpoints.moveDisks, machine.name, body: MoveDisksRequest(volume: "csv1"))
         #expect(try await place(of: machine) == old)
     }
 
@@ -67,7 +69,7 @@ struct DiskMoveTests {
         try await machine.bring(to: n1)
         let free = try await client.disks().compactMap(\.freeByteCount)
         let before = try await machine.journal()
-        let order = Task { try await client.moveDisks(of: machine.name, MoveDisksRequest(volume: "csv2")) }
+        let order = Task { try await client.call(Endpoints.moveDisks, machine.name, body: MoveDisksRequest(volume: "csv2")) }
         try await Task.sleep(for: .milliseconds(milliseconds))
         try machine.stage.signal(n1, SIGKILL, "apusd")
         _ = await order.result
@@ -76,7 +78,7 @@ struct DiskMoveTests {
         try await machine.awaitJournal(beyond: before.last + 50, within: 60)
         let after = try await machine.journal()
         #expect(after.good && after.boots == before.boots, "\(after)")
-        if disk != old { _ = try await client.moveDisks(of: machine.name, MoveDisksRequest(volume: "csv1")) }
+        if disk != old { _ = try await client.call(Endpoints.moveDisks, machine.name, body: MoveDisksRequest(volume: "csv1")) }
         #expect(try await place(of: machine) == old)
         let isGivenBack = try await eventually(within: 30) { try await client.disks().compactMap(\.freeByteCount) == free }
         #expect(isGivenBack)

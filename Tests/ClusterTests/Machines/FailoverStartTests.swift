@@ -85,9 +85,9 @@ extension FailoverTests {
         let error = await #expect(throws: APIError.self) { try await client.startMachine(large[1].name) }
         #expect(error?.code == .refused && error?.message.contains("MiB of memory free") == true, "\(String(describing: error))")
         // Somebody may promise more than there is.
-        #expect(try await client.setMemory(SetMemoryRequest(percent: 200)).memoryPercent == 200)
+        #expect(try await client.call(Endpoints.setMemory, body: SetMemoryRequest(percent: 200)).memoryPercent == 200)
         _ = try await client.startMachine(large[1].name)
-        _ = try await client.setMemory(SetMemoryRequest(percent: MemoryPromise.usual))
+        try await client.call(Endpoints.setMemory, body: SetMemoryRequest(percent: MemoryPromise.usual))
         for other in large { try await other.delete() }
     }
 
@@ -115,8 +115,8 @@ extension FailoverTests {
         try await machine.bring(to: n1)
         let client = try machine.client(n1)
         _ = try await client.setPolicy(of: machine.name, MachinePolicy(possibleOwners: [n1]))
-        let draining = try await client.pauseNode(n1, PauseNodeRequest(drain: true))
-        let resumed = try await client.resumeNode(n1, ResumeNodeRequest(failback: false))
+        let draining = try await client.call(Endpoints.pauseNode, n1, body: PauseNodeRequest(drain: true))
+        let resumed = try await client.call(Endpoints.resumeNode, n1, body: ResumeNodeRequest(failback: false))
         #expect(try await outcome(of: resumed, at: n1).outcome == .done)
         #expect(try await outcome(of: draining, at: n1).outcome == .failed)
         _ = try await client.setPolicy(of: machine.name, MachinePolicy())

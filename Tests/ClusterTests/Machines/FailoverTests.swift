@@ -116,7 +116,8 @@ struct FailoverTests {
         let machine = try MachinesTrait.get()
         try await machine.bring(to: ClusterStage.n1)
         try await RunWatcher.during(machine) { _ in
-            let change = try await machine.client(ClusterStage.n2).pauseNode(ClusterStage.n1, PauseNodeRequest(drain: true))
+            let change = try await machine.client(ClusterStage.n2).call(
+                Endpoints.pauseNode, ClusterStage.n1, body: PauseNodeRequest(drain: true))
             let end = try await outcome(of: change, at: ClusterStage.n2)
             #expect(end.outcome == .done, "\(end)")
             #expect(end.steps.contains { $0.text == "web1 migrated from n1 to n2." }, "\(end.steps)")
@@ -124,7 +125,8 @@ struct FailoverTests {
         }
         let report = try #require(await machine.stage.status(ClusterStage.n2))
         #expect(report.nodes.first { $0.name == ClusterStage.n1 }?.state == .paused)
-        let change = try await machine.client(ClusterStage.n1).resumeNode(ClusterStage.n1, ResumeNodeRequest(failback: true))
+        let change = try await machine.client(ClusterStage.n1).call(
+            Endpoints.resumeNode, ClusterStage.n1, body: ResumeNodeRequest(failback: true))
         #expect(try await outcome(of: change, at: ClusterStage.n1).outcome == .done)
         #expect(try await machine.settle().node == ClusterStage.n1, "It came back.")
         try await checkJournal(machine)
@@ -174,7 +176,7 @@ struct FailoverTests {
         try await machine.bring(to: ClusterStage.n1)
         let client = try machine.client(ClusterStage.n1)
         _ = try await client.setPolicy(of: machine.name, MachinePolicy(departure: .stop))
-        let change = try await client.pauseNode(ClusterStage.n1, PauseNodeRequest(drain: true))
+        let change = try await client.call(Endpoints.pauseNode, ClusterStage.n1, body: PauseNodeRequest(drain: true))
         #expect(try await outcome(of: change, at: ClusterStage.n1).outcome == .done)
         for node in [ClusterStage.n1, ClusterStage.n2] { #expect(try machine.processes(on: node).isEmpty) }
         let isTold = try await eventually(within: 60) {
@@ -184,7 +186,7 @@ struct FailoverTests {
             let events = try await client.events(after: 0).suffix(8).map { "\($0.sentence) \($0.cause ?? "")" }
             throw Unexpected("\(await machine.story()) \(events)")
         }
-        _ = try await client.resumeNode(ClusterStage.n1, ResumeNodeRequest(failback: false))
+        try await client.call(Endpoints.resumeNode, ClusterStage.n1, body: ResumeNodeRequest(failback: false))
         #expect(try await machine.settle().node == ClusterStage.n1)
         _ = try await client.setPolicy(of: machine.name, MachinePolicy())
         try await checkJournal(machine)
@@ -197,9 +199,9 @@ struct FailoverTests {
         let machine = try MachinesTrait.get()
         try await machine.bring(to: ClusterStage.n2)
         let client = try machine.client(ClusterStage.n1)
-        let pause = try await client.pauseNode(ClusterStage.n1, PauseNodeRequest(drain: false))
+        let pause = try await client.call(Endpoints.pauseNode, ClusterStage.n1, body: PauseNodeRequest(drain: false))
         #expect(try await outcome(of: pause, at: ClusterStage.n1).outcome == .done)
-        let change = try await client.pauseNode(ClusterStage.n2, PauseNodeRequest(drain: true, untilUp: true))
+        let change = try await client.call(Endpoints.pauseNode, ClusterStage.n2, body: PauseNodeRequest(drain: true, untilUp: true))
         #expect(try await outcome(of: change, at: ClusterStage.n1).outcome == .done)
         #expect(try machine.processes(on: ClusterStage.n2).isEmpty)
         let node = try machine.stage.node(ClusterStage.n2)
@@ -208,7 +210,7 @@ struct FailoverTests {
         #expect(try await machine.settle(within: 90).node == ClusterStage.n2)
         let nodes = try #require(await machine.stage.status(ClusterStage.n1)).nodes
         #expect(nodes.first { $0.name == ClusterStage.n2 }?.state == .up && nodes.first { $0.name == ClusterStage.n1 }?.state == .paused)
-        _ = try await client.resumeNode(ClusterStage.n1, ResumeNodeRequest(failback: false))
+        try await client.call(Endpoints.resumeNode, ClusterStage.n1, body: ResumeNodeRequest(failback: false))
         try await checkJournal(machine)
     }
 
@@ -218,8 +220,8 @@ struct FailoverTests {
     func siteOff() async throws {
         let machine = try MachinesTrait.get()
         _ = try await machine.settle()
-        async let other = machine.client(ClusterStage.n2).shutDownCluster()
-        let change = try await machine.client(ClusterStage.n1).shutDownCluster()
+        async let other = machine.client(ClusterStage.n2).call(Endpoints.shutDownCluster)
+        let change = try await machine.client(ClusterStage.n1).call(Endpoints.shutDownCluster)
         _ = try await other
         #expect(try await outcome(of: change, at: ClusterStage.n1).outcome == .done)
         for node in ClusterStage.nodes { #expect(try machine.processes(on: node).isEmpty) }
@@ -266,7 +268,7 @@ struct FailoverTests {
     func outcome(of change: ClusterChange, at node: NodeName) async throws -> ClusterChange {
         let machine = try MachinesTrait.get()
         var last = change
-        for try await now in try await machine.client(node).followChange(change.id) { last = now }
+        for try await now in try await machine.client(node).follow(Endpoints.followChange, change.id) { last = now }
         return last
     }
 

@@ -42,14 +42,14 @@ struct FencingTests {
         defer { board.terminate() }
 
         var device = FenceDevice(agent: "fence_ipmilan", options: victim.boardOptions, password: Secret("mistaken"))
-        _ = try await client.setFenceDevice(of: Self.n2, FenceDeviceRequest(device: device))
-        let refused = try await client.testFenceDevice(of: Self.n2)
+        try await client.call(Endpoints.setFenceDevice, Self.n2, body: FenceDeviceRequest(device: device))
+        let refused = try await client.call(Endpoints.testFenceDevice, Self.n2)
         #expect(refused.map(\.node) == [Self.n1, Self.n3])
         #expect(refused.allSatisfy { $0.isOn == nil && $0.problem?.contains("mistaken") == false }, "\(refused)")
 
         try await victim.cut(.cluster)
         try await stage.wait(untilIsolated: Self.n2, seenFrom: Self.n1)
-        _ = try await client.fenceNode(Self.n2)
+        try await client.call(Endpoints.fenceNode, Self.n2)
         let start = ContinuousClock.now
         var events: [ClusterEvent] = []
         let isTold = try await eventually(within: 60, every: 200) {
@@ -64,7 +64,7 @@ struct FencingTests {
         #expect(try victim.isRunning && machine.processes(on: Self.n1).isEmpty && machine.processes(on: Self.n3).isEmpty)
 
         device.password = Secret(LabNode.boardPassword)
-        _ = try await client.setFenceDevice(of: Self.n2, FenceDeviceRequest(device: device))
+        try await client.call(Endpoints.setFenceDevice, Self.n2, body: FenceDeviceRequest(device: device))
         let corrected = ContinuousClock.now
         let runs = try await eventually(within: 60) {
             try !machine.processes(on: Self.n1).isEmpty || !machine.processes(on: Self.n3).isEmpty
@@ -88,7 +88,7 @@ struct FencingTests {
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { try await watchdog.run() }
             let isKnown = try await eventually(within: 90, every: 200) {
-                try await client.fencing().nodes.first { $0.name == name }?.watchdogSeconds == 10
+                try await client.call(Endpoints.fencing).nodes.first { $0.name == name }?.watchdogSeconds == 10
             }
             if !isKnown { throw Unexpected("\(name) does not say that its watchdog is armed.") }
             // An upgrade of the service is nothing to the watchdog.
@@ -101,7 +101,7 @@ struct FencingTests {
             // Longer than the watchdog waits.
             try await Task.sleep(for: .seconds(12))
             try #require(victim.isRunning, "An isolated host was reset.")
-            _ = try await client.fenceNode(name)
+            try await client.call(Endpoints.fenceNode, name)
             let start = ContinuousClock.now
             let runs = try await eventually(within: 90) {
                 try [Self.n1, Self.n2, Self.n3].contains { try $0 != name && !machine.processes(on: $0).isEmpty }
@@ -119,11 +119,11 @@ struct FencingTests {
     /// Nothing can prove anything of the node that has the machine now.
     private func wordStory(_ stage: ClusterStage, _ machine: GuestMachine) async throws {
         for name in stage.nodes where try !stage.node(name).isRunning { try await stage.node(name).powerOn() }
-        _ = try await machine.client(Self.n2).setFenceDevice(of: Self.n2, FenceDeviceRequest(device: nil))
+        try await machine.client(Self.n2).call(Endpoints.setFenceDevice, Self.n2, body: FenceDeviceRequest(device: nil))
         try await stage.settle()
         let owner = try #require(try stage.nodes.first { try !machine.processes(on: $0).isEmpty })
         let client = try machine.client(stage.others(owner)[0])
-        await #expect(throws: APIError.self) { _ = try await client.confirmNodeOff(owner) }
+        await #expect(throws: APIError.self) { _ = try await client.call(Endpoints.confirmNodeOff, owner) }
 
         let known = try await client.events(after: 0).last?.id ?? 0
         try await stage.node(owner).powerOff()
@@ -132,8 +132,8 @@ struct FencingTests {
         }
         #expect(isTold)
         #expect(try stage.others(owner).allSatisfy { try machine.processes(on: $0).isEmpty })
-        var change = try await client.confirmNodeOff(owner)
-        for try await now in try await client.followChange(change.id) { change = now }
+        var change = try await client.call(Endpoints.confirmNodeOff, owner)
+        for try await now in try await client.follow(Endpoints.followChange, change.id) { change = now }
         #expect(change.outcome == .done, "\(change)")
         let runs = try await eventually(within: 60) { try stage.others(owner).contains { try !machine.processes(on: $0).isEmpty } }
         if !runs { throw Unexpected("It is not started: \(try await client.events(after: 0).suffix(5))") }

@@ -91,7 +91,7 @@ struct FirstClusterTests {
 
     /// On good disks each test of reservations has something to say of each disk and node.
     private func checkValidation(_ client: NodeClient) async throws {
-        let run = try await client.validationReport(try #require(try await client.keptReports().first).id)
+        let run = try await client.call(Endpoints.validationReport, try #require(try await client.call(Endpoints.keptReports).first).id)
         let tests = [
             "register", "reserve", "conflict", "preempt", "preempt-and-abort", "clear", "persistence", "arbitration", "defence", "contest",
             "failover", "simultaneous-failover", "fenced-writes", "registration-limit",

@@ -17,7 +17,7 @@ extension MachineTests {
         #expect(first.addresses(of: unlimited).map(\.description) == ["10.77.0.1/16"])
         #expect(first.hostName == "lab-guest" && first.operatingSystem == "Apus lab guest" && first.fileSystems.map(\.mountPoint) == ["/"])
         let startedAt = try #require(first.startedAt)
-        let metrics = try await machine.client(source).metrics().text
+        let metrics = try await machine.client(source).call(Endpoints.metrics).text
         #expect(metrics.contains("\napus_machine_guest_memory_used_bytes{") && metrics.contains(#"mountpoint="/""#))
 
         var limited = unlimited

@@ -80,10 +80,12 @@ struct IsolationTests {
             try scene.stage.signal(victim.name, SIGKILL, "apusd")
             try await machine.awaitRecords(beyond: machine.lastRecord())
             try await scene.stage.wait(untilIsolated: victim.name, seenFrom: victim.name)
-            #expect(try await machine.client(victim.name).metrics().text.contains("apus_node_isolated{node=\"\(victim.name)\"} 1"))
+            #expect(
+                try await machine.client(victim.name).call(Endpoints.metrics).text.contains("apus_node_isolated{node=\"\(victim.name)\"} 1")
+            )
             let client = try machine.client(scene.survivor)
-            var change = try await client.confirmNodeOff(victim.name)
-            for try await now in try await client.followChange(change.id) { change = now }
+            var change = try await client.call(Endpoints.confirmNodeOff, victim.name)
+            for try await now in try await client.follow(Endpoints.followChange, change.id) { change = now }
             #expect(change.outcome == .failed && change.message?.contains("storage heartbeat") == true, "\(change)")
             try await scene.finish(on: victim.name)
             #expect(watch.runs.count == 1 && watch.isRunning(on: victim.name), "The guest was interrupted: \(watch.runs)")
@@ -105,10 +107,10 @@ struct IsolationTests {
             if hung == .service { try scene.stage.signal(scene.victim.name, SIGSTOP, "apusd") }
             if hung == .qemu { _ = try await watch.blockMainLoop(of: old, on: scene.victim) }
             let client = try scene.machine.client(scene.survivor)
-            var change = try await client.fenceNode(scene.victim.name)
+            var change = try await client.call(Endpoints.fenceNode, scene.victim.name)
             try await scene.awaitFailover()
             #expect(try await eventually(within: 10, every: 20) { !watch.isRunning(on: scene.victim.name) }, "\(watch.runs)")
-            for try await now in try await client.followChange(change.id) { change = now }
+            for try await now in try await client.follow(Endpoints.followChange, change.id) { change = now }
             #expect(change.outcome == .done, "\(change)")
             try await scene.finish(on: scene.survivor)
         }

@@ -45,7 +45,7 @@ struct MachineTests {
         try await machine.makeWhole()
         let place = try await machine.settle().node
         let isLate = back == "late"
-        _ = try await machine.client(place).setQuorum(SetQuorumRequest(secondsUntilStop: isLate ? 5 : 60))
+        try await machine.client(place).call(Endpoints.setQuorum, body: SetQuorumRequest(secondsUntilStop: isLate ? 5 : 60))
         try await machine.stage.settle()
         let process = try machine.processes(on: place)
         try await RunWatcher.during(machine) { watch in
@@ -65,7 +65,7 @@ struct MachineTests {
             _ = try await machine.settle()
         }
         if !isLate, try await machine.settle().node == place { #expect(try machine.processes(on: place) == process, "it was started anew") }
-        _ = try await machine.client(place).setQuorum(SetQuorumRequest(secondsUntilStop: 60))
+        try await machine.client(place).call(Endpoints.setQuorum, body: SetQuorumRequest(secondsUntilStop: 60))
         try await checkJournal(machine)
     }
 

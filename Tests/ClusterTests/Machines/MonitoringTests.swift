@@ -14,20 +14,20 @@ extension MachineTests {
         // Its guest writes to its disk all the time.
         var load: NodeLoad?
         let isSeen = try await eventually(within: 30) {
-            load = try? await machine.client(ClusterStage.n2).load()
+            load = try? await machine.client(ClusterStage.n2).call(Endpoints.load)
             guard let web = load?.machines.first(where: { $0.name == machine.name }) else { return false }
             return web.cpu > 0 && web.writeBytesPerSecond > 0
         }
         #expect(isSeen, "\(String(describing: load))")
         // It measures every other second, and may have had the machine then.
         let isGone = try await eventually(within: 10) {
-            try await machine.client(ClusterStage.n1).load().machines.contains { $0.name == machine.name } == false
+            try await machine.client(ClusterStage.n1).call(Endpoints.load).machines.contains { $0.name == machine.name } == false
         }
         #expect(isGone)
 
         var pages: [NodeName: String] = [:]
         let isRead = try await eventually(within: 30) {
-            for node in ClusterStage.nodes { pages[node] = try await machine.client(node).metrics().text }
+            for node in ClusterStage.nodes { pages[node] = try await machine.client(node).call(Endpoints.metrics).text }
             // The volume's room is read in the background.
             return pages.values.contains { $0.contains("apus_disk_free_bytes{") }
         }

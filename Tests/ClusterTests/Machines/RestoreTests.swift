@@ -41,9 +41,9 @@ struct RestoreTests {
         let writes = try await eventually(within: 120, every: 500) { try await journal(client, id, lab).records > 0 }
         try #require(writes, "Its guest does not write.")
         let user = UserName(unchecked: "anna")
-        _ = try await client.setUser(user, UserRequest(role: .administrator, password: Secret("correct horse")))
+        try await client.call(Endpoints.setUser, user, body: UserRequest(role: .administrator, password: Secret("correct horse")))
 
-        let backup = String(decoding: try APICoding.readableEncoder.encode(try await client.backUpCluster()), as: UTF8.self)
+        let backup = String(decoding: try APICoding.readableEncoder.encode(try await client.call(Endpoints.backUpCluster)), as: UTF8.self)
         _ = try await client.createMachine(CreateMachineRequest(definition: Self.definition(Self.late, UUID())))
 
         let process = old.flatMap { $0.processes(of: id) }
@@ -70,10 +70,10 @@ struct RestoreTests {
         let isOff = try await eventually(within: 30) { try await other.machine(Self.web).state == .stopped }
         let found = try await other.machine(Self.web)
         #expect(isOff, "\(found)")
-        #expect(try await other.users().map(\.name) == [user])
+        #expect(try await other.call(Endpoints.users).map(\.name) == [user])
 
         let order = RestoreClusterRequest(backup: backup, formerNodesAreOff: true, start: true)
-        let started = try await follow(try await other.restoreCluster(order), other)
+        let started = try await follow(try await other.call(Endpoints.restoreCluster, body: order), other)
         let goesOn = try await eventually(within: 120, every: 500) { try await journal(other, id, lab).last > before.last }
         #expect(goesOn, "\(started)")
         let after = try await journal(other, id, lab)
@@ -90,16 +90,18 @@ struct RestoreTests {
 
     private func create(_ nodes: [LabNode], from backup: String) async throws -> String {
         var tokens: [String] = []
-        for node in nodes.dropFirst() { tokens.append(try await NodeClient(socketPath: node.apiSocket).makeToken(TokenRequest()).token) }
+        for node in nodes.dropFirst() {
+            tokens.append(try await NodeClient(socketPath: node.apiSocket).call(Endpoints.makeToken, body: TokenRequest()).token)
+        }
         let client = NodeClient(socketPath: nodes[0].apiSocket).waiting(.seconds(60))
         let request = CreateClusterRequest(
             name: ClusterName(unchecked: "phoenix"), nodes: nodes.map(\.name), tokens: tokens, force: true, validation: .skipped,
             restore: RestoreClusterRequest(backup: backup, formerNodesAreOff: true))
-        return try await follow(try await client.createCluster(request), client)
+        return try await follow(try await client.call(Endpoints.createCluster, body: request), client)
     }
 
     private func follow(_ change: ClusterChange, _ client: NodeClient) async throws -> String {
-        for try await step in try await client.waiting(.seconds(180)).followChange(change.id) {
+        for try await step in try await client.waiting(.seconds(180)).follow(Endpoints.followChange, change.id) {
             guard let outcome = step.outcome else { continue }
             guard outcome == .done else { throw APIError(.failed, step.message ?? "no reason") }
             return step.message ?? ""

@@ -44,7 +44,7 @@ struct ThinDiskTests {
         let client = try machine.client(n1)
         var definition = try await start(machine)
         let before = SnapshotRequest(name: SnapshotName(unchecked: "before"))
-        _ = try await client.takeSnapshot(of: machine.name, before)
+        try await client.call(Endpoints.takeSnapshot, machine.name, body: before)
 
         #expect(try await machine.run(Self.write, on: n1).contains("300+0"))
         let grown = try await client.machine(machine.name)
@@ -62,7 +62,7 @@ struct ThinDiskTests {
             definition.name = copy.name
             definition.id = UUID()
             _ = try await client.createMachine(CreateMachineRequest(definition: definition, copyOf: machine.name))
-            #expect(try await client.snapshots(of: copy.name).map(\.name) == (isRunning ? [] : [before.name]))
+            #expect(try await client.call(Endpoints.snapshots, copy.name).map(\.name) == (isRunning ? [] : [before.name]))
             let owner = try #require(try await client.startMachine(copy.name).owner)
             try await awaitBoot(of: copy, on: owner)
             #expect(try await copy.run(Self.read, on: owner) == "end")
@@ -73,16 +73,16 @@ struct ThinDiskTests {
         var larger = try await client.machine(machine.name).machine.definition
         larger.disks.append(VMDisk(name: "late", byteCount: 64 << 20, isThin: true))
         _ = try await client.changeMachine(machine.name, ChangeMachineRequest(definition: larger, basis: nil))
-        #expect(try await client.snapshots(of: machine.name).map(\.disks) == [["data", "root"]])
-        let refusal = await #expect(throws: APIError.self) { try await client.takeSnapshot(of: machine.name, before) }
+        #expect(try await client.call(Endpoints.snapshots, machine.name).map(\.disks) == [["data", "root"]])
+        let refusal = await #expect(throws: APIError.self) { try await client.call(Endpoints.takeSnapshot, machine.name, body: before) }
         #expect(refusal?.message.contains("already has a snapshot before") == true)
 
-        _ = try await client.revertMachine(machine.name, to: before.name)
+        try await client.call(Endpoints.revertMachine, machine.name, before.name)
         _ = try await client.startMachine(machine.name)
         try await awaitBoot(of: machine, on: n2)
         #expect(try await machine.run(Self.read, on: n2) == "---")
-        try await client.deleteSnapshot(before.name, of: machine.name)
-        #expect(try await client.snapshots(of: machine.name).isEmpty)
+        try await client.call(Endpoints.deleteSnapshot, machine.name, before.name)
+        #expect(try await client.call(Endpoints.snapshots, machine.name).isEmpty)
 
         // What it does not use any more goes back to its volume, without which the rest would be lost.
         #expect(try await machine.run("echo kept | dd of=/dev/vdb bs=1M seek=200 2>/dev/null; sync; echo done", on: n2).contains("done"))
@@ -92,17 +92,19 @@ struct ThinDiskTests {
                 if disk.id == place, case .clusterSharedVolume(_, let label) = disk.content { label } else { nil }
             }.first)
         let order = MoveDisksRequest(volume: volume, disks: ["data"], isCompacted: true)
-        let running = await #expect(throws: APIError.self) { try await client.moveDisks(of: machine.name, order) }
+        let running = await #expect(throws: APIError.self) { try await client.call(Endpoints.moveDisks, machine.name, body: order) }
         #expect(running?.message.contains("only while the VM is stopped") == true)
         _ = try await client.stopMachine(machine.name, force: true)
-        let compacted = try await client.moveDisks(of: machine.name, order)
+        let compacted = try await client.call(Endpoints.moveDisks, machine.name, body: order)
         #expect(compacted.machine.room(of: "data") < grown.machine.room(of: "data"), "\(compacted)")
         _ = try await client.startMachine(machine.name)
         try await awaitBoot(of: machine, on: n2)
         let kept = "dd if=/dev/vdb bs=1M skip=200 count=1 2>/dev/null | head -c 4"
         #expect(try await machine.run(kept, on: n2) == "kept")
         try await machine.delete()
-        for deleted in try await client.deletedMachines() { try await client.discardMachine(deleted.definition.id) }
+        for deleted in try await client.call(Endpoints.deletedMachines) {
+            try await client.call(Endpoints.discardMachine, deleted.definition.id)
+        }
     }
 
     @Test("On a full volume a guest stands still, and goes on by itself when there is room", .timeLimit(.minutes(6)))

@@ -63,8 +63,8 @@ struct WindowsTests {
 
         // After a drain the TPM must write to the new volume.
         try await stage.lab.makeVolume(lun: 3, label: "csv2")
-        #expect(try await client.drainVolume(DrainVolumeRequest(volume: "csv1")).extents.isEmpty)
-        _ = try await client.resumeVolume(VolumeRequest(volume: "csv1"))
+        #expect(try await client.call(Endpoints.drainVolume, body: DrainVolumeRequest(volume: "csv1")).extents.isEmpty)
+        try await client.call(Endpoints.resumeVolume, body: VolumeRequest(volume: "csv1"))
 
         // What it was told just before the end counts, too.
         let second = Self.defineSpace.replacing("\\x50\\x00\\x01", with: "\\x50\\x00\\x02")

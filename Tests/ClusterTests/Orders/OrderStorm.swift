@@ -100,8 +100,10 @@ struct OrderStorm: Sendable {
                     CreateMachineRequest(definition: OrderTests.definition(name.rawValue, mebibytes: size)))
             case .delete: try await client.deleteMachine(name)
             case .restore:
-                guard let deleted = try await client.deletedMachines().first(where: { $0.definition.name == name }) else { return }
-                _ = try await client.restoreMachine(deleted.definition.id, RestoreMachineRequest())
+                guard let deleted = try await client.call(Endpoints.deletedMachines).first(where: { $0.definition.name == name }) else {
+                    return
+                }
+                try await client.call(Endpoints.restoreMachine, deleted.definition.id, body: RestoreMachineRequest())
             case .start: _ = try await client.startMachine(name)
             case .stop: _ = try await client.stopMachine(name, force: true)
             case .move(let node, let kind):

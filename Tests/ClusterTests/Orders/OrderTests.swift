@@ -29,7 +29,9 @@ struct OrderTests {
             try #require(isDeleted, "\(machine)")
         }
         let client = try stage.client(of: ClusterStage.n1).waiting(.seconds(60))
-        for deleted in try await client.deletedMachines() { try await client.discardMachine(deleted.definition.id) }
+        for deleted in try await client.call(Endpoints.deletedMachines) {
+            try await client.call(Endpoints.discardMachine, deleted.definition.id)
+        }
         try #require(try await client.disks().allSatisfy(\.extents.isEmpty))
         return stage
     }

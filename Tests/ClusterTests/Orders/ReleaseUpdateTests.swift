@@ -65,10 +65,10 @@ struct ReleaseUpdateTests {
         let request = UpdateClusterRequest(packages: nil, release: "trixie", nodes: [ClusterStage.n2])
         for (needed, problem) in [("5000000000", "/ on n2 has 858 MiB free"), ("500000000", nil)] as [(String, String?)] {
             try Data(needed.utf8).write(to: URL(filePath: node.runtimeFolder + "/needed"))
-            var status = try await client.updateCluster(request)
+            var status = try await client.call(Endpoints.updateCluster, body: request)
             #expect(status.isUnderWay && status.nodes == [ClusterStage.n2])
             let hasEnded = try await eventually(within: 90, every: 200) {
-                status = try await client.updateStatus()
+                status = try await client.call(Endpoints.updateStatus)
                 return !status.isUnderWay
             }
             #expect(hasEnded && status.problem?.contains(problem ?? "-") ?? false == (problem != nil), "\(status)")

@@ -62,7 +62,7 @@ extension ClusterStage {
             found.append("\(one) and \(next) share blocks")
         }
         // Deleted machines keep their room until somebody needs it.
-        let deleted = try await client(of: nodes[0]).waiting(.seconds(10)).deletedMachines()
+        let deleted = try await client(of: nodes[0]).waiting(.seconds(10)).call(Endpoints.deletedMachines)
         let kept = deleted.flatMap { machine in
             machine.definition.disks.map { "\(VirtualMachine.extentName(machine.definition.name, $0.name)) \($0.byteCount)" }
         }

@@ -12,7 +12,8 @@ extension ClusterStage {
     func changeSecondsUntilStop(at node: NodeName, not other: Int? = nil) async throws -> Int {
         let before = try #require(await status(node)).secondsUntilStop
         let seconds = try #require((60...70).first { $0 != before && $0 != other })
-        let report = try await client(of: node).waiting(.seconds(30)).setQuorum(SetQuorumRequest(secondsUntilStop: seconds))
+        let report = try await client(of: node).waiting(.seconds(30)).call(
+            Endpoints.setQuorum, body: SetQuorumRequest(secondsUntilStop: seconds))
         #expect(report.secondsUntilStop == seconds)
         return seconds
     }
@@ -36,12 +37,12 @@ extension ClusterStage {
     /// - Throws: ``APIError`` with the reason when it failed.
     func setWitness(_ witness: WitnessChoice, force: Bool = false, at node: NodeName) async throws {
         let client = try client(of: node).waiting(.seconds(30))
-        try await follow(try await client.setWitness(SetWitnessRequest(witness: witness, force: force)), at: node)
+        try await follow(try await client.call(Endpoints.setWitness, body: SetWitnessRequest(witness: witness, force: force)), at: node)
     }
 
     /// Waits for the end of a change.
     func follow(_ change: ClusterChange, at node: NodeName) async throws {
-        for try await step in try await client(of: node).waiting(.seconds(120)).followChange(change.id) {
+        for try await step in try await client(of: node).waiting(.seconds(120)).follow(Endpoints.followChange, change.id) {
             guard let outcome = step.outcome else { continue }
             guard outcome == .done else { throw APIError(.failed, step.message ?? "no reason") }
             return

@@ -22,7 +22,8 @@ extension EvictionTests {
         let store = try await ConfigurationStore.open(folder: copy, cluster: member.clusterID, node: member.nodeID)
         let image = try await store.load()
         try await store.close()
-        guard let first = image.entries.first, case .createCluster(let founding) = try ClusterCoding.proposal(from: first.payload).command
+        guard let first = image.entries.first,
+            case .call(Endpoints.createCluster, body: let founding) = try ClusterCoding.proposal(from: first.payload).command
         else {
             throw Unexpected("The log does not begin with the founding of the cluster.")
         }

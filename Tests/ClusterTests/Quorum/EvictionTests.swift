@@ -42,7 +42,7 @@ struct EvictionTests {
         // Its service hangs; its Corosync, and whatever it writes, do not.
         #expect(third.signal(SIGSTOP, processesNamed: "apusd") == 1)
         let living = await #expect(throws: APIError.self) {
-            try await follow(try await client.evictNode(Self.n3, ForceRequest(force: true)), client)
+            try await follow(try await client.call(Endpoints.evictNode, Self.n3, body: ForceRequest(force: true)), client)
         }
         #expect(living?.message.contains("n3 is not off: it is still a member of the Corosync ring") == true, "\(living?.message ?? "")")
         try await third.powerOff()
@@ -50,10 +50,10 @@ struct EvictionTests {
         let key = try await key(of: first)
         let papers = try papers(of: first)
         let refused = await #expect(throws: APIError.self) {
-            try await follow(try await client.evictNode(Self.n3, ForceRequest(force: false)), client)
+            try await follow(try await client.call(Endpoints.evictNode, Self.n3, body: ForceRequest(force: false)), client)
         }
         #expect(refused?.message.contains("--force") == true)
-        try await follow(try await client.evictNode(Self.n3, ForceRequest(force: true)), client)
+        try await follow(try await client.call(Endpoints.evictNode, Self.n3, body: ForceRequest(force: true)), client)
         let left = try await client.clusterStatus()
         #expect(left.isOpen && left.nodes.map(\.name) == [Self.n1, Self.n2])
         let told = try await client.events(after: 0).last { $0.kind == .nodeEvicted }
@@ -82,7 +82,8 @@ struct EvictionTests {
         try await until("it is told") { try await evicted.membership().state == .evicted }
         #expect(try await evicted.membership().note.contains("was evicted from cluster lab"))
         try await follow(
-            try await evicted.destroyCluster(DestroyClusterRequest(name: nil, localOnly: true, force: false)), evicted)
+            try await evicted.call(Endpoints.destroyCluster, body: DestroyClusterRequest(name: nil, localOnly: true, force: false)), evicted
+        )
         #expect(try await evicted.membership().state == .free)
         try await addInterrupted(third, by: lab.node("n2"), lookingAt: first)
         try await wait("it votes again", at: first) { $0.votesTotal == 3 && $0.votesPresent == 3 }
@@ -93,14 +94,16 @@ struct EvictionTests {
         let name = ClusterName(unchecked: "lab")
         let whole = await #expect(throws: APIError.self) {
             try await follow(
-                try await client.destroyCluster(DestroyClusterRequest(name: name, localOnly: false, force: false)), client)
+                try await client.call(Endpoints.destroyCluster, body: DestroyClusterRequest(name: name, localOnly: false, force: false)),
+                client)
         }
         #expect(whole?.message.contains("Nothing was changed") == true)
         let second = try lab.node("n2")
         let filter = try await second.exec(
             ["nft", "table inet deaf { chain inbound { type filter hook input priority 0; tcp dport 7060 drop; }; }"])
         try #require(filter.isSuccess, "\(filter)")
-        try await follow(try await client.destroyCluster(DestroyClusterRequest(name: name, localOnly: false, force: true)), client)
+        try await follow(
+            try await client.call(Endpoints.destroyCluster, body: DestroyClusterRequest(name: name, localOnly: false, force: true)), client)
         #expect(try await client.membership().state == .free)
         try await until("who was not told leaves by itself") {
             try await NodeClient(socketPath: second.apiSocket).waiting(.seconds(3)).membership().state == .free
@@ -109,7 +112,8 @@ struct EvictionTests {
         try #require(opened.isSuccess, "\(opened)")
         try await third.powerOn()
         try await third.waitForService(seconds: 90)
-        try await follow(try await evicted.destroyCluster(DestroyClusterRequest(name: nil, localOnly: true, force: true)), evicted)
+        try await follow(
+            try await evicted.call(Endpoints.destroyCluster, body: DestroyClusterRequest(name: nil, localOnly: true, force: true)), evicted)
         #expect(try await evicted.membership().state == .free)
         #expect(ends(of: first).isEmpty, "The service of n1 ended by itself: \(ends(of: first).joined(separator: "\n"))")
         try await createInterrupted(by: first, with: [second, third])
@@ -136,7 +140,7 @@ struct EvictionTests {
         let end = ContinuousClock.now + .seconds(Self.patience)
         while true {
             do {
-                for try await step in try await client.waiting(.seconds(120)).followChange(change.id) {
+                for try await step in try await client.waiting(.seconds(120)).follow(Endpoints.followChange, change.id) {
                     guard let outcome = step.outcome else { continue }
                     guard outcome == .done else { throw APIError(.failed, step.message ?? "no reason") }
                     return
@@ -152,9 +156,10 @@ struct EvictionTests {
     private func addInterrupted(_ node: LabNode, by driver: LabNode, lookingAt witness: LabNode) async throws {
         let newcomer = NodeClient(socketPath: node.apiSocket).waiting(.seconds(30))
         let client = NodeClient(socketPath: driver.apiSocket).waiting(.seconds(30))
-        let change = try await client.addNode(AddNodeRequest(token: try await newcomer.makeToken(TokenRequest()).token))
+        let change = try await client.call(
+            Endpoints.addNode, body: AddNodeRequest(token: try await newcomer.call(Endpoints.makeToken, body: TokenRequest()).token))
         // Stop the new node after its first response, so that it cannot become a member before the driver is killed.
-        for try await progress in try await client.followChange(change.id)
+        for try await progress in try await client.follow(Endpoints.followChange, change.id)
         where progress.steps.contains(where: { $0.text.contains("reachable at") }) {
             break
         }
@@ -166,17 +171,20 @@ struct EvictionTests {
         try await driver.waitForService(seconds: 90)
         let state = try await newcomer.membership().state
         try #require(state == .free)
-        let token = try await newcomer.makeToken(TokenRequest()).token
+        let token = try await newcomer.call(Endpoints.makeToken, body: TokenRequest()).token
         try await wait("the node that adds takes part again", at: driver) { $0.isOpen && $0.nodes.map(\.name) == [Self.n1, Self.n2] }
-        try await follow(try await client.addNode(AddNodeRequest(token: token)), client)
+        try await follow(try await client.call(Endpoints.addNode, body: AddNodeRequest(token: token)), client)
     }
 
     /// The node that creates a cluster is killed when it has just become a member: all are members soon, or all are free again.
     private func createInterrupted(by creator: LabNode, with others: [LabNode]) async throws {
         var tokens: [String] = []
-        for node in others { tokens.append(try await NodeClient(socketPath: node.apiSocket).makeToken(TokenRequest()).token) }
-        _ = try await NodeClient(socketPath: creator.apiSocket).createCluster(
-            CreateClusterRequest(
+        for node in others {
+            tokens.append(try await NodeClient(socketPath: node.apiSocket).call(Endpoints.makeToken, body: TokenRequest()).token)
+        }
+        try await NodeClient(socketPath: creator.apiSocket).call(
+            Endpoints.createCluster,
+            body: CreateClusterRequest(
                 name: ClusterName(unchecked: "again"), nodes: ([creator] + others).map(\.name), tokens: tokens, witness: .none,
                 validation: .skipped))
         try await until("the creator is a member", every: .milliseconds(2)) {

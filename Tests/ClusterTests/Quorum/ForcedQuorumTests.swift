@@ -25,12 +25,13 @@ struct ForcedQuorumTests {
             let seconds = try await stage.changeSecondsUntilStop(at: winner)
             // Where there is nothing to be forced it is refused.
             let refusal = await #expect(throws: APIError.self) {
-                _ = try await stage.client(of: winner).waiting(.seconds(60)).forceQuorum(ForceQuorumRequest(reason: "a slip"))
+                _ = try await stage.client(of: winner).waiting(.seconds(60)).call(
+                    Endpoints.forceQuorum, body: ForceQuorumRequest(reason: "a slip"))
             }
             #expect(refusal?.code == .refused)
 
             let forced = try await stage.client(of: loser).waiting(.seconds(60))
-                .forceQuorum(ForceQuorumRequest(reason: "\(winner) smells of smoke"))
+                .call(Endpoints.forceQuorum, body: ForceQuorumRequest(reason: "\(winner) smells of smoke"))
             #expect(forced.isOpen)
             #expect(forced.witness?.holder == loser)
             #expect(forced.secondsUntilStop == seconds, "what the other side was promised is lost")
@@ -58,7 +59,8 @@ struct ForcedQuorumTests {
         _ = try await stage.wait(node, until: "closed") { !$0.isOpen && $0.witness?.problem != nil }
         // Acknowledged by the other node and the witness, and lost by the order.
         let dropped = try await stage.changeSecondsUntilStop(at: other)
-        let forced = try await stage.client(of: node).waiting(.seconds(60)).forceQuorum(ForceQuorumRequest(reason: "the rest burnt"))
+        let forced = try await stage.client(of: node).waiting(.seconds(60)).call(
+            Endpoints.forceQuorum, body: ForceQuorumRequest(reason: "the rest burnt"))
         #expect(forced.isOpen)
         #expect(forced.votesTotal == 1)
         #expect(forced.secondsUntilStop == known.secondsUntilStop)

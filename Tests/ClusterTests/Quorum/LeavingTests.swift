@@ -15,16 +15,16 @@ struct LeavingTests {
         let client = try stage.client(of: other).waiting(.seconds(30))
         try await waitForTheVote(of: leaver, seenBy: other)
 
-        try await stage.follow(try await client.stopNode(leaver, ForceRequest(force: false)), at: other)
+        try await stage.follow(try await client.call(Endpoints.stopNode, leaver, body: ForceRequest(force: false)), at: other)
         try await stage.decided(open: [other], "stopped")
         #expect(await stage.status(other)?.votesTotal == 1)
         #expect(try await stage.client(of: leaver).membership().state == .stopped)
 
-        try await stage.follow(try await client.startNode(leaver), at: other)
+        try await stage.follow(try await client.call(Endpoints.startNode, leaver), at: other)
         // Of two nodes the first one has the vote.
         try await waitForTheVote(of: leaver, seenBy: other)
 
-        try await stage.follow(try await client.evictNode(leaver, ForceRequest(force: false)), at: other)
+        try await stage.follow(try await client.call(Endpoints.evictNode, leaver, body: ForceRequest(force: false)), at: other)
         let left = try #require(await stage.status(other))
         #expect(left.isOpen && left.nodes.map(\.name) == [other] && left.votesPresent == 1)
         try await stage.decided(open: [other], "removed")

@@ -13,7 +13,7 @@ struct QuorumModelTests {
         return DiskID("t10.\(serial)-\(serial)")
     }
     private func set(_ request: SetQuorumRequest, at node: NodeName) async throws -> ClusterStatusReport {
-        try await ClusterStage.get().client(of: node).waiting(.seconds(40)).setQuorum(request)
+        try await ClusterStage.get().client(of: node).waiting(.seconds(40)).call(Endpoints.setQuorum, body: request)
     }
 
     @Test("The witness moves to another disk and back; the cluster is open all the time")

@@ -53,7 +53,8 @@ final class ChangeWriter: Sendable {
                 return number
             }
             do {
-                _ = try await stage.client(of: node).waiting(.seconds(2)).setQuorum(SetQuorumRequest(secondsUntilStop: number))
+                _ = try await stage.client(of: node).waiting(.seconds(2)).call(
+                    Endpoints.setQuorum, body: SetQuorumRequest(secondsUntilStop: number))
                 _ = book.withLock { $0.acknowledged.insert(number) }
                 await read(node)
             } catch {

@@ -41,7 +41,7 @@ final class ClusterStage: Sendable {
     func setQuorum(_ change: (inout SetQuorumRequest) -> Void) async throws {
         var request = SetQuorumRequest()
         change(&request)
-        _ = try await client(of: nodes[0]).waiting(.seconds(30)).setQuorum(request)
+        _ = try await client(of: nodes[0]).waiting(.seconds(30)).call(Endpoints.setQuorum, body: request)
     }
 
     /// Waits until one node reports another one, or itself, as isolated.
@@ -163,7 +163,7 @@ final class ClusterStage: Sendable {
                 guard let report = await status(name), report.isOpen else { continue }
                 // What is refused now is asked for again.
                 for node in report.nodes where node.state == .quarantined {
-                    _ = try? await client(of: name).resumeNode(node.name, .init(failback: false))
+                    _ = try? await client(of: name).call(Endpoints.resumeNode, node.name, body: .init(failback: false))
                 }
                 break
             }

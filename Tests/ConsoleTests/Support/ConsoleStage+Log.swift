@@ -13,7 +13,7 @@ extension ConsoleStage {
         let (node, client) = (try node("n6"), try client("n6"))
         let disk = try await lab.diskID(lun: 5)
         try await lab.formCluster(of: [node], witness: WitnessChoice.none)
-        _ = try await client.initializeDisk(InitializeDiskRequest(disk: disk, label: "entries"))
+        try await client.call(Endpoints.initializeDisk, body: InitializeDiskRequest(disk: disk, label: "entries"))
         let cluster = try #require(try await client.membership().clusterID)
         let founder = try #require(NodeID(rawValue: 1))
         try await node.powerOff()

@@ -111,5 +111,5 @@ struct ConsoleStage: Sendable {
     }
 
     /// The word by which a node that belongs to no cluster lets itself be taken into one.
-    func word(of node: String) async throws -> String { try await client(node).makeToken(TokenRequest()).token }
+    func word(of node: String) async throws -> String { try await client(node).call(Endpoints.makeToken, body: TokenRequest()).token }
 }

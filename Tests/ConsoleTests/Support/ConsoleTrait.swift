@@ -37,8 +37,8 @@ struct ConsoleTrait: SuiteTrait, TestScoping {
         try await lab.plugInClient()
         // A cluster begins with the users of its first node.
         for name in ["n1", "n4", "n6"] {
-            _ = try await NodeClient(socketPath: lab.node(name).apiSocket).setUser(
-                ConsoleStage.user, UserRequest(role: .administrator, password: Secret(ConsoleStage.password)))
+            _ = try await NodeClient(socketPath: lab.node(name).apiSocket).call(
+                Endpoints.setUser, ConsoleStage.user, body: UserRequest(role: .administrator, password: Secret(ConsoleStage.password)))
         }
         try await lab.formCluster(of: Array(lab.nodes.prefix(2)), witness: .disk(lab.diskID(lun: 1)))
         try await lab.makeVolume()

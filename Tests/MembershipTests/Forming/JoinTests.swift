@@ -85,13 +85,23 @@ struct JoinTests {
                 address: token.address, port: Int(token.port), node: nodes[0].name, fingerprint: token.fingerprint)
             let calls: [(String, @Sendable () async throws -> Void)] = [
                 ("nodes", { _ = try await client.nodes() }), ("facts", { _ = try await client.facts() }),
-                ("disks", { _ = try await client.disks() }), ("token", { _ = try await client.makeToken(TokenRequest()) }),
+                ("disks", { _ = try await client.disks() }),
+                ("token", { _ = try await client.call(Endpoints.makeToken, body: TokenRequest()) }),
                 ("membership", { _ = try await client.membership() }),
                 (
                     "create",
-                    { _ = try await client.createCluster(CreateClusterRequest(name: Self.prod, nodes: [], tokens: [], witness: .none)) }
+                    {
+                        _ = try await client.call(
+                            Endpoints.createCluster, body: CreateClusterRequest(name: Self.prod, nodes: [], tokens: [], witness: .none))
+                    }
                 ),
-                ("destroy", { _ = try await client.destroyCluster(DestroyClusterRequest(name: nil, localOnly: true, force: true)) }),
+                (
+                    "destroy",
+                    {
+                        _ = try await client.call(
+                            Endpoints.destroyCluster, body: DestroyClusterRequest(name: nil, localOnly: true, force: true))
+                    }
+                ),
             ]
             for (name, call) in calls {
                 let error = await #expect(throws: APIError.self, "\(name)") { try await call() }
@@ -100,8 +110,8 @@ struct JoinTests {
             #expect(await nodes[0].asked.isEmpty)
             for secret in [Data(), Data([1]), Data(repeating: 0, count: 32), Data(repeating: 7, count: 10_000)] {
                 let order = JoinOrder(session: secret)
-                for call in [client.activateMembership, client.abortJoin] as [@Sendable (JoinOrder) async throws(APIError) -> Void] {
-                    let error = await #expect(throws: APIError.self) { try await call(order) }
+                for endpoint in [Endpoints.activateMembership, Endpoints.abortJoin] {
+                    let error = await #expect(throws: APIError.self) { try await client.call(endpoint, body: order) }
                     #expect(error?.code == .refused)
                 }
             }

@@ -181,7 +181,7 @@ struct MovingMachine: Sendable {
         }
         try #require(isQuiet, "The nodes do not come to rest.")
         for node in try await client().nodes() where node.state == .quarantined {
-            _ = try await client().resumeNode(node.name, ResumeNodeRequest(failback: false))
+            try await client().call(Endpoints.resumeNode, node.name, body: ResumeNodeRequest(failback: false))
         }
     }
 

@@ -20,13 +20,13 @@ extension ValidationLab {
             let first = try await stage.start(Self.tests, disks: [try await stage.disk(2), try await stage.disk(3)])
             var isAsked = false
             var last = first
-            for try await status in try await client.followValidation(first.id) {
+            for try await status in try await client.follow(Endpoints.followValidation, first.id) {
                 last = status
                 if !isAsked, status.tests.count(where: { $0.state == .ended }) >= ended,
                     status.tests.contains(where: { $0.state == .running })
                 {
                     isAsked = true
-                    _ = try await client.cancelValidation(first.id)
+                    try await client.call(Endpoints.cancelValidation, first.id)
                 }
             }
             #expect(isAsked && last.isEnded && last.verdict == .cancelled, "\(last)")
@@ -39,7 +39,7 @@ extension ValidationLab {
             let client = try stage.client(of: ValidationStage.n1)
             let first = try await stage.start(Self.tests, disks: [try await stage.disk(2), try await stage.disk(3)])
             do {
-                for try await status in try await client.followValidation(first.id)
+                for try await status in try await client.follow(Endpoints.followValidation, first.id)
                 where status.tests.contains(where: { $0.state == .running }) {
                     // A moment, so that it is in the middle of writing.
                     try await Task.sleep(for: .milliseconds(300))
@@ -53,14 +53,14 @@ extension ValidationLab {
             }
             #expect(isClean, "Traces after two minutes: \(stage.traces())")
             // The other node's run must be over before the next test begins one.
-            if node != ValidationStage.n1 { for try await _ in try await client.followValidation(first.id) {} }
+            if node != ValidationStage.n1 { for try await _ in try await client.follow(Endpoints.followValidation, first.id) {} }
             try await expectClean(stage)
         }
 
         @Test("Ctrl-C twice in the middle of a test: the command ends at once, the nodes take back what it left") func left() async throws {
             let stage = try ValidationStage.get()
-            let before = try await stage.client(of: ValidationStage.n1).keptReports().map(\.id)
-            let token = try await stage.client(of: ValidationStage.n2).makeToken(TokenRequest()).token
+            let before = try await stage.client(of: ValidationStage.n1).call(Endpoints.keptReports).map(\.id)
+            let token = try await stage.client(of: ValidationStage.n2).call(Endpoints.makeToken, body: TokenRequest()).token
             let disks = [try await stage.disk(2), try await stage.disk(3)].flatMap { ["--disk", $0.rawValue] }
             let process = Process()
             process.executableURL = URL(
@@ -82,7 +82,7 @@ extension ValidationLab {
             #expect(process.terminationStatus == 2)
             // The node was told before the command left: it ends the run, and keeps its report.
             let isKept = try await eventually(within: 60) {
-                try await stage.client(of: ValidationStage.n1).keptReports().contains {
+                try await stage.client(of: ValidationStage.n1).call(Endpoints.keptReports).contains {
                     !before.contains($0.id) && $0.verdict == .cancelled
                 }
             }

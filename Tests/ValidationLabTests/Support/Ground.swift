@@ -100,7 +100,7 @@ struct Ground {
 
     private func ask<Question: ProbeQuestion>(_ question: Question, _ run: UUID, _ node: NodeName) async throws -> Question.Evidence {
         let request = ProbeRequest(run: run, probe: Question.name, question: try JSONValue(encoding: question))
-        return try await stage.client(of: node).probe(request).evidence.decoded(as: Question.Evidence.self)
+        return try await stage.client(of: node).call(Endpoints.probe, body: request).evidence.decoded(as: Question.Evidence.self)
     }
 
     // MARK: Runs
@@ -109,7 +109,7 @@ struct Ground {
     func wait(for run: UUID, _ isThere: @Sendable (ValidationStatus) -> Bool) async throws {
         let client = try stage.client(of: ValidationStage.n1)
         for _ in 0..<10 {
-            for try await status in try await client.followValidation(run) {
+            for try await status in try await client.follow(Endpoints.followValidation, run) {
                 if isThere(status) { return }
                 try #require(!status.isEnded, "The run ended before it was as expected: \(status)")
             }

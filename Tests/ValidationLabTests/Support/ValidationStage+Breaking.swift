@@ -1,3 +1,4 @@
+import ClusterAPI
 import ClusterModel
 import Foundation
 import Lab
@@ -33,12 +34,12 @@ extension ValidationStage {
         var isEnded = false
         while !isEnded {
             try #require(ContinuousClock.now < end, "The validation has not ended after \(patience).")
-            for try await status in try await client.followValidation(first.id) {
+            for try await status in try await client.follow(Endpoints.followValidation, first.id) {
                 try await seen(status)
                 isEnded = status.isEnded
             }
         }
-        return try await client.validationReport(first.id)
+        return try await client.call(Endpoints.validationReport, first.id)
     }
 
     /// Lets a node's service run with another program in the place of one, as that node sees it.

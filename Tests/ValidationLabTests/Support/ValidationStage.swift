@@ -56,16 +56,16 @@ final class ValidationStage: Sendable {
         while !last.isEnded {
             try #require(ContinuousClock.now < end, "The validation has not ended after \(patience): \(last)")
             try await whileRunning(last)
-            for try await status in try await client.followValidation(first.id) { last = status }
+            for try await status in try await client.follow(Endpoints.followValidation, first.id) { last = status }
         }
-        return try await client.validationReport(first.id)
+        return try await client.call(Endpoints.validationReport, first.id)
     }
 
     /// Begins a validation of both nodes at n1 and does not wait.
     func start(_ tests: [String], disks: [DiskID] = [], shares: [String] = []) async throws -> ValidationStatus {
-        let token = try await client(of: Self.n2).makeToken(TokenRequest()).token
-        return try await client(of: Self.n1).startValidation(
-            StartValidationRequest(tokens: [token], tests: tests, disks: disks, shares: shares))
+        let token = try await client(of: Self.n2).call(Endpoints.makeToken, body: TokenRequest()).token
+        return try await client(of: Self.n1).call(
+            Endpoints.startValidation, body: StartValidationRequest(tokens: [token], tests: tests, disks: disks, shares: shares))
     }
 
     /// Breaks something for the time of a test, and mends it whatever happened.

@@ -59,11 +59,3 @@ public struct ClusterTask: Hashable, Sendable, Codable, Identifiable {
         self.canCancel = canCancel
     }
 }
-
-/// Long work, over all nodes.
-public protocol TaskOperations: Sendable {
-    /// What goes on, and what ended a short while ago, the newest first.
-    func tasks() async throws(APIError) -> [ClusterTask]
-    /// That of this node alone.
-    func ownTasks() async throws(APIError) -> [ClusterTask]
-}

@@ -1,13 +1,6 @@
 import ClusterModel
 import Foundation
 
-/// A backup of the cluster's configuration, and machines from it.
-public protocol BackupOperations: Sendable {
-    func backUpCluster() async throws(APIError) -> ClusterBackupFile
-    /// Brings what a backup of another cluster has into this one, as far as it is not here yet. Safe to repeat.
-    func restoreCluster(_ request: RestoreClusterRequest) async throws(APIError) -> ClusterChange
-}
-
 /// The body of ``Endpoints/restoreCluster``, and a part of ``CreateClusterRequest``.
 public struct RestoreClusterRequest: Hashable, Sendable, Codable {
     /// The text of a ``ClusterBackupFile``.

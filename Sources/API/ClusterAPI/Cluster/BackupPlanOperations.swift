@@ -1,34 +1,6 @@
 import ClusterModel
 import Foundation
 
-/// Machines that are backed up by themselves, and brought back.
-public protocol BackupPlanOperations: Sendable {
-    /// By name.
-    func backupPlans() async throws(APIError) -> [BackupPlanStatus]
-    /// One that has the name already is replaced. Its repository is made, unless it is there.
-    func setBackupPlan(_ request: SetBackupPlanRequest) async throws(APIError) -> [BackupPlanStatus]
-    /// Reports which existing backups a plan would delete. Changes nothing.
-    func previewBackupPlan(_ request: SetBackupPlanRequest) async throws(APIError) -> BackupPlanPreview
-    /// What it has made stays.
-    func removeBackupPlan(_ name: BackupPlanName) async throws(APIError) -> [BackupPlanStatus]
-    /// Begins a run now; it goes on by itself.
-    func runBackupPlan(_ name: BackupPlanName) async throws(APIError) -> [BackupPlanStatus]
-    /// What the repositories are encrypted with. Without it nobody can read them, and with it everybody.
-    func backupKey() async throws(APIError) -> BackupKey
-    /// What there is of a machine, or was when it had that name, the newest first.
-    func keptBackups(of machine: VMName) async throws(APIError) -> [KeptBackup]
-    /// Finds the backup that a restore would use. Refuses an ambiguous name.
-    func selectBackup(_ selection: BackupSelection) async throws(APIError) -> KeptBackup
-    /// Makes a machine of a backup.
-    func restoreBackup(_ request: RestoreBackupRequest) async throws(APIError) -> VMStatus
-    /// Copies files out of a backup, into a folder of this node.
-    func restoreFiles(_ request: RestoreFilesRequest) async throws(APIError) -> RestoredFiles
-    /// Starts a backup on this node, in a network of its own, and waits for its guest to answer. One that does not is no error: see the result.
-    func verifyBackup(_ request: VerifyBackupRequest) async throws(APIError) -> BackupVerification
-    /// What came of that the last time, whoever ordered it.
-    func lastVerification(of machine: VMName) async throws(APIError) -> BackupVerification
-}
-
 public struct SetBackupPlanRequest: Hashable, Sendable, Codable {
     /// Without a time zone it has that of the node that is asked.
     public var plan: BackupPlan

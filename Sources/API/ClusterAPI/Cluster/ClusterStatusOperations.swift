@@ -1,29 +1,5 @@
 import ClusterModel
 
-/// Looking at the cluster, and setting how it counts.
-public protocol ClusterStatusOperations: Sendable {
-    /// As this node sees it, at once: nobody else is asked.
-    func clusterStatus() async throws(APIError) -> ClusterStatusReport
-    /// Changes how quorum is counted; the cluster goes on meanwhile.
-    func setQuorum(_ request: SetQuorumRequest) async throws(APIError) -> ClusterStatusReport
-    /// Sets how much of their memory the hosts may promise to guests. What runs is left as it is.
-    func setMemory(_ request: SetMemoryRequest) async throws(APIError) -> ClusterStatusReport
-    /// Gives the cluster another witness, or none, while it runs.
-    func setWitness(_ request: SetWitnessRequest) async throws(APIError) -> ClusterChange
-    /// Makes this partition go on without a majority. What the others changed meanwhile is lost.
-    func forceQuorum(_ request: ForceQuorumRequest) async throws(APIError) -> ClusterStatusReport
-    /// The history of the cluster after an event, oldest first.
-    ///
-    /// - Parameter after: The id of the last event known; 0 for all that are kept.
-    func events(after: UInt64) async throws(APIError) -> [ClusterEvent]
-    /// The same, and then every event as it happens.
-    func followEvents(after: UInt64) async throws(APIError) -> AsyncThrowingStream<ClusterEvent, any Error>
-    /// Up to 500 events before one, oldest first, as far as this node has kept them: further back than the configuration does.
-    func events(before: UInt64) async throws(APIError) -> [ClusterEvent]
-    /// Writes a line of somebody's own into the history. It is there for good when this returns: durable on a majority of votes.
-    func noteEvent(_ request: NoteEventRequest) async throws(APIError)
-}
-
 /// The cluster as one node sees it: `apus cluster status` and `apus cluster quorum`.
 public struct ClusterStatusReport: Hashable, Sendable, Codable {
     public var cluster: String

@@ -1,21 +1,5 @@
 import ClusterModel
 
-/// How lost nodes are made harmless.
-public protocol FencingOperations: Sendable {
-    /// The order of the levels, and the fence device of each node. No password is told.
-    func fencing() async throws(APIError) -> FencingReport
-    func setFencingOrder(_ request: FencingOrderRequest) async throws(APIError) -> FencingReport
-    /// Every other node must have the agent, and the agent must know the options.
-    func setFenceDevice(of node: NodeName, _ request: FenceDeviceRequest) async throws(APIError) -> FencingReport
-    /// Has every other node ask the fence device of a node whether that has power. Nothing is switched.
-    func testFenceDevice(of node: NodeName) async throws(APIError) -> [FenceDeviceAnswer]
-
-    /// Among nodes: what a fence agent that is installed on this node knows.
-    func fenceAgent(_ name: String) async throws(APIError) -> FenceAgentFacts
-    /// Among nodes: this node asks the fence device of another.
-    func askFenceDevice(of node: NodeName) async throws(APIError) -> FenceDeviceAnswer
-}
-
 public struct FencingReport: Hashable, Sendable, Codable {
     /// Every level, the first that is tried first.
     public var order: [FencingLevel]

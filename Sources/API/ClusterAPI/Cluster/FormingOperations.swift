@@ -1,33 +1,6 @@
 import ClusterModel
 import Foundation
 
-/// Forming a cluster and changing who belongs to it.
-///
-/// What takes longer than a moment replies with a ``ClusterChange`` as soon as it was accepted; ``followChange(_:)`` tells the rest.
-public protocol FormingOperations: Sendable {
-    /// What this node is to a cluster.
-    func membership() async throws(APIError) -> Membership
-    /// Makes a one-time token with which another node may take this one into a cluster. Only for root on this node.
-    func makeToken(_ request: TokenRequest) async throws(APIError) -> TokenReply
-    /// Forms a cluster of this node, which belongs to none, and others.
-    func createCluster(_ request: CreateClusterRequest) async throws(APIError) -> ClusterChange
-    /// Takes a node into this node's cluster.
-    func addNode(_ request: AddNodeRequest) async throws(APIError) -> ClusterChange
-    func evictNode(_ node: NodeName, _ request: ForceRequest) async throws(APIError) -> ClusterChange
-    func stopNode(_ node: NodeName, _ request: ForceRequest) async throws(APIError) -> ClusterChange
-    func startNode(_ node: NodeName) async throws(APIError) -> ClusterChange
-    /// Nothing new is placed on the node; with `drain` its machines leave it.
-    func pauseNode(_ node: NodeName, _ request: PauseNodeRequest) async throws(APIError) -> ClusterChange
-    func resumeNode(_ node: NodeName, _ request: ResumeNodeRequest) async throws(APIError) -> ClusterChange
-    /// An operator vouches that a lost node is off: its machines are started elsewhere.
-    func confirmNodeOff(_ node: NodeName) async throws(APIError) -> ClusterChange
-    /// Fences a node that is cut off from the cluster, even if it is isolated. Its VMs restart on other nodes.
-    func fenceNode(_ node: NodeName) async throws(APIError) -> ClusterChange
-    func destroyCluster(_ request: DestroyClusterRequest) async throws(APIError) -> ClusterChange
-    /// The same change again and again while it goes on, ending with one that has an outcome.
-    func followChange(_ id: UUID) async throws(APIError) -> AsyncThrowingStream<ClusterChange, any Error>
-}
-
 public struct TokenRequest: Hashable, Sendable, Codable {
     /// How long the token may be used, 60 to 86,400 seconds.
     public var lifetimeSeconds: Int

@@ -1,23 +1,6 @@
 import ClusterModel
 import Foundation
 
-/// What a node that belongs to no cluster lets others do with it. The caller has no certificate yet; a secret stands in every request.
-///
-/// ``prepareJoin(_:)`` spends the token's secret and gives a session's secret back, which the later calls bear. A session that nobody
-/// goes on with is dropped after some minutes, and with it whatever was delivered but not activated.
-public protocol JoinOperations: Sendable {
-    /// Tells who this node is and what it has. Nothing changes on it.
-    func prepareJoin(_ request: JoinPreparation) async throws(APIError) -> JoinOffer
-    /// Keeps what makes this node a member, durable but without effect.
-    func deliverMembership(_ request: MembershipDelivery) async throws(APIError)
-    /// Makes the node a member: from here on a restart of the service starts it as one.
-    func activateMembership(_ request: JoinOrder) async throws(APIError)
-    /// How far the member is.
-    func joinState(_ request: JoinOrder) async throws(APIError) -> JoinState
-    /// Makes the node what it was before ``prepareJoin(_:)``, also when it was activated. Its token may be used again while it lasts.
-    func abortJoin(_ request: JoinOrder) async throws(APIError)
-}
-
 public struct JoinPreparation: Hashable, Sendable, Codable {
     /// The 16 bytes that only the token tells.
     public var secret: Data
@@ -146,8 +129,6 @@ public struct JoinState: Hashable, Sendable, Codable {
 public protocol MemberOperations: Sendable {
     /// Stops, starts, or leaves the cluster. Replies once it is done.
     func changeMembership(_ order: MemberOrder) async throws(APIError)
-    /// The files of Corosync as this member has them, for one that was away while they changed.
-    func corosyncFiles() async throws(APIError) -> CorosyncFilesReply
 }
 
 /// What a member needs so that its Corosync is heard by the others'.

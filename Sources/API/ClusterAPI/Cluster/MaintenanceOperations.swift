@@ -1,16 +1,5 @@
 import ClusterModel
 
-/// Planned downtime of hosts.
-public protocol MaintenanceOperations: Sendable {
-    /// Shuts down every machine, for hosts that all go off. They start again when their nodes are back.
-    func shutDownCluster() async throws(APIError) -> ClusterChange
-    /// Gives the hosts new packages, one after the other. When that is under way already, nothing is begun.
-    func updateCluster(_ request: UpdateClusterRequest) async throws(APIError) -> ClusterUpdateStatus
-    func updateStatus() async throws(APIError) -> ClusterUpdateStatus
-    /// No further host is updated.
-    func cancelUpdate() async throws(APIError) -> ClusterUpdateStatus
-}
-
 /// What the leader asks of each host.
 public protocol HostOperations: Sendable {
     func hostUpdate() async throws(APIError) -> HostUpdate

@@ -1,17 +1,5 @@
 import ClusterModel
 
-/// The networks for machines.
-public protocol NetworkOperations: Sendable {
-    /// By name, with what each node has of them.
-    func networks() async throws(APIError) -> [NetworkStatus]
-    /// One that has the name already is replaced, and its machines follow while they run.
-    func setNetwork(_ network: ClusterNetwork) async throws(APIError) -> [NetworkStatus]
-    /// Refused while a machine has it.
-    func removeNetwork(_ name: NetworkName) async throws(APIError) -> [NetworkStatus]
-    /// What this node does to its host for them.
-    func changeHostNetwork(_ request: HostNetworkRequest) async throws(APIError) -> HostNetworkReport
-}
-
 public struct NetworkStatus: Hashable, Sendable, Codable {
     public var network: ClusterNetwork
     /// Those with an adapter in it, by name.

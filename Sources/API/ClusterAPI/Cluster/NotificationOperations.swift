@@ -1,19 +1,5 @@
 import ClusterModel
 
-/// Who is told of events outside of the cluster.
-public protocol NotificationOperations: Sendable {
-    /// By name. No secret is told.
-    func receivers() async throws(APIError) -> [ReceiverStatus]
-    /// One that has the name already is replaced; what it was sent before it is not sent again.
-    func setReceiver(_ request: SetReceiverRequest) async throws(APIError) -> [ReceiverStatus]
-    func removeReceiver(_ name: ReceiverName) async throws(APIError) -> [ReceiverStatus]
-    /// Has every node that is up send a test, because any of them may lead when something happens.
-    func testReceiver(_ name: ReceiverName) async throws(APIError) -> [ReceiverAnswer]
-
-    /// Among nodes: this node sends a test.
-    func tryReceiver(_ name: ReceiverName) async throws(APIError) -> ReceiverAnswer
-}
-
 public struct ReceiverStatus: Hashable, Sendable, Codable {
     /// Without its secret or password.
     public var receiver: NotificationReceiver

@@ -1,22 +1,6 @@
 import ClusterModel
 import Foundation
 
-/// Backup repositories, and disaster recovery from them.
-public protocol RepositoryOperations: Sendable {
-    /// Lists the repositories by location.
-    func repositories() async throws(APIError) -> [RepositoryStatus]
-    /// Makes an existing repository known to the cluster. Writes nothing to it.
-    func addRepository(_ access: RepositoryAccess) async throws(APIError) -> RepositoryStatus
-    /// Forgets a repository and its key. Its data stays.
-    func removeRepository(_ request: RemoveRepositoryRequest) async throws(APIError) -> [RepositoryStatus]
-    /// Checks a repository on this node and repairs its index. Damage is a result, not an error.
-    func checkRepository(_ request: CheckRepositoryRequest) async throws(APIError) -> RepositoryStatus
-    /// Restores the configuration, the VMs and the plans that a repository has of another cluster. Safe to repeat.
-    func recoverCluster(_ request: RecoverClusterRequest) async throws(APIError) -> ClusterChange
-    /// Reports what this node finds at a location.
-    func probeRepository(_ access: RepositoryAccess) async throws(APIError) -> RepositoryProbe
-}
-
 /// A repository that the cluster knows.
 public struct RepositoryStatus: Hashable, Sendable, Codable {
     /// A path or an address.

@@ -1,20 +1,6 @@
 import ClusterModel
 import Foundation
 
-/// Growing, draining and removing volumes. Each operation can be repeated after a failure.
-public protocol VolumeOperations: Sendable {
-    /// Rescans a LUN on all nodes and extends its volume to the new size.
-    func growVolume(_ request: VolumeRequest) async throws(APIError) -> SharedDiskStatus
-    /// Moves all VMs, images and deleted VMs to other volumes.
-    func drainVolume(_ request: DrainVolumeRequest) async throws(APIError) -> SharedDiskStatus
-    /// Ends a drain, and lets the volume accept VMs and images again.
-    func resumeVolume(_ request: VolumeRequest) async throws(APIError) -> SharedDiskStatus
-    /// Removes an empty volume from the cluster and releases its reservations.
-    func removeVolume(_ request: VolumeRequest) async throws(APIError)
-    /// For other nodes: performs this node's part of one of these operations.
-    func performVolumeStep(_ request: VolumeStepRequest) async throws(APIError)
-}
-
 /// Selects a volume.
 public struct VolumeRequest: Hashable, Sendable, Codable {
     /// The volume's label or its disk ID.

@@ -1,17 +1,5 @@
 public import Foundation
 
-/// Files that somebody sends to a node, to become images there.
-public protocol UploadOperations: Sendable {
-    /// Begins an upload, or finds what is there already of the same file, so that it can go on.
-    func beginUpload(_ request: UploadRequest) async throws(APIError) -> FileUpload
-    /// Adds a piece of the file.
-    ///
-    /// - Parameter offset: Where the piece belongs; no further than the file is there already.
-    func addToUpload(_ id: UUID, from offset: UInt64, _ piece: BinaryContent) async throws(APIError) -> FileUpload
-    /// Gives an upload up.
-    func endUpload(_ id: UUID) async throws(APIError)
-}
-
 /// The body of ``Endpoints/beginUpload``. The same file is the one that is alike in all of it.
 public struct UploadRequest: Hashable, Sendable, Codable {
     /// As it is called where it comes from.

@@ -1,13 +1,5 @@
 public import ClusterModel
 
-/// What helps others with a problem.
-public protocol SupportOperations: Sendable {
-    /// What every node knows of its host; one that does not answer says so in its place. Takes up to a minute.
-    func evidence() async throws(APIError) -> [HostEvidence]
-    /// The same of this node alone.
-    func ownEvidence() async throws(APIError) -> HostEvidence
-}
-
 /// Logs and settings of a host, without secrets.
 public struct HostEvidence: Hashable, Sendable, Codable {
     public struct Part: Hashable, Sendable, Codable {

@@ -1,27 +1,6 @@
 import ClusterModel
 public import Foundation
 
-/// Who may sign in: at the console in the browser, and with tokens from programs.
-public protocol UserOperations: Sendable {
-    /// Sorted by name.
-    func users() async throws(APIError) -> [UserStatus]
-    /// Makes a user, who needs a role and a way to sign in, or changes one. A new password ends the sessions that the old one began.
-    func setUser(_ name: UserName, _ request: UserRequest) async throws(APIError) -> UserStatus
-    func removeUser(_ name: UserName) async throws(APIError)
-    /// From now on the user also shows a code at each sign-in.
-    func setSecondFactor(of name: UserName, _ request: SecondFactorRequest) async throws(APIError) -> RecoveryWords
-    /// For somebody who has lost it.
-    func removeSecondFactor(of name: UserName) async throws(APIError)
-    /// Replaces the token of that label.
-    func makeAccessToken(of name: UserName, _ request: AccessTokenRequest) async throws(APIError) -> AccessTokenReply
-    func removeAccessToken(_ label: TokenLabel, of name: UserName) async throws(APIError)
-    /// Without its secret; nil while there is none.
-    func signOn() async throws(APIError) -> SignOnReport
-    func setSignOn(_ request: SignOnRequest) async throws(APIError) -> SignOnReport
-    /// Where the consoles of the cluster's nodes are reached.
-    func doors() async throws(APIError) -> [ConsoleDoor]
-}
-
 /// What is told of a user.
 public struct UserStatus: Hashable, Sendable, Codable {
     public var name: UserName

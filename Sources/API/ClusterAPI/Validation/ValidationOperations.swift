@@ -2,29 +2,6 @@ import ClusterModel
 import Foundation
 import Validation
 
-/// Testing a configuration, before there is a cluster and at any time after.
-public protocol ValidationOperations: Sendable {
-    /// What can be validated from here, before anything is.
-    func validationOffer() async throws(APIError) -> ValidationOffer
-    /// Accepts the order and returns at once; this node then carries it out, one at a time. The status has ended already when a report
-    /// was recent enough.
-    func startValidation(_ request: StartValidationRequest) async throws(APIError) -> ValidationStatus
-    /// The same validation again and again while it changes, ending with one that has ended.
-    func followValidation(_ id: UUID) async throws(APIError) -> AsyncThrowingStream<ValidationStatus, any Error>
-    /// Ends it: no further test begins, and what was left on the nodes is taken back. Follow it to its end.
-    func cancelValidation(_ id: UUID) async throws(APIError) -> ValidationStatus
-    /// What a validation found, once it ended; also of earlier ones that are kept.
-    func validationReport(_ id: UUID) async throws(APIError) -> ValidationRun
-    /// The reports that this node keeps, the newest first; at a member those that concern its cluster.
-    func keptReports() async throws(APIError) -> [KeptReport]
-    /// Nodes among themselves: fetches from that member the reports that this node lacks, and answers when it has them.
-    func fetchReports(_ notice: ReportNotice) async throws(APIError)
-    /// Nodes among themselves: looks at something or tries it, on this node.
-    func probe(_ request: ProbeRequest) async throws(APIError) -> ProbeReply
-    /// The same on a node that belongs to no cluster, for whoever knows its token. The token is not spent.
-    func probeFree(_ request: FreeProbeRequest) async throws(APIError) -> ProbeReply
-}
-
 /// What the wizard must know before it asks.
 public struct ValidationOffer: Hashable, Sendable, Codable {
     /// The node that was asked. It carries the validation out.

@@ -31,7 +31,7 @@ extension MembershipService {
     func fetchCorosyncFiles(_ member: MemberRecord, within limit: Duration = Peers.patience) async {
         let files = CorosyncFiles()
         guard case .ours = try? files.content() else { return }
-        let replies = await peers.askAll { (peer) async throws(APIError) in try await peer.waiting(limit).corosyncFiles() }
+        let replies = await peers.askAll { (peer) async throws(APIError) in try await peer.waiting(limit).call(Endpoints.corosyncFiles) }
         var newest: (configuration: CorosyncConfiguration, key: [UInt8])?
         for case .success(let reply) in replies.values {
             guard let configuration = try? CorosyncConfiguration(parsing: reply.configuration), configuration.clusterID == member.clusterID,

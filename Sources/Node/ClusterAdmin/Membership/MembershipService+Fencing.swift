@@ -7,7 +7,7 @@ import Membership
 import NodeContext
 
 /// What switches lost nodes off, and the order in which they are fenced.
-extension MembershipService: FencingOperations {
+extension MembershipService {
     public func fencing() async throws(APIError) -> FencingReport {
         let state = try await memberView().state
         return FencingReport(
@@ -37,7 +37,9 @@ extension MembershipService: FencingOperations {
 
     /// Any of the others may be the one that has to use it.
     private func check(_ device: FenceDevice, of target: NodeName) async throws(APIError) {
-        let agents = try await ask(others(than: target)) { (peer) async throws(APIError) in try await peer.fenceAgent(device.agent) }
+        let agents = try await ask(others(than: target)) { (peer) async throws(APIError) in
+            try await peer.call(Endpoints.fenceAgent, device.agent)
+        }
         for (node, reply) in agents.sorted(by: { $0.key < $1.key }) {
             let known: [String]
             do throws(APIError) { known = try reply.get().options } catch {
@@ -53,7 +55,9 @@ extension MembershipService: FencingOperations {
 
     public func testFenceDevice(of target: NodeName) async throws(APIError) -> [FenceDeviceAnswer] {
         guard try await self.node(named: target).fenceDevice != nil else { throw error(.refused, Self.noDevice(of: target)) }
-        let replies = try await ask(others(than: target)) { (peer) async throws(APIError) in try await peer.askFenceDevice(of: target) }
+        let replies = try await ask(others(than: target)) { (peer) async throws(APIError) in
+            try await peer.call(Endpoints.askFenceDevice, target)
+        }
         return replies.sorted { $0.key < $1.key }.map { node, reply in
             do throws(APIError) { return try reply.get() } catch {
                 return FenceDeviceAnswer(node: node, isOn: nil, problem: error.message)
@@ -86,8 +90,8 @@ extension MembershipService: FencingOperations {
     }
 
     private func ask<Reply: Sendable>(
-        _ names: [NodeName], _ question: @escaping @Sendable (any FencingOperations) async throws(APIError) -> Reply
+        _ names: [NodeName], _ question: @escaping @Sendable (any EndpointCaller) async throws(APIError) -> Reply
     ) async -> [NodeName: Result<Reply, APIError>] {
-        await peers.ask(names, waiting: .seconds(40), local: self as any FencingOperations, remote: { $0 }, question)
+        await peers.ask(names, waiting: .seconds(40), local: RouteTable(Self.routes, of: self), question)
     }
 }

@@ -8,7 +8,7 @@ import NodeIdentity
 import VMBackup
 
 /// Forming a cluster and changing who belongs to it, as operators ask for it.
-extension MembershipService: FormingOperations {
+extension MembershipService {
     public func membership() async throws(APIError) -> Membership {
         var state = Membership.State.free
         var note =

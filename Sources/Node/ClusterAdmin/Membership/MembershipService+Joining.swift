@@ -113,7 +113,7 @@ extension MembershipService: JoiningHost {
     }
 }
 
-extension MembershipService: JoinOperations {
+extension MembershipService {
     public func prepareJoin(_ request: JoinPreparation) async throws(APIError) -> JoinOffer { try await joinHandler.prepareJoin(request) }
     public func deliverMembership(_ request: MembershipDelivery) async throws(APIError) { try await joinHandler.deliverMembership(request) }
     public func activateMembership(_ request: JoinOrder) async throws(APIError) { try await joinHandler.activateMembership(request) }

@@ -4,6 +4,7 @@ import Executors
 import Foundation
 import Logging
 import Membership
+import NodeClient
 import NodeContext
 import NodeStorage
 import VMRuntime
@@ -98,7 +99,7 @@ extension MembershipService {
         return try await peer.ownMachines().filter { $0.processID != nil }
     }
 
-    private func client(of target: NodeName, waiting deadline: Duration) throws(APIError) -> any NodeOperations {
+    private func client(of target: NodeName, waiting deadline: Duration) throws(APIError) -> NodeClient {
         if let client = peers.client(of: target, waiting: deadline) { return client }
         let known = peers.nodes.map(\.name.rawValue).joined(separator: ", ")
         throw error(.notFound, "There is no node \(target) in the cluster. Available nodes: \(known).")

@@ -6,7 +6,7 @@ import Membership
 import NodeContext
 
 /// Planned downtime of hosts.
-extension MembershipService: MaintenanceOperations {
+extension MembershipService {
     public func shutDownCluster() async throws(APIError) -> ClusterChange { try await shutDownCluster(savesVMs: false) }
 
     func shutDownCluster(savesVMs: Bool) async throws(APIError) -> ClusterChange {

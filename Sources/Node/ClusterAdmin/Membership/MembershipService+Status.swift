@@ -7,7 +7,7 @@ import NodeContext
 import NodeStorage
 
 /// The cluster as this node sees it.
-extension MembershipService: ClusterStatusOperations {
+extension MembershipService {
     public func clusterStatus() async throws(APIError) -> ClusterStatusReport {
         let view = try await memberView()
         let quorum = view.standing.quorum(of: view.state, on: node)

@@ -8,7 +8,7 @@ import NodeContext
 import Notifications
 
 /// Manages and tests notification receivers. ``Notifier`` delivers the notifications.
-package struct NotificationService: ClusterComponent, NotificationOperations {
+package struct NotificationService: ClusterComponent {
     package let environment: NodeEnvironment
     package let context: ClusterContext
 
@@ -45,8 +45,8 @@ package struct NotificationService: ClusterComponent, NotificationOperations {
     public func testReceiver(_ name: ReceiverName) async throws(APIError) -> [ReceiverAnswer] {
         _ = try await receiver(name)
         let nodes = try await memberView().state.nodes.values.filter { $0.presence == .up }.map(\.name)
-        let replies = await peers.ask(nodes, waiting: .seconds(60), local: self as any NotificationOperations, remote: Self.operations) {
-            (peer) async throws(APIError) in try await peer.tryReceiver(name)
+        let replies = await peers.ask(nodes, waiting: .seconds(60), local: RouteTable(Self.routes, of: self)) {
+            (peer) async throws(APIError) in try await peer.call(Endpoints.tryReceiver, name)
         }
         return replies.sorted { $0.key < $1.key }.map { node, reply in
             do throws(APIError) { return try reply.get() } catch { return ReceiverAnswer(node: node, answer: nil, problem: error.message) }
@@ -66,8 +66,6 @@ package struct NotificationService: ClusterComponent, NotificationOperations {
             return ReceiverAnswer(node: node, answer: answer, problem: nil)
         } catch { return ReceiverAnswer(node: node, answer: nil, problem: "\(error)") }
     }
-
-    @Sendable private static func operations(of client: NodeClient) -> any NotificationOperations { client }
 
     private func receiver(_ name: ReceiverName) async throws(APIError) -> NotificationReceiver {
         guard let record = try await memberView().state.receivers?[name] else {

@@ -11,7 +11,7 @@ import SharedDisks
 import VMRuntime
 
 /// Grows, drains and removes volumes. Every step follows from the configuration, so an interrupted operation can be repeated.
-package actor VolumeService: NodeComponent, VolumeOperations {
+package actor VolumeService: NodeComponent {
     package nonisolated let environment: NodeEnvironment
     nonisolated let storage: StorageAccess
     private let machines: MachineService
@@ -98,7 +98,7 @@ package actor VolumeService: NodeComponent, VolumeOperations {
         guard let peer = peers.client(of: target, waiting: deadline) else {
             throw error(.unreachable, "\(target) is not a cluster member.")
         }
-        try await peer.performVolumeStep(request)
+        try await peer.call(Endpoints.performVolumeStep, body: request)
     }
 
     /// Skips nodes that are stopped or fenced.

@@ -117,18 +117,20 @@ struct RemoteCandidate: JoinCandidate {
     }
 
     func prepare(for cluster: ClusterName) async throws(APIError) -> JoinOffer {
-        try await pinned.prepareJoin(JoinPreparation(secret: Data(token.secret), founder: founder, cluster: cluster))
+        try await pinned.call(Endpoints.prepareJoin, body: JoinPreparation(secret: Data(token.secret), founder: founder, cluster: cluster))
     }
     func deliver(_ bundle: MembershipBundle, session: Data) async throws(APIError) {
-        try await pinned.deliverMembership(MembershipDelivery(session: session, bundle: bundle))
+        try await pinned.call(Endpoints.deliverMembership, body: MembershipDelivery(session: session, bundle: bundle))
     }
 
     func activate(session: Data) async throws(APIError) {
         do throws(APIError) {
-            do throws(APIError) { try await pinned.activateMembership(JoinOrder(session: session)) } catch {
+            do throws(APIError) { try await pinned.call(Endpoints.activateMembership, body: JoinOrder(session: session)) } catch {
                 // The answer may be lost while the node changes its certificate; the order is safe to repeat.
                 guard [.unreachable, .timeout, .forbidden].contains(error.code) else { throw error }
-                try await asMember { client throws(APIError) in try await client.activateMembership(JoinOrder(session: session)) }
+                _ = try await asMember { client throws(APIError) in
+                    try await client.call(Endpoints.activateMembership, body: JoinOrder(session: session))
+                }
             }
         } catch {
             // It followed the others and is at it already. What comes of that is seen when it is waited for.
@@ -137,16 +139,18 @@ struct RemoteCandidate: JoinCandidate {
     }
 
     func state(session: Data) async throws(APIError) -> JoinState {
-        try await asMember { client throws(APIError) in try await client.joinState(JoinOrder(session: session)) }
+        try await asMember { client throws(APIError) in try await client.call(Endpoints.joinState, body: JoinOrder(session: session)) }
     }
 
     func abort(session: Data) async throws(APIError) {
         // Which certificate it shows depends on how far it came, and the answer that would have told may be the one that was lost.
-        do throws(APIError) { try await pinned.waiting(.seconds(60)).abortJoin(JoinOrder(session: session)) } catch {
+        do throws(APIError) { try await pinned.waiting(.seconds(60)).call(Endpoints.abortJoin, body: JoinOrder(session: session)) } catch {
             guard [.unreachable, .timeout, .forbidden].contains(error.code), FileManager.default.fileExists(atPath: identity) else {
                 throw error
             }
-            try await asMember { client throws(APIError) in try await client.abortJoin(JoinOrder(session: session)) }
+            _ = try await asMember { client throws(APIError) in
+                try await client.call(Endpoints.abortJoin, body: JoinOrder(session: session))
+            }
         }
     }
 

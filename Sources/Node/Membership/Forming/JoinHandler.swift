@@ -248,7 +248,7 @@ extension JoinHandler {
     }
 }
 
-extension JoinHandler: JoinOperations {
+extension JoinHandler {
     public func prepareJoin(_ request: JoinPreparation) async throws(APIError) -> JoinOffer {
         try requireFree()
         let id: TokenBook.ID

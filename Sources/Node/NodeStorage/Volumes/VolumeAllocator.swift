@@ -28,7 +28,7 @@ package struct VolumeAllocator: NodeComponent {
 
     package func initializeDisk(_ request: InitializeDiskRequest) async throws(APIError) -> SharedDiskStatus {
         try await requireQuorum(to: "initialize a disk")
-        guard peers.isCoordinator else { return try await coordinator().initializeDisk(request) }
+        guard peers.isCoordinator else { return try await coordinator().call(Endpoints.initializeDisk, body: request) }
         do {
             try await requireUnused(request.disk)
             let status = try await storage.initialize(request.disk, label: request.label, cluster: peers.cluster, force: request.force)
@@ -39,7 +39,7 @@ package struct VolumeAllocator: NodeComponent {
 
     package func allocate(_ request: AllocationRequest) async throws(APIError) -> VirtualMachine {
         try await requireQuorum(to: "write volume metadata")
-        guard peers.isCoordinator else { return try await coordinator().allocate(request) }
+        guard peers.isCoordinator else { return try await coordinator().call(Endpoints.allocate, body: request) }
         do { return try await toItsEnd { try await storage.allocate(request, in: registry) } } catch {
             throw translate(error, while: "Allocating space for \(request.definition.name)")
         }
@@ -47,7 +47,10 @@ package struct VolumeAllocator: NodeComponent {
 
     package func release(_ machine: VirtualMachine) async throws(APIError) {
         try await requireQuorum(to: "write volume metadata")
-        guard peers.isCoordinator else { return try await coordinator().release(machine) }
+        guard peers.isCoordinator else {
+            try await coordinator().call(Endpoints.release, body: machine)
+            return
+        }
         if let inLog = await registry.state?.machines[machine.name]?.machine, inLog.definition.id == machine.definition.id,
             inLog.isIncomplete != true
         {
@@ -61,7 +64,7 @@ package struct VolumeAllocator: NodeComponent {
     @discardableResult
     package func change(_ order: RoomOrder) async throws(APIError) -> RoomGrant {
         try await requireQuorum(to: "write volume metadata")
-        guard peers.isCoordinator else { return try await coordinator().changeRoom(order) }
+        guard peers.isCoordinator else { return try await coordinator().call(Endpoints.changeRoom, body: order) }
         do { return try await toItsEnd { try await storage.carryOut(order, in: registry) } } catch {
             throw translate(error, while: "Changing the space allocation")
         }
@@ -84,7 +87,7 @@ package struct VolumeAllocator: NodeComponent {
         }
     }
 
-    private func coordinator() throws(APIError) -> any OperatorOperations & PeerOperations {
+    private func coordinator() throws(APIError) -> NodeClient {
         guard let client = peers.client(of: peers.coordinator) else {
             throw error(.unreachable, "The coordinator \(peers.coordinator) is not in the node list of this node.")
         }

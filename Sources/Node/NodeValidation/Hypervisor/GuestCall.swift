@@ -97,17 +97,9 @@ struct GuestPeer: PeerOperations {
     /// It has no adapter, so there are no frames.
     func deliverFrames(_ request: FrameDelivery) async throws(APIError) -> FrameReply { FrameReply(firstFrameMilliseconds: 0) }
     func ownMachines() async throws(APIError) -> [VMStatus] { [] }
-    func ownMigrations() async throws(APIError) -> [MigrationStatus] { [] }
 
-    // None of these belongs to the migration of a test's guest.
-    func facts() async throws(APIError) -> NodeFacts { throw Self.notOffered }
-    func backUp(_ machine: VMName, by plan: BackupPlanName) async throws(APIError) { throw Self.notOffered }
-    func checkIncoming(_ offer: IncomingOffer) async throws(APIError) -> IncomingCheck { throw Self.notOffered }
-    func allocate(_ request: AllocationRequest) async throws(APIError) -> VirtualMachine { throw Self.notOffered }
-    func release(_ machine: VirtualMachine) async throws(APIError) { throw Self.notOffered }
-    func changeRoom(_ order: RoomOrder) async throws(APIError) -> RoomGrant { throw Self.notOffered }
+    // A test VM does not use post-copy.
     func recoverIncoming(_ migration: UUID) async throws(APIError) -> IncomingReady { throw Self.notOffered }
-    func fence(_ order: FenceOrder) async throws(APIError) -> FenceReply { throw Self.notOffered }
     private static var notOffered: APIError {
         APIError(.refused, "This operation is not supported for a test VM, which has no disk and migrates without post-copy.")
     }

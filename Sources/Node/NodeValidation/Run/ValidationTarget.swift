@@ -108,9 +108,9 @@ struct ValidationTarget: Sendable {
             let client = client.waiting(deadline)
             let reply =
                 if let secret {
-                    try await client.probeFree(FreeProbeRequest(secret: secret, request: request))
+                    try await client.call(Endpoints.probeFree, body: FreeProbeRequest(secret: secret, request: request))
                 } else {
-                    try await client.probe(request)
+                    try await client.call(Endpoints.probe, body: request)
                 }
             return try reply.evidence.decoded(as: Question.Evidence.self)
         } catch let error as APIError {

@@ -106,7 +106,7 @@ enum MigrationPreflight {
             acceleration: vm.local?.process.acceleration ?? vm.host.acceleration,
             qemuVersion: vm.host.qemuVersion, postCopy: order.postCopy, layout: vm.local?.process.layout.rawValue)
         do throws(APIError) {
-            let objections = try await peer.checkIncoming(offer).refusals
+            let objections = try await peer.call(Endpoints.checkIncoming, body: offer).refusals
             guard objections.isEmpty else { return objections }
         } catch {
             // An older version has no such check, and rejects the VM when it is asked to prepare it.

@@ -76,18 +76,20 @@ struct AddPlan: RemoteCommand {
     }
 
     func run(asking client: NodeClient) async throws {
-        let plans = try await client.backupPlans()
+        let plans = try await client.call(Endpoints.backupPlans)
         let plan = try plan(changing: plans.first { $0.plan.name == name }?.plan)
         let access = try credentials.access(to: plan.repository)
         var request = SetBackupPlanRequest(plan: plan, key: access.key, login: access.login)
         (request.adopts, request.replacesRepository) = (adopt ? true : nil, newRepository ? true : nil)
-        let preview = try await client.previewBackupPlan(request)
+        let preview = try await client.call(Endpoints.previewBackupPlan, body: request)
         try confirmDeletion(of: preview.deleted)
-        guard let status = try await client.setBackupPlan(request).first(where: { $0.plan.name == name }) else { throw Self.unknown(name) }
+        guard let status = try await client.call(Endpoints.setBackupPlan, body: request).first(where: { $0.plan.name == name }) else {
+            throw Self.unknown(name)
+        }
         for warning in status.repository?.warnings ?? [] { Console.progress("Warning: \(warning)\n") }
         var key: String?
         if plans.isEmpty, access.key == nil, !connection.json {
-            let keys = try await client.backupKey()
+            let keys = try await client.call(Endpoints.backupKey)
             key = (keys.repositories?[plan.repository] ?? keys.key).exposed
         }
         try show(status) {

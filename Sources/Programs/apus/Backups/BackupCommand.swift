@@ -40,10 +40,10 @@ struct ListPlans: RemoteCommand {
 
     func run(asking client: NodeClient) async throws {
         guard let machine else {
-            let plans = try await client.backupPlans()
+            let plans = try await client.call(Endpoints.backupPlans)
             return try show(plans) { BackupText.plans(plans) }
         }
-        let backups = try await client.keptBackups(of: machine)
+        let backups = try await client.call(Endpoints.keptBackups, machine)
         try show(backups) { BackupText.backups(backups, none: "There is no backup of \(machine).") }
     }
 }
@@ -59,7 +59,9 @@ struct ShowPlan: RemoteCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        guard let status = try await client.backupPlans().first(where: { $0.plan.name == name }) else { throw AddPlan.unknown(name) }
+        guard let status = try await client.call(Endpoints.backupPlans).first(where: { $0.plan.name == name }) else {
+            throw AddPlan.unknown(name)
+        }
         try show(status) { BackupText.plan(status) }
     }
 }
@@ -79,7 +81,7 @@ struct RunPlan: RemoteCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        var plans = try await client.runBackupPlan(name)
+        var plans = try await client.call(Endpoints.runBackupPlan, name)
         if detach {
             guard let status = plans.first(where: { $0.plan.name == name }) else { throw AddPlan.unknown(name) }
             return try show(status) { "The backup plan \(name) is running. To see its progress, run: apus backup show \(name)" }
@@ -94,7 +96,7 @@ struct RunPlan: RemoteCommand {
             try await Task.sleep(for: .seconds(1))
             // The node that is asked may restart: the others go on.
             do {
-                plans = try await client.backupPlans()
+                plans = try await client.call(Endpoints.backupPlans)
                 silentSince = nil
             } catch {
                 guard [.unreachable, .timeout].contains(error.code), ContinuousClock.now - (silentSince ?? .now) < .seconds(120) else {
@@ -132,8 +134,8 @@ struct RemovePlan: RemoteCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        let folder = try await client.backupPlans().first { $0.plan.name == name }?.plan.repository
-        let plans = try await client.removeBackupPlan(name)
+        let folder = try await client.call(Endpoints.backupPlans).first { $0.plan.name == name }?.plan.repository
+        let plans = try await client.call(Endpoints.removeBackupPlan, name)
         try show(plans) { "The backup plan \(name) was removed." + (folder.map { " Its backups are still in \($0)." } ?? "") }
     }
 }
@@ -153,7 +155,7 @@ struct ShowBackupKey: RemoteCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        let keys = try await client.backupKey()
+        let keys = try await client.call(Endpoints.backupKey)
         guard let location else {
             for other in (keys.repositories ?? [:]).keys.sorted() {
                 Console.progress("\(other) has a different key. See: apus backup key \(other)\n")

@@ -21,7 +21,7 @@ struct CheckRepository: RemoteCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        var repositories = try await client.repositories()
+        var repositories = try await client.call(Endpoints.repositories)
         if let location { repositories = [try await client.repository(at: connection.repositoryLocation(location))] }
         guard !repositories.isEmpty else {
             throw CommandFailure(message: "The cluster has no backup repository. See: apus backup add --help")
@@ -43,7 +43,10 @@ struct CheckRepository: RemoteCommand {
                 try await client.waiting(.seconds(5)).tasks().first { $0.subject == repository.location && $0.outcome == nil }?.step
             }
             let farewell = "To see the result of the last completed check, run: apus backup repository list"
-            results.append(try await OrderProgress.showing(step, farewell: farewell) { try await client.checkRepository(request) })
+            results.append(
+                try await OrderProgress.showing(step, farewell: farewell) {
+                    try await client.call(Endpoints.checkRepository, body: request)
+                })
         }
         try show(results) { results.map(BackupText.repository).joined(separator: "\n\n") }
         guard results.contains(where: { $0.findings != nil }) else { return }

@@ -24,6 +24,6 @@ struct RecoverCluster: RemoteCommand {
     func run(asking client: NodeClient) async throws {
         let location = try await client.repository(at: connection.repositoryLocation(location)).location
         let request = RecoverClusterRequest(location: location, cluster: cluster, start: start ? true : nil)
-        try await follow(try await client.recoverCluster(request), asking: client)
+        try await follow(try await client.call(Endpoints.recoverCluster, body: request), asking: client)
     }
 }

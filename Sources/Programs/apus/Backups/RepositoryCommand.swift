@@ -39,7 +39,7 @@ struct RepositoryCredentials: ParsableArguments {
 extension NodeClient {
     /// The known repository at a location. A trailing slash makes no difference.
     func repository(at location: String) async throws -> RepositoryStatus {
-        let all = try await repositories()
+        let all = try await call(Endpoints.repositories)
         let spellings = [location, location + "/", location.hasSuffix("/") ? String(location.dropLast()) : location]
         guard let status = spellings.lazy.compactMap({ text in all.first { $0.location == text } }).first else {
             throw CommandFailure(
@@ -63,7 +63,7 @@ struct AddRepository: RemoteCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        let status = try await client.addRepository(credentials.access(to: connection.repositoryLocation(location)))
+        let status = try await client.call(Endpoints.addRepository, body: credentials.access(to: connection.repositoryLocation(location)))
         for warning in status.warnings { Console.progress("Warning: \(warning)\n") }
         try show(status) {
             """
@@ -84,7 +84,7 @@ struct ListRepositories: RemoteCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        let all = try await client.repositories()
+        let all = try await client.call(Endpoints.repositories)
         try show(all) { all.isEmpty ? "The cluster has no backup repository." : all.map(BackupText.repository).joined(separator: "\n\n") }
     }
 }
@@ -102,14 +102,14 @@ struct RemoveRepository: RemoteCommand {
 
     func run(asking client: NodeClient) async throws {
         let location = try await client.repository(at: connection.repositoryLocation(location)).location
-        if !yes, try await client.backupKey().repositories?[location] != nil {
+        if !yes, try await client.call(Endpoints.backupKey).repositories?[location] != nil {
             try Question(
                 text: "\(location) has its own key, which will be deleted from the cluster. Remove the repository?",
                 refusal: "Nothing was removed."
             )
             .confirmExplicitly()
         }
-        let rest = try await client.removeRepository(RemoveRepositoryRequest(location: location))
+        let rest = try await client.call(Endpoints.removeRepository, body: RemoveRepositoryRequest(location: location))
         try show(rest) { "Removed the repository \(location) from the cluster. Its data was not deleted." }
     }
 }

@@ -17,7 +17,7 @@ struct BackupChoice: ParsableArguments {
 
     /// Finds the backup and reports it on standard error.
     func select(asking client: NodeClient) async throws -> KeptBackup {
-        let backup = try await client.selectBackup(BackupSelection(machine: machine, at: at, id: id, machineID: uuid))
+        let backup = try await client.call(Endpoints.selectBackup, body: BackupSelection(machine: machine, at: at, id: id, machineID: uuid))
         let damage = backup.isDamaged == true ? " The last check found it damaged." : ""
         Console.progress(
             """
@@ -92,7 +92,9 @@ struct RestoreBackup: RemoteCommand {
         var choice = RestoreBackupRequest(machine: selected.machine, name: name, volume: volume, start: !stopped)
         choice.id = selected.id
         let request = choice
-        let status = try await CreateMachine.showingProgress(of: name, asking: client) { try await client.restoreBackup(request) }
+        let status = try await CreateMachine.showingProgress(of: name, asking: client) {
+            try await client.call(Endpoints.restoreBackup, body: request)
+        }
         try show(status) {
             stopped
                 ? "\(name) was restored. Start it with: apus vm start \(name)"
@@ -105,7 +107,7 @@ struct RestoreBackup: RemoteCommand {
         if Console.isWatched { Console.progress("Starting a helper VM to read the disks. This takes a few seconds.\n") }
         var request = RestoreFilesRequest(machine: selected.machine, paths: files, folder: folder, fileSystem: fileSystem)
         request.id = selected.id
-        let done = try await client.restoreFiles(request)
+        let done = try await client.call(Endpoints.restoreFiles, body: request)
         try show(done) { "Restored the files from the backup of \(Units.time(done.backup.date)) to \(done.folder) on \(done.node)." }
     }
 }

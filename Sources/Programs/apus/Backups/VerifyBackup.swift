@@ -55,7 +55,8 @@ struct VerifyBackup: RemoteCommand {
             (request.machine, request.id) = (selected.machine, selected.id)
         }
         if !last, Console.isWatched { Console.progress("Booting the backup and waiting for the guest to respond.\n") }
-        let report = try await last ? client.lastVerification(of: backup.machine) : client.verifyBackup(request)
+        let report =
+            try await last ? client.call(Endpoints.lastVerification, backup.machine) : client.call(Endpoints.verifyBackup, body: request)
         if let screen {
             do { try report.screen?.write(to: URL(filePath: screen)) } catch {
                 throw CommandFailure(message: "\(screen) cannot be written: \(CreateMachine.reason(error))")

@@ -30,7 +30,7 @@ struct BackUpCluster: RemoteCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        let backup = try await client.backUpCluster()
+        let backup = try await client.call(Endpoints.backUpCluster)
         let text = try APICoding.readableEncoder.encode(backup) + Data("\n".utf8)
         // A newer node may have said more than this program knows, which would be missing.
         guard (try? ClusterBackupFile(String(decoding: text, as: UTF8.self))) == backup else {
@@ -69,7 +69,7 @@ struct RestoreCluster: RemoteCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        try await follow(try await client.restoreCluster(try former.request(file, start: start)), asking: client)
+        try await follow(try await client.call(Endpoints.restoreCluster, body: try former.request(file, start: start)), asking: client)
     }
 }
 

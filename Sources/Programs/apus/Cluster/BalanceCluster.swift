@@ -19,7 +19,7 @@ struct BalanceCluster: RemoteCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        let moves = try await client.balance()
+        let moves = try await client.call(Endpoints.balance)
         try show(moves) {
             moves.isEmpty
                 ? "The cluster is balanced. No migrations are needed."

@@ -83,7 +83,7 @@ struct CreateCluster: RemoteCommand {
         let validation = try await prior.validate(tokens, nodes: nodes, asking: client, isQuiet: connection.json)
         let request = CreateClusterRequest(
             name: name, nodes: nodes, tokens: tokens, witness: witness, force: force, validation: validation, restore: restore)
-        try await follow(try await client.createCluster(request), asking: client)
+        try await follow(try await client.call(Endpoints.createCluster, body: request), asking: client)
     }
 }
 
@@ -144,7 +144,7 @@ struct DestroyCluster: RemoteCommand {
             ? "Delete the cluster configuration from this node and make it standalone" : "Destroy cluster \(name.map { "\($0)" } ?? "")"
         if !yes { try Question(text: "\(what)?", refusal: "Nothing was changed.").confirm() }
         let request = DestroyClusterRequest(name: name, localOnly: local, force: force)
-        try await follow(try await client.destroyCluster(request), asking: client)
+        try await follow(try await client.call(Endpoints.destroyCluster, body: request), asking: client)
     }
 }
 

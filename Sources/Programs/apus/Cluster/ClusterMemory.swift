@@ -27,7 +27,9 @@ struct ClusterMemory: RemoteCommand {
 
     func run(asking client: NodeClient) async throws {
         let report =
-            if let percent = overcommit ?? promise { try await client.setMemory(SetMemoryRequest(percent: percent)) } else {
+            if let percent = overcommit ?? promise {
+                try await client.call(Endpoints.setMemory, body: SetMemoryRequest(percent: percent))
+            } else {
                 try await client.clusterStatus()
             }
         try show(report) { "VMs can be allocated up to \(report.memoryPercent ?? MemoryPromise.usual)% of each host's memory." }

@@ -113,7 +113,8 @@ struct ClusterQuorum: AsyncParsableCommand {
 
         func run(asking client: NodeClient) async throws {
             if let witness {
-                return try await follow(try await client.setWitness(SetWitnessRequest(witness: witness, force: force)), asking: client)
+                return try await follow(
+                    try await client.call(Endpoints.setWitness, body: SetWitnessRequest(witness: witness, force: force)), asking: client)
             }
             if model == QuorumModel.diskOnly.rawValue, !yes {
                 let warning =
@@ -129,7 +130,7 @@ struct ClusterQuorum: AsyncParsableCommand {
             request.isolationLimitSeconds = isolationLimit?.seconds
             request.tokenMilliseconds = tokenTimeout
             request.usesMigrationNetwork = migrationFallback.map { $0 == "on" }
-            let report = try await client.setQuorum(request)
+            let report = try await client.call(Endpoints.setQuorum, body: request)
             try show(report) { ClusterText.quorum(report) }
         }
     }
@@ -171,7 +172,7 @@ struct StartCluster: RemoteCommand {
             try Question(text: "Force quorum without the unreachable nodes?", refusal: "Nothing was changed.", warning: warning)
                 .confirmExplicitly()
         }
-        let report = try await client.forceQuorum(ForceQuorumRequest(reason: reason))
+        let report = try await client.call(Endpoints.forceQuorum, body: ForceQuorumRequest(reason: reason))
         try show(report) { ClusterText.quorum(report) }
     }
 

@@ -32,7 +32,7 @@ struct EventsCommand: RemoteCommand {
     func run(asking client: NodeClient) async throws {
         if let note {
             let request = NoteEventRequest(sentence: note)
-            try await client.noteEvent(request)
+            try await client.call(Endpoints.noteEvent, body: request)
             return try show(request) { "The note was added to the event log. See: apus events" }
         }
         guard follow else {
@@ -42,7 +42,7 @@ struct EventsCommand: RemoteCommand {
         }
         let names = try await self.names(client)
         try await Reader.whilePresent {
-            for try await event in try await client.followEvents(after: after) {
+            for try await event in try await client.follow(Endpoints.followEvents, after) {
                 if connection.json { try Console.print(json: event) } else { Console.print(Self.line(event, names)) }
             }
         }

@@ -59,11 +59,11 @@ struct UpdateCluster: RemoteCommand {
 
     func run(asking client: NodeClient) async throws {
         if cancel {
-            let status = try await client.cancelUpdate()
+            let status = try await client.call(Endpoints.cancelUpdate)
             return try show(status) { "The update was canceled. No more hosts will be updated." }
         }
-        let first = try await client.updateCluster(
-            UpdateClusterRequest(packages: packages, release: release, nodes: nodes.isEmpty ? nil : nodes))
+        let first = try await client.call(
+            Endpoints.updateCluster, body: UpdateClusterRequest(packages: packages, release: release, nodes: nodes.isEmpty ? nil : nodes))
         try await Reader.whilePresent { try await watch(first, asking: client) }
     }
 
@@ -78,7 +78,7 @@ struct UpdateCluster: RemoteCommand {
                     if !connection.json { Console.progress("  \(event.sentence)\n") }
                 }
                 guard status.isUnderWay else { break }
-                status = try await client.updateStatus()
+                status = try await client.call(Endpoints.updateStatus)
                 giveUp = .now + .seconds(600)
             } catch {
                 guard [.unreachable, .timeout].contains(error.code), ContinuousClock.now < giveUp else { throw error }

@@ -87,18 +87,18 @@ struct NotifyCommand: RemoteCommand {
 
     func run(asking client: NodeClient) async throws {
         guard let name else {
-            let receivers = try await client.receivers()
+            let receivers = try await client.call(Endpoints.receivers)
             return try show(receivers) { NotificationText.receivers(receivers) }
         }
         if test { return try await runTest(of: name, client) }
         let receivers: [ReceiverStatus]
         if remove {
-            receivers = try await client.removeReceiver(name)
+            receivers = try await client.call(Endpoints.removeReceiver, name)
             return try show(receivers) { "Receiver \(name) was removed." }
         } else if let request = try await request(for: name, client) {
-            receivers = try await client.setReceiver(request)
+            receivers = try await client.call(Endpoints.setReceiver, body: request)
         } else {
-            receivers = try await client.receivers()
+            receivers = try await client.call(Endpoints.receivers)
         }
         guard let receiver = receivers.first(where: { $0.receiver.name == name }) else { throw Self.unknown(name) }
         try show(receiver) {
@@ -113,14 +113,16 @@ struct NotifyCommand: RemoteCommand {
             return SetReceiverRequest(receiver: NotificationReceiver(name: name, leastSeverity: severity ?? .warning, channel: channel))
         }
         guard let severity else { return nil }
-        guard let former = try await client.receivers().first(where: { $0.receiver.name == name }) else { throw Self.unknown(name) }
+        guard let former = try await client.call(Endpoints.receivers).first(where: { $0.receiver.name == name }) else {
+            throw Self.unknown(name)
+        }
         var receiver = former.receiver
         receiver.leastSeverity = severity
         return SetReceiverRequest(receiver: receiver, keepsSecret: true)
     }
 
     private func runTest(of name: ReceiverName, _ client: NodeClient) async throws {
-        let answers = try await client.testReceiver(name)
+        let answers = try await client.call(Endpoints.testReceiver, name)
         try show(answers) { NotificationText.answers(answers) }
         let failed = answers.filter { $0.answer == nil }.map(\.node.rawValue)
         guard failed.isEmpty else {

@@ -114,7 +114,8 @@ struct DiskCommand: AsyncParsableCommand {
         }
 
         func run(asking client: NodeClient) async throws {
-            let status = try await client.initializeDisk(InitializeDiskRequest(disk: DiskID(disk), label: label, force: force))
+            let status = try await client.call(
+                Endpoints.initializeDisk, body: InitializeDiskRequest(disk: DiskID(disk), label: label, force: force))
             try show(status) { "\(status.id) is now the volume \(label), \(Units.bytes(status.freeByteCount ?? 0)) free." }
         }
     }

@@ -17,7 +17,7 @@ struct GrowVolume: RemoteCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        let status = try await client.growVolume(VolumeRequest(volume: volume))
+        let status = try await client.call(Endpoints.growVolume, body: VolumeRequest(volume: volume))
         try show(status) {
             "Volume \(volume) uses its whole LUN: \(Units.bytes(status.byteCount)), \(Units.bytes(status.freeByteCount ?? 0)) free."
         }
@@ -44,7 +44,7 @@ struct DrainVolume: RemoteCommand {
         let farewell = "To see what remains, run: apus disk list --extents. To stop the drain, run: apus disk resume \(volume)"
         let note = { @Sendable in try await progress(client.waiting(.seconds(5))) }
         let status = try await OrderProgress.showing(note, farewell: farewell) {
-            try await client.drainVolume(DrainVolumeRequest(volume: volume, destination: to))
+            try await client.call(Endpoints.drainVolume, body: DrainVolumeRequest(volume: volume, destination: to))
         }
         try show(status) { "Volume \(volume) is empty. To remove it from the cluster, run: apus disk remove \(volume)" }
     }
@@ -72,7 +72,9 @@ struct ResumeVolume: RemoteCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        try show(try await client.resumeVolume(VolumeRequest(volume: volume))) { "Volume \(volume) accepts VMs and images." }
+        try show(try await client.call(Endpoints.resumeVolume, body: VolumeRequest(volume: volume))) {
+            "Volume \(volume) accepts VMs and images."
+        }
     }
 }
 
@@ -91,7 +93,7 @@ struct RemoveVolume: RemoteCommand {
 
     func run(asking client: NodeClient) async throws {
         let request = VolumeRequest(volume: volume)
-        try await client.removeVolume(request)
+        try await client.call(Endpoints.removeVolume, body: request)
         try show(request) { "\(volume) was removed from the cluster. You can now unmap its LUN." }
     }
 }

@@ -92,10 +92,10 @@ struct ImageCommand: AsyncParsableCommand {
             let request = UploadRequest(
                 fileName: URL(fileURLWithPath: file).lastPathComponent, byteCount: facts[.size] as? UInt64 ?? 0,
                 changedAt: facts[.modificationDate] as? Date)
-            var upload = try await client.beginUpload(request)
+            var upload = try await client.call(Endpoints.beginUpload, body: request)
             try handle.seek(toOffset: upload.receivedByteCount)
             while upload.receivedByteCount < upload.byteCount, let piece = try handle.read(upToCount: 4 << 20), !piece.isEmpty {
-                upload = try await client.addToUpload(upload.id, from: upload.receivedByteCount, BinaryContent(piece))
+                upload = try await client.call(Endpoints.addToUpload, upload.id, upload.receivedByteCount, body: BinaryContent(piece))
                 let percent = upload.receivedByteCount * 100 / upload.byteCount
                 Console.progress(Console.isWatched ? "\r\u{1b}[K\(percent) % of \(file) uploaded." : "")
             }
@@ -112,7 +112,9 @@ struct ImageCommand: AsyncParsableCommand {
                 try await client.waiting(.seconds(5)).images().first { $0.name == name }?.note
             }
             let farewell = "The image \(name) is still being added in the background. To see the progress, run: apus image list"
-            let image = try await OrderProgress.showing(note, farewell: farewell) { try await client.addImage(request) }
+            let image = try await OrderProgress.showing(note, farewell: farewell) {
+                try await client.call(Endpoints.addImage, body: request)
+            }
             try show(image) { "\(name) was added: \(Units.bytes(image.byteCount)), SHA-256 \(image.digest ?? "unknown")" }
         }
 
@@ -142,7 +144,7 @@ struct ImageCommand: AsyncParsableCommand {
         @OptionGroup var connection: ConnectionOptions
 
         func run(asking client: NodeClient) async throws {
-            try await client.removeImage(name)
+            try await client.call(Endpoints.removeImage, name)
             try show(["removed": name.rawValue]) { "\(name) was removed." }
         }
     }

@@ -38,14 +38,14 @@ struct BackUpMachine: RemoteCommand {
 
     func run(asking client: NodeClient) async throws {
         guard !cancel, let folder else {
-            try await client.cancelBackup(of: name)
+            try await client.call(Endpoints.cancelBackup, name)
             return try show(["cancelled": name.rawValue]) { "The backup of \(name) was canceled." }
         }
         let request = BackupRequest(folder: try connection.pathOnNode(folder))
         let note = { @Sendable in try await client.waiting(.seconds(5)).machine(name).note }
-        let end = { @Sendable in try await client.cancelBackup(of: name) }
+        let end = { @Sendable in _ = try await client.call(Endpoints.cancelBackup, name) }
         let backup = try await OrderProgress.showing(note, ending: "the backup", by: end) {
-            try await client.backUpMachine(name, request)
+            try await client.call(Endpoints.backUpMachine, name, body: request)
         }
         try show(backup) {
             (["\(name) was backed up to these files on \(backup.node):", "  \(backup.definition)"]

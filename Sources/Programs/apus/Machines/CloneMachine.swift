@@ -58,12 +58,12 @@ struct RestoreMachine: RemoteCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        let deleted = try await client.deletedMachines()
+        let deleted = try await client.call(Endpoints.deletedMachines)
         guard let found = deleted.first(where: { $0.definition.name.rawValue == machine || $0.definition.id == UUID(uuidString: machine) })
         else {
             throw CommandFailure(message: "There is no deleted VM \(machine) that can be restored. See: apus vm list --deleted")
         }
-        let status = try await client.restoreMachine(found.definition.id, RestoreMachineRequest(name: name))
+        let status = try await client.call(Endpoints.restoreMachine, found.definition.id, body: RestoreMachineRequest(name: name))
         let formerAddresses = found.definition.interfaces.map(\.mac)
         let changed = status.machine.definition.interfaces.filter { !formerAddresses.contains($0.mac) }
         let note = changed.map { " Network adapter \($0.name) has the new MAC address \($0.mac)." }.joined()

@@ -18,7 +18,7 @@ enum ConsolePage {
             let socket = if let given = connection.socket { given } else { await HomeNode.find().socket }
             if let node = await LabNode.find(apiSocket: socket) { return node.consoleURL }
         }
-        guard let doors = try? await client.doors(), let node = try? await client.membership().node else { return nil }
+        guard let doors = try? await client.call(Endpoints.doors), let node = try? await client.membership().node else { return nil }
         guard let door = doors.first(where: { $0.node == node }) ?? doors.first else { return nil }
         let reached = try? connection.node.map { try ConnectionOptions.parse(address: $0).address }
         return url(of: door, reachedAt: reached)

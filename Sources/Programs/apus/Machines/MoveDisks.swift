@@ -30,7 +30,9 @@ struct MoveDisks: RemoteCommand {
         let request = MoveDisksRequest(volume: volume, disks: disks.isEmpty ? nil : disks, isCompacted: compact ? true : nil)
         let note = { @Sendable in try await client.waiting(.seconds(5)).machine(name).note }
         let farewell = "The move continues in the background. To see its progress, run: apus vm show \(name)"
-        let status = try await OrderProgress.showing(note, farewell: farewell) { try await client.moveDisks(of: name, request) }
+        let status = try await OrderProgress.showing(note, farewell: farewell) {
+            try await client.call(Endpoints.moveDisks, name, body: request)
+        }
         try show(status) { "The disks of \(name) are now on \(volume)." }
     }
 }

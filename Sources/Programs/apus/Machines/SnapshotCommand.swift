@@ -30,7 +30,7 @@ struct SnapshotCommand: AsyncParsableCommand {
         @OptionGroup var connection: ConnectionOptions
 
         func run(asking client: NodeClient) async throws {
-            let snapshots = try await client.snapshots(of: name)
+            let snapshots = try await client.call(Endpoints.snapshots, name)
             try show(snapshots) {
                 var table = Table("NAME", "TAKEN", "DISKS", ">MEMORY", "DESCRIPTION")
                 for snapshot in snapshots {
@@ -84,14 +84,16 @@ struct SnapshotCommand: AsyncParsableCommand {
         @OptionGroup var connection: ConnectionOptions
 
         func run(asking client: NodeClient) async throws {
-            let kept = try await client.snapshots(of: name).first { $0.name == snapshot }
+            let kept = try await client.call(Endpoints.snapshots, name).first { $0.name == snapshot }
             if !yes {
                 let remark = kept?.remark(for: try await client.machine(name).machine) ?? ""
                 if !remark.isEmpty { Console.progress(remark + "\n") }
                 let question = "Discard all data that \(name) wrote after the snapshot \(snapshot)?"
                 try Question(text: question, refusal: "\(name) was not changed.", warning: remark).confirm()
             }
-            let status = try await OrderProgress.showing(name, on: client) { try await client.revertMachine(name, to: snapshot) }
+            let status = try await OrderProgress.showing(name, on: client) {
+                try await client.call(Endpoints.revertMachine, name, snapshot)
+            }
             let next = status.processID == nil ? "Start it with: apus vm start \(name)" : "It is running."
             try show(status) {
                 ["\(name) was reverted to \(snapshot).", kept?.remark(for: status.machine), next]
@@ -112,7 +114,7 @@ struct SnapshotCommand: AsyncParsableCommand {
         @OptionGroup var connection: ConnectionOptions
 
         func run(asking client: NodeClient) async throws {
-            try await client.deleteSnapshot(snapshot, of: name)
+            try await client.call(Endpoints.deleteSnapshot, name, snapshot)
             try show(["deleted": snapshot.rawValue]) { "The snapshot \(snapshot) of \(name) was deleted." }
         }
     }

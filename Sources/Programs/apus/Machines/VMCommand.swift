@@ -54,7 +54,7 @@ struct VMCommand: AsyncParsableCommand {
 
         func run(asking client: NodeClient) async throws {
             if deleted {
-                let machines = try await client.deletedMachines()
+                let machines = try await client.call(Endpoints.deletedMachines)
                 return try show(machines) { RestoreMachine.text(machines) }
             }
             let machines = try await client.machines().filter { status in
@@ -240,8 +240,8 @@ struct VMCommand: AsyncParsableCommand {
             let id = purge ? try await client.machine(name).machine.definition.id : nil
             try await client.deleteMachine(name)
             // Older nodes, and those with a fixed list, have given it back already.
-            if let id, try await client.deletedMachines().contains(where: { $0.definition.id == id }) {
-                try await client.discardMachine(id)
+            if let id, try await client.call(Endpoints.deletedMachines).contains(where: { $0.definition.id == id }) {
+                try await client.call(Endpoints.discardMachine, id)
             }
             try show(["deleted": name.rawValue]) { "\(name) was deleted." }
         }

@@ -29,7 +29,7 @@ extension RemoteCommand {
     }
 
     fileprivate func set(_ network: ClusterNetwork, _ client: NodeClient) async throws {
-        let status = try status(of: network.name, among: await client.setNetwork(network))
+        let status = try status(of: network.name, among: await client.call(Endpoints.setNetwork, body: network))
         try show(status) { NetworkText.network(status) }
     }
 }
@@ -61,7 +61,7 @@ struct AddNetwork: RemoteCommand {
     func validate() throws { if let mistake = network.mistake { throw ValidationError(mistake) } }
 
     func run(asking client: NodeClient) async throws {
-        if let other = try await client.networks().first(where: { $0.network.name == name })?.network, other != network {
+        if let other = try await client.call(Endpoints.networks).first(where: { $0.network.name == name })?.network, other != network {
             throw CommandFailure(message: "Network \(name) already exists (\(other.place)). To change it, run: apus network set \(name)")
         }
         try await set(network, client)
@@ -95,7 +95,7 @@ struct SetNetwork: RemoteCommand {
     }
 
     func run(asking client: NodeClient) async throws {
-        var network = try status(of: name, among: await client.networks()).network
+        var network = try status(of: name, among: await client.call(Endpoints.networks)).network
         if let uplink { network.uplink = value(uplink) }
         if let vlan { network.vlan = Int(vlan) }
         if let isolated { network.isIsolated = isolated ? true : nil }
@@ -114,7 +114,7 @@ struct ListNetworks: RemoteCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        let all = try await client.networks()
+        let all = try await client.call(Endpoints.networks)
         try show(all) { NetworkText.networks(all) }
     }
 }
@@ -130,7 +130,7 @@ struct ShowNetwork: RemoteCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        let status = try status(of: name, among: await client.networks())
+        let status = try status(of: name, among: await client.call(Endpoints.networks))
         try show(status) { NetworkText.network(status) }
     }
 }
@@ -146,7 +146,7 @@ struct RemoveNetwork: RemoteCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        let all = try await client.removeNetwork(name)
+        let all = try await client.call(Endpoints.removeNetwork, name)
         try show(all) { "Network \(name) was removed." }
     }
 }
@@ -171,7 +171,7 @@ struct NodeNetwork: RemoteCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        let report = try await client.changeHostNetwork(HostNetworkRequest(take: take, isPlan: plan))
+        let report = try await client.call(Endpoints.changeHostNetwork, body: HostNetworkRequest(take: take, isPlan: plan))
         try show(report) {
             let steps = report.steps.map { "  \($0)\n" }.joined()
             let head = steps.isEmpty ? "\(report.node) needs no changes.\n" : "\(report.node) \(plan ? "would run" : "ran"):\n\(steps)"

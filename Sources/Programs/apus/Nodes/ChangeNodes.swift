@@ -23,7 +23,7 @@ struct NodeToken: RemoteCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        let reply = try await client.makeToken(TokenRequest(lifetimeSeconds: lifetime))
+        let reply = try await client.call(Endpoints.makeToken, body: TokenRequest(lifetimeSeconds: lifetime))
         // The word alone, so that a script can take it; what it is good for goes to standard error.
         try show(reply) { reply.token }
         if !connection.json {
@@ -62,7 +62,8 @@ struct AddNode: RemoteCommand {
             throw ValidationError("You can add only one node at a time, but standard input contains \(words.count) join tokens.")
         }
         let validation = try await prior.validate([token], asking: client, isQuiet: connection.json)
-        try await follow(try await client.addNode(AddNodeRequest(token: token, validation: validation)), asking: client)
+        try await follow(
+            try await client.call(Endpoints.addNode, body: AddNodeRequest(token: token, validation: validation)), asking: client)
     }
 }
 
@@ -85,7 +86,7 @@ struct EvictNode: RemoteCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        try await follow(try await client.evictNode(node, ForceRequest(force: force)), asking: client)
+        try await follow(try await client.call(Endpoints.evictNode, node, body: ForceRequest(force: force)), asking: client)
     }
 }
 
@@ -108,7 +109,7 @@ struct StopNode: RemoteCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        try await follow(try await client.stopNode(node, ForceRequest(force: force)), asking: client)
+        try await follow(try await client.call(Endpoints.stopNode, node, body: ForceRequest(force: force)), asking: client)
     }
 }
 
@@ -123,7 +124,7 @@ struct StartNode: RemoteCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        try await follow(try await client.startNode(node), asking: client)
+        try await follow(try await client.call(Endpoints.startNode, node), asking: client)
     }
 }
 

@@ -24,6 +24,6 @@ struct FenceNode: RemoteCommand {
             Console.complain(warning)
             try Question(text: "Fence \(node)?", refusal: "\(node) was not fenced.", warning: warning).confirm()
         }
-        try await follow(try await client.fenceNode(node), asking: client)
+        try await follow(try await client.call(Endpoints.fenceNode, node), asking: client)
     }
 }

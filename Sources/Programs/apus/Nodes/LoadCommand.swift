@@ -33,10 +33,10 @@ struct LoadCommand: RemoteCommand {
 
     func run(asking client: NodeClient) async throws {
         guard let name else {
-            let present = Present(nodes: try await client.loads(), capacity: try await client.capacity())
+            let present = Present(nodes: try await client.call(Endpoints.loads), capacity: try await client.call(Endpoints.capacity))
             return try show(present) { Self.text(present) }
         }
-        let history = try await client.loadHistory(of: try await subject(name, asking: client), hours: UInt64(hours))
+        let history = try await client.call(Endpoints.loadHistory, try await subject(name, asking: client), UInt64(hours))
         try show(history) { Self.text(history) }
     }
 

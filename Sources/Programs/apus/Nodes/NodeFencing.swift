@@ -56,22 +56,22 @@ struct NodeFencing: RemoteCommand {
 
     func run(asking client: NodeClient) async throws {
         if test { return try await runTest(client) }
-        var report = try await client.fencing()
+        var report = try await client.call(Endpoints.fencing)
         guard report.nodes.contains(where: { $0.name == name }) else {
             throw CommandFailure(message: "There is no node \(name) in the cluster. See: apus node list")
         }
         if let agent {
             let device = device(agent, password: try passwordFile.map(PasswordFile.read))
-            report = try await client.setFenceDevice(of: name, FenceDeviceRequest(device: device))
+            report = try await client.call(Endpoints.setFenceDevice, name, body: FenceDeviceRequest(device: device))
         } else if remove {
-            report = try await client.setFenceDevice(of: name, FenceDeviceRequest(device: nil))
+            report = try await client.call(Endpoints.setFenceDevice, name, body: FenceDeviceRequest(device: nil))
         }
         let nodes = report.nodes.filter { $0.name == name }
         try show(nodes.first) { FencingText.nodes(nodes) + (agent == nil ? "" : "\nTo test it, run: apus node fencing \(name) --test") }
     }
 
     private func runTest(_ client: NodeClient) async throws {
-        let answers = try await client.testFenceDevice(of: name)
+        let answers = try await client.call(Endpoints.testFenceDevice, name)
         try show(answers) {
             var table = Table("TESTED FROM", "\(name)", "PROBLEM")
             for answer in answers { table.add(answer.node.rawValue, answer.isOn.map { $0 ? "on" : "off" }, answer.problem) }
@@ -107,7 +107,9 @@ struct ClusterFencing: RemoteCommand {
 
     func run(asking client: NodeClient) async throws {
         let report =
-            if let order { try await client.setFencingOrder(FencingOrderRequest(order: order)) } else { try await client.fencing() }
+            if let order { try await client.call(Endpoints.setFencingOrder, body: FencingOrderRequest(order: order)) } else {
+                try await client.call(Endpoints.fencing)
+            }
         try show(report) { "Order: \(report.order.map(\.rawValue).joined(separator: ", "))\n\n" + FencingText.nodes(report.nodes) }
     }
 }

@@ -29,7 +29,7 @@ struct PauseNode: RemoteCommand {
     func run(asking client: NodeClient) async throws {
         let node = if let node { node } else { try await client.membership().node }
         let request = PauseNodeRequest(drain: drain, untilUp: untilUp ? true : nil)
-        try await follow(try await client.pauseNode(node, request), asking: client)
+        try await follow(try await client.call(Endpoints.pauseNode, node, body: request), asking: client)
     }
 }
 
@@ -48,7 +48,7 @@ struct ResumeNode: RemoteCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        try await follow(try await client.resumeNode(node, ResumeNodeRequest(failback: failback)), asking: client)
+        try await follow(try await client.call(Endpoints.resumeNode, node, body: ResumeNodeRequest(failback: failback)), asking: client)
     }
 }
 
@@ -65,5 +65,7 @@ struct ConfirmNodeOff: RemoteCommand {
     @Argument(help: "The node.", completion: Completions.nodes, transform: NodeName.parse) var node: NodeName
     @OptionGroup var connection: ConnectionOptions
 
-    func run(asking client: NodeClient) async throws { try await follow(try await client.confirmNodeOff(node), asking: client) }
+    func run(asking client: NodeClient) async throws {
+        try await follow(try await client.call(Endpoints.confirmNodeOff, node), asking: client)
+    }
 }

@@ -33,11 +33,11 @@ struct SetSecondFactor<Spelling: CommandSpelling>: RemoteCommand {
 
     func run(asking client: NodeClient) async throws {
         if remove {
-            try await client.removeSecondFactor(of: name)
+            try await client.call(Endpoints.removeSecondFactor, name)
             return try show(["removed": name.rawValue]) { "Two-factor authentication is disabled for \(name)." }
         }
         if let isRequired = require ?? demand {
-            let user = try await client.setUser(name, UserRequest(needsSecondFactor: isRequired))
+            let user = try await client.call(Endpoints.setUser, name, body: UserRequest(needsSecondFactor: isRequired))
             return try show(user) {
                 "Two-factor authentication is \(isRequired ? "required" : "optional") for \(name)."
             }
@@ -50,7 +50,7 @@ struct SetSecondFactor<Spelling: CommandSpelling>: RemoteCommand {
             Enter the code from the app:\u{20}
             """, to: STDERR_FILENO)
         guard let code = readLine(), !code.isEmpty else { throw CommandFailure(message: "No code was entered. Nothing was changed.") }
-        let reply = try await client.setSecondFactor(of: name, SecondFactorRequest(key: key, code: code))
+        let reply = try await client.call(Endpoints.setSecondFactor, name, body: SecondFactorRequest(key: key, code: code))
         try show(reply) {
             (["Save these recovery codes. Each code works once, and they are not shown again:"] + reply.words).joined(separator: "\n")
         }

@@ -43,9 +43,12 @@ struct SetSignOn<Spelling: CommandSpelling>: RemoteCommand {
                 issuer: issuer, client: name, secret: try secretFile.map { try PasswordFile.read($0) }, groupsClaim: groupsClaim,
                 groups: group)
             provider.scopes = scope.isEmpty ? nil : scope
-            return try Self.show(try await client.setSignOn(SignOnRequest(provider: provider)), self)
+            return try Self.show(try await client.call(Endpoints.setSignOn, body: SignOnRequest(provider: provider)), self)
         }
-        try Self.show(remove ? try await client.setSignOn(SignOnRequest(provider: nil)) : try await client.signOn(), self)
+        try Self.show(
+            remove
+                ? try await client.call(Endpoints.setSignOn, body: SignOnRequest(provider: nil)) : try await client.call(Endpoints.signOn),
+            self)
     }
 
     private static func show(_ report: SignOnReport, _ command: SetSignOn) throws {

@@ -38,7 +38,7 @@ struct ListUsers: RemoteCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        let users = try await client.users()
+        let users = try await client.call(Endpoints.users)
         try show(users) {
             var table = Table("NAME", "ROLE", "PASSWORD", "TOKENS", "2FA")
             for user in users {
@@ -86,7 +86,7 @@ struct SetRole: RemoteCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        let user = try await client.setUser(name, UserRequest(role: role, tags: reach.tags))
+        let user = try await client.call(Endpoints.setUser, name, body: UserRequest(role: role, tags: reach.tags))
         try show(user) { "\(user.name) has the role \(user.role.rawValue)\(apus.reach(of: user.tags))." }
     }
 }
@@ -129,13 +129,13 @@ struct AddUser: RemoteCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        guard try await !client.users().contains(where: { $0.name == name }) else {
+        guard try await !client.call(Endpoints.users).contains(where: { $0.name == name }) else {
             throw CommandFailure(message: "User \(name) already exists. To change the user, run: apus user set \(name)")
         }
         let request = UserRequest(
             role: role, password: try password.password(asking: true), signsInWithHost: password.host ? true : nil,
             tags: reach.tags.isEmpty ? nil : reach.tags)
-        let user = try await client.setUser(name, request)
+        let user = try await client.call(Endpoints.setUser, name, body: request)
         try show(user) { "User \(user.name) was added with the role \(user.role.rawValue)\(apus.reach(of: user.tags))." }
     }
 }
@@ -166,11 +166,12 @@ struct SetUser: RemoteCommand {
     }
 
     func run(asking client: NodeClient) async throws {
-        guard try await client.users().contains(where: { $0.name == name }) else {
+        guard try await client.call(Endpoints.users).contains(where: { $0.name == name }) else {
             throw CommandFailure(message: "There is no user \(name). See: apus user list")
         }
         let new = try password.password(asking: asksForPassword)
-        let user = try await client.setUser(name, UserRequest(role: role, password: new, signsInWithHost: password.host ? true : nil))
+        let user = try await client.call(
+            Endpoints.setUser, name, body: UserRequest(role: role, password: new, signsInWithHost: password.host ? true : nil))
         try show(user) { "\(user.name) has the role \(user.role.rawValue)\(new == nil ? "" : " and a new password")." }
     }
 }
@@ -183,7 +184,7 @@ struct RemoveUser: RemoteCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        try await client.removeUser(name)
+        try await client.call(Endpoints.removeUser, name)
         try show(["removed": name.rawValue]) { "User \(name) was removed." }
     }
 }
@@ -211,7 +212,8 @@ struct MakeToken: RemoteCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        let reply = try await client.makeAccessToken(of: name, AccessTokenRequest(label: label, role: role, lifetimeDays: days))
+        let reply = try await client.call(
+            Endpoints.makeAccessToken, name, body: AccessTokenRequest(label: label, role: role, lifetimeDays: days))
         guard let folder = directory ?? folder else { return try show(reply) { reply.token.exposed } }
         do { try TokenFolder.write(reply, to: folder) } catch {
             throw CommandFailure(message: "Cannot write the token to \(folder): \(error.localizedDescription)")
@@ -231,7 +233,7 @@ struct RemoveToken: RemoteCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        try await client.removeAccessToken(label, of: name)
+        try await client.call(Endpoints.removeAccessToken, name, label)
         try show(["removed": label.rawValue]) { "API token \(label) of \(name) was revoked." }
     }
 }

@@ -23,7 +23,7 @@ struct LabTargets {
         guard try await client.membership().state == .free else { return [] }
         var tokens: [String] = []
         for node in lab.nodes where node.name != first.name && node.isRunning {
-            tokens.append(try await NodeClient(socketPath: node.apiSocket).makeToken(TokenRequest()).token)
+            tokens.append(try await NodeClient(socketPath: node.apiSocket).call(Endpoints.makeToken, body: TokenRequest()).token)
         }
         return tokens
     }

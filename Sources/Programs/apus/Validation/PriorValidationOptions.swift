@@ -26,10 +26,10 @@ struct PriorValidationOptions: ParsableArguments {
     func validate(_ tokens: [String], nodes: [NodeName] = [], asking client: NodeClient, isQuiet: Bool) async throws -> PriorValidation {
         guard !skipValidation else { return .skipped }
         let request = StartValidationRequest(nodes: nodes, tokens: tokens, unlessWithinSeconds: Self.recentSeconds)
-        var first = try await client.startValidation(request)
+        var first = try await client.call(Endpoints.startValidation, body: request)
         if first.isEnded, first.verdict == .failure, !ignoreFailures {
             // What it found may have been mended since.
-            first = try await client.startValidation(StartValidationRequest(nodes: nodes, tokens: tokens))
+            first = try await client.call(Endpoints.startValidation, body: StartValidationRequest(nodes: nodes, tokens: tokens))
         }
         var status = first
         if first.isEnded {

@@ -111,7 +111,7 @@ struct ValidateCommand: AsyncParsableCommand {
         } else {
             client = try await connection.client()
         }
-        let offer = try await client.validationOffer()
+        let offer = try await client.call(Endpoints.validationOffer)
         let isAsking = !yes && !connection.json && Console.terminal != nil && !Console.isDumb
         if isAsking {
             guard let wanted = try ValidationWizard(prompt: .terminal, offer: offer).order(from: request) else {
@@ -121,11 +121,11 @@ struct ValidateCommand: AsyncParsableCommand {
         } else if !connection.json {
             for sentence in WrittenDisks(request, offer).sentences { Console.progress(sentence + "\n") }
         }
-        let first = try await client.startValidation(request)
+        let first = try await client.call(Endpoints.startValidation, body: request)
         let display: any ValidationDisplay =
             if connection.json { SilentValidation() } else if Console.isWatched { WatchedValidation() } else { LoggedValidation() }
         let status = try await ValidationFollower(client: client, display: display).follow(first)
-        let run = try? await client.validationReport(status.id)
+        let run = try? await client.call(Endpoints.validationReport, status.id)
         if connection.json {
             if let run { try Console.print(json: run) } else { try Console.print(json: status) }
         } else {

@@ -52,7 +52,7 @@ struct ValidationFollower {
                     display.say("Canceling the validation and cleaning up the nodes. Press Ctrl-C again to exit without waiting.")
                     group.addTask {
                         do throws(APIError) {
-                            _ = try await client.waiting(.seconds(10)).cancelValidation(first.id)
+                            _ = try await client.waiting(.seconds(10)).call(Endpoints.cancelValidation, first.id)
                             continuation.yield(.cancelAnswered(nil))
                         } catch { continuation.yield(.cancelAnswered(error)) }
                     }
@@ -77,7 +77,7 @@ struct ValidationFollower {
         while !Task.isCancelled {
             var failure: APIError?
             do {
-                for try await status in try await client.followValidation(first.id) {
+                for try await status in try await client.follow(Endpoints.followValidation, first.id) {
                     events.yield(.status(status))
                     if status.isEnded { return }
                     giveUp = .now + patience

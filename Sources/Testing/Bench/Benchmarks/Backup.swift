@@ -84,7 +84,9 @@ extension Bench {
 
     private func purge(_ client: NodeClient) async throws {
         try await apus.remove()
-        for deleted in try await client.deletedMachines() { try await client.discardMachine(deleted.definition.id) }
+        for deleted in try await client.call(Endpoints.deletedMachines) {
+            try await client.call(Endpoints.discardMachine, deleted.definition.id)
+        }
     }
 
     private func check(_ words: [String], on node: LabNode) async throws {

@@ -33,7 +33,7 @@ extension Bench {
             let node = try apus.lab.node(source).name
             let known = Set(try await client.ownMigrations().map(\.id))
             let began = ContinuousClock.now
-            try await client.awaitEnd(of: try await client.pauseNode(node, PauseNodeRequest(drain: true)))
+            try await client.awaitEnd(of: try await client.call(Endpoints.pauseNode, node, body: PauseNodeRequest(drain: true)))
             let seconds = (ContinuousClock.now - began) / .seconds(1)
             let records = try await client.ownMigrations().filter { !known.contains($0.id) }.compactMap(\.record)
             guard records.count(where: { $0.outcome == .completed }) == names.count else {
@@ -45,7 +45,7 @@ extension Bench {
             progress(
                 "\(benchmark.rawValue) \(run)/\(runs)  \(apus.name): \(bytes >> 20) MiB in \(shortNumber(seconds)) s; "
                     + "line rate \(shortNumber(rate)) Mbit/s")
-            try await client.awaitEnd(of: try await client.resumeNode(node, ResumeNodeRequest(failback: false)))
+            try await client.awaitEnd(of: try await client.call(Endpoints.resumeNode, node, body: ResumeNodeRequest(failback: false)))
             // The source lets go of a machine a moment after the move.
             try await Task.sleep(for: .seconds(2))
         }

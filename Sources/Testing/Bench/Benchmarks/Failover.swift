@@ -42,8 +42,8 @@ struct FailoverBench: Sendable {
     private func gather(on node: LabNode) async throws {
         guard let other = cluster.lab.nodes.first(where: { $0.name != node.name }) else { return }
         let client = try cluster.client(node.name.rawValue)
-        try await client.awaitEnd(of: try await client.pauseNode(other.name, PauseNodeRequest(drain: true)))
-        try await client.awaitEnd(of: try await client.resumeNode(other.name, ResumeNodeRequest(failback: false)))
+        try await client.awaitEnd(of: try await client.call(Endpoints.pauseNode, other.name, body: PauseNodeRequest(drain: true)))
+        try await client.awaitEnd(of: try await client.call(Endpoints.resumeNode, other.name, body: ResumeNodeRequest(failback: false)))
     }
 
     /// - Parameter isTaken: The node that dies held the witness, so the other one has to take it.

@@ -27,8 +27,8 @@ struct LargeClusterBench: Sendable {
             guard try await client.nodes().count(where: { $0.facts != nil }) == count else { throw BenchError("A node does not respond.") }
         }
         let validation = try await seconds("validating \(count) nodes") {
-            var last = try await client.startValidation(StartValidationRequest())
-            for try await status in try await client.followValidation(last.id) { last = status }
+            var last = try await client.call(Endpoints.startValidation, body: StartValidationRequest())
+            for try await status in try await client.follow(Endpoints.followValidation, last.id) { last = status }
             guard last.isEnded, last.verdict != .failure else { throw BenchError("The validation failed: \(last.sentence ?? "no result")") }
         }
         return (validation, list)

@@ -25,7 +25,7 @@ extension Bench {
         func removeLast(_ count: Int) async throws {
             for definition in made.suffix(count) {
                 try await client.deleteMachine(definition.name)
-                try await client.discardMachine(definition.id)
+                try await client.call(Endpoints.discardMachine, definition.id)
             }
             made.removeLast(count)
         }

@@ -43,7 +43,7 @@ struct ClusterSide: Sendable {
             guard report.isOpen else { return "\(node.name): \(report.configuration)" }
             // A benchmark takes a node down more often than a good one goes.
             if let node = report.nodes.first(where: { $0.state == .quarantined }) {
-                _ = try await client(node.name.rawValue).resumeNode(node.name, ResumeNodeRequest(failback: false))
+                try await client(node.name.rawValue).call(Endpoints.resumeNode, node.name, body: ResumeNodeRequest(failback: false))
                 return "\(node.name) was resumed and does not accept VMs yet"
             }
             guard report.nodes.count == lab.nodes.count, report.nodes.allSatisfy({ $0.isPresent && $0.votes > 0 && $0.state == .up }) else {
