@@ -5,81 +5,71 @@ extension Endpoints {
     /// The deadline of calls whose duration depends on the amount of data. The node ends them when they make no progress.
     private static let transferDeadline = Duration.seconds(30 * 86_400)
 
-    /// By name.
     public static let backupPlans = Endpoint<NoContent, [BackupPlanStatus]>(
         .get, "/v1/cluster/backups", "List the backup plans and their results", for: .operators, deadline: .seconds(5))
-    /// One that has the name already is replaced. Its repository is made, unless it is there.
+    /// Creates the plan's repository if it does not exist.
     public static let setBackupPlan = Endpoint<SetBackupPlanRequest, [BackupPlanStatus]>(
         .post, "/v1/cluster/backups", "Create or replace a backup plan", for: .operators,
         role: .administrator, deadline: .seconds(600), maxRequestBytes: 1 << 20)
-    /// What it has made stays.
+    /// Keeps the backups that the plan created.
     public static let removeBackupPlan = Endpoint<NoContent, [BackupPlanStatus]>(
         .delete, "/v1/cluster/backups/{name}", "Remove a backup plan and keep its existing backups", for: .operators,
         role: .administrator, deadline: .seconds(30))
-    /// Begins a run now; it goes on by itself.
+    /// Responds when the run has started.
     public static let runBackupPlan = Endpoint<NoContent, [BackupPlanStatus]>(
         .post, "/v1/cluster/backups/{name}/run", "Run a backup plan now and respond when the backups have started", for: .operators,
         deadline: .seconds(30))
-    /// What the repositories are encrypted with. Without it nobody can read them, and with it everybody.
     public static let backupKey = Endpoint<NoContent, BackupKey>(
         .get, "/v1/cluster/backup-key", "Get the encryption key of the backup repositories", for: .operators, role: .administrator,
         deadline: .seconds(5))
-    /// What there is of a machine, or was when it had that name, the newest first.
+    /// Includes backups of VMs that previously had this name.
     public static let keptBackups = Endpoint<NoContent, [KeptBackup]>(
         .get, "/v1/machines/{name}/backups", "List the backups that plans created of a VM, newest first", for: .operators,
         deadline: .seconds(120)
     )
-    /// Makes a machine of a backup.
     public static let restoreBackup = Endpoint<RestoreBackupRequest, VMStatus>(
         .post, "/v1/cluster/backups/restore", "Restore a VM from a backup that a plan created", for: .operators, role: .administrator,
         deadline: transferDeadline, task: { request, _ in "Restoring \(request.machine) from a backup" },
         taskSubject: { ($0.name ?? $0.machine).rawValue })
-    /// Copies files out of a backup, into a folder of this node.
     public static let restoreFiles = Endpoint<RestoreFilesRequest, RestoredFiles>(
         .post, "/v1/cluster/backups/restore-files", "Restore files from a backup to a directory on this node", for: .operators,
         role: .administrator, deadline: transferDeadline)
-    /// Starts a backup on this node, in a network of its own, and waits for its guest to answer. One that does not is no error: see the result.
+    /// A guest that does not respond is a result, not an error.
     public static let verifyBackup = Endpoint<VerifyBackupRequest, BackupVerification>(
         .post, "/v1/cluster/backups/verify", "Verify a backup: boot it in an isolated network and wait for the guest to respond",
         for: .operators,
         role: .administrator, deadline: .seconds(4_500))
-    /// What came of that the last time, whoever ordered it.
     public static let lastVerification = Endpoint<NoContent, BackupVerification>(
         .get, "/v1/machines/{name}/verification", "Get the last backup verification result of a VM, with a screenshot",
         for: .operators, role: .operator, deadline: .seconds(120))
-    /// Backs up a machine that this node owns into the repository of a plan, and writes down what came of it. Whoever asks again meanwhile waits
-    /// for the same backup.
+    /// A repeated request waits for the backup that is in progress.
     public static let backUpByPlan = Endpoint<NoContent, NoContent>(
         .post, "/v1/peer/machines/{name}/backups/{plan}", "Run a backup plan for a VM that this node owns", for: .peers,
         deadline: transferDeadline, isRepeatable: true)
-    /// Reports which existing backups a plan would delete. Changes nothing.
     public static let previewBackupPlan = Endpoint<SetBackupPlanRequest, BackupPlanPreview>(
         .post, "/v1/cluster/backups/preview", "List the existing backups that a new or changed plan would delete", for: .operators,
         role: .administrator, deadline: .seconds(600), isRepeatable: true, maxRequestBytes: 1 << 20)
-    /// Finds the backup that a restore would use. Refuses an ambiguous name.
+    /// Rejects an ambiguous name.
     public static let selectBackup = Endpoint<BackupSelection, KeptBackup>(
         .post, "/v1/cluster/backups/select", "Find the backup that a restore would use", for: .operators, role: .administrator,
         deadline: .seconds(600), isRepeatable: true)
-    /// Lists the repositories by location.
     public static let repositories = Endpoint<NoContent, [RepositoryStatus]>(
         .get, "/v1/cluster/repositories", "List the backup repositories and their check results", for: .operators, deadline: .seconds(5))
-    /// Makes an existing repository known to the cluster. Writes nothing to it.
+    /// Writes nothing to the repository.
     public static let addRepository = Endpoint<RepositoryAccess, RepositoryStatus>(
         .post, "/v1/cluster/repositories", "Add an existing backup repository", for: .operators, role: .administrator,
         deadline: .seconds(600))
-    /// Forgets a repository and its key. Its data stays.
     public static let removeRepository = Endpoint<RemoveRepositoryRequest, [RepositoryStatus]>(
         .post, "/v1/cluster/repositories/remove", "Remove a backup repository from the cluster and keep its data", for: .operators,
         role: .administrator, deadline: .seconds(30))
-    /// Checks a repository on this node and repairs its index. Damage is a result, not an error.
+    /// Also repairs the index. Damage is a result, not an error.
     public static let checkRepository = Endpoint<CheckRepositoryRequest, RepositoryStatus>(
         .post, "/v1/cluster/repositories/check", "Check a backup repository for damage", for: .operators, role: .administrator,
         deadline: transferDeadline)
-    /// Restores the configuration, the VMs and the plans that a repository has of another cluster. Safe to repeat.
+    /// Safe to repeat.
     public static let recoverCluster = Endpoint<RecoverClusterRequest, ClusterChange>(
         .post, "/v1/cluster/repositories/recover", "Restore the configuration and all VMs of a lost cluster from a repository",
         for: .operators, role: .administrator, deadline: .seconds(600))
-    /// Reports what this node finds at a location.
     public static let probeRepository = Endpoint<RepositoryAccess, RepositoryProbe>(
         .post, "/v1/peer/repositories/probe", "Report which repository this node finds at a location", for: .peers,
         deadline: .seconds(90), isRepeatable: true)

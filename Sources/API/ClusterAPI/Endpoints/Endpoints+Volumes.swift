@@ -1,24 +1,19 @@
 import ClusterModel
 
 extension Endpoints {
-    /// Rescans a LUN on all nodes and extends its volume to the new size.
     public static let growVolume = Endpoint<VolumeRequest, SharedDiskStatus>(
         .post, "/v1/disks/grow", "Extend a volume to the size of its LUN", for: .operators, role: .administrator, deadline: .seconds(600),
         task: { request, _ in "Growing volume \(request.volume)" })
-    /// Moves all VMs, images and deleted VMs to other volumes.
     public static let drainVolume = Endpoint<DrainVolumeRequest, SharedDiskStatus>(
         .post, "/v1/disks/drain", "Move all VMs, images and deleted VMs off a volume", for: .operators, role: .administrator,
         deadline: .seconds(14 * 86_400), task: { request, _ in "Draining volume \(request.volume)" })
-    /// Ends a drain, and lets the volume accept VMs and images again.
     public static let resumeVolume = Endpoint<VolumeRequest, SharedDiskStatus>(
         .post, "/v1/disks/resume", "Stop the drain of a volume so that it accepts VMs and images again", for: .operators,
         role: .administrator,
         deadline: .seconds(120))
-    /// Removes an empty volume from the cluster and releases its reservations.
     public static let removeVolume = Endpoint<VolumeRequest, NoContent>(
         .post, "/v1/disks/remove", "Remove an empty volume from the cluster and release its reservations", for: .operators,
         role: .administrator, deadline: .seconds(600))
-    /// For other nodes: performs this node's part of one of these operations.
     public static let performVolumeStep = Endpoint<VolumeStepRequest, NoContent>(
         .post, "/v1/peer/volume", "Perform this node's part of a volume operation", for: .peers, deadline: .seconds(7 * 86_400))
 }

@@ -15,34 +15,27 @@ public enum Endpoints {
     // Operators.
     public static let nodes = Endpoint<NoContent, [NodeStatus]>(
         .get, "/v1/nodes", "List all configured nodes", for: .operators, allowsTagLimitedUsers: true, deadline: .seconds(10))
-    /// Every machine of the cluster, sorted by name.
     public static let machines = Endpoint<NoContent, [VMStatus]>(
         .get, "/v1/machines", "List all VMs in the cluster, sorted by name", for: .operators, allowsTagLimitedUsers: true,
         deadline: .seconds(10))
-    /// Allocates extents and an ownership record, writes the image, if any, into the first disk. The machine is left stopped.
     public static let createMachine = Endpoint<CreateMachineRequest, VMStatus>(
         .post, "/v1/machines", "Create a VM without starting it", for: .operators, deadline: .seconds(3_600),
         task: { request, _ in "\(request.copyOf == nil ? "Creating" : "Cloning") \(request.copyOf ?? request.definition.name)" },
         taskSubject: { $0.definition.name.rawValue })
     public static let machine = Endpoint<NoContent, VMStatus>(
         .get, "/v1/machines/{name}", "Get the status of a VM", for: .operators, allowsTagLimitedUsers: true, deadline: .seconds(10))
-    /// Changes what a machine is, its name too. What cannot change while it runs waits until it is started the next time.
     public static let changeMachine = Endpoint<ChangeMachineRequest, VMStatus>(
         .post, "/v1/machines/{name}/definition", "Change the definition of a VM (some changes take effect at the next start)",
         for: .operators, allowsTagLimitedUsers: true, deadline: .seconds(600), task: { "Changing \($1)" })
-    /// Copies a machine into files on the node that owns it. It may run meanwhile.
     public static let backUpMachine = Endpoint<BackupRequest, MachineBackup>(
         .post, "/v1/machines/{name}/backup", "Back up a running or stopped VM to files on its owner node", for: .operators,
         role: .administrator, deadline: .seconds(36_000), task: { "Backing up \($1) to \($0.folder)" })
-    /// Ends a backup that goes on, whoever ordered it, and removes what there is of it.
     public static let cancelBackup = Endpoint<NoContent, NoContent>(
         .delete, "/v1/machines/{name}/backup", "Cancel a backup in progress and delete its partial data", for: .operators,
         deadline: .seconds(60))
-    /// Moves disks to another volume. The machine may run meanwhile.
     public static let moveDisks = Endpoint<MoveDisksRequest, VMStatus>(
         .post, "/v1/machines/{name}/move-disks", "Move the disks of a running or stopped VM to another volume", for: .operators,
         deadline: .seconds(36_000), task: { "Moving disks of \($1) to \($0.volume)" })
-    /// What a machine's thin disks keep of earlier times, the oldest first.
     public static let snapshots = Endpoint<NoContent, [MachineSnapshot]>(
         .get, "/v1/machines/{name}/snapshots", "List the snapshots of a VM, oldest first", for: .operators, allowsTagLimitedUsers: true,
         deadline: .seconds(60))
@@ -59,41 +52,31 @@ public enum Endpoints {
     public static let deletedMachines = Endpoint<NoContent, [DeletedMachineStatus]>(
         .get, "/v1/deleted-machines", "List the deleted VMs that you can undelete, newest first", for: .operators,
         allowsTagLimitedUsers: true, deadline: .seconds(5))
-    /// Makes a deleted machine one again; it is left stopped.
     public static let restoreMachine = Endpoint<RestoreMachineRequest, VMStatus>(
         .post, "/v1/deleted-machines/{id}/restore", "Undelete a VM without starting it", for: .operators, deadline: .seconds(60),
         task: { request, _ in "Restoring \(request.name?.rawValue ?? "a VM")" })
-    /// Takes back the room of a deleted machine: it cannot be restored any more.
     public static let discardMachine = Endpoint<NoContent, NoContent>(
         .delete, "/v1/deleted-machines/{id}", "Permanently delete a deleted VM and free its space", for: .operators, deadline: .seconds(60),
         task: { _, _ in "Permanently deleting a VM" })
-    /// The images that the cluster keeps, by name.
     public static let images = Endpoint<NoContent, [ImageStatus]>(
         .get, "/v1/images", "List the images in the image library, sorted by name", for: .operators, allowsTagLimitedUsers: true,
         deadline: .seconds(5))
-    /// Puts a disk image from the node that is asked onto a volume.
     public static let addImage = Endpoint<AddImageRequest, ImageStatus>(
         .post, "/v1/images", "Add an image to a volume from a file on this node or from a web server", for: .operators,
         role: .administrator, deadline: .seconds(3_600), task: { request, _ in "Adding the image \(request.name)" },
         taskSubject: { $0.name.rawValue })
-    /// Begins an upload, or finds what is there already of the same file, so that it can go on.
     public static let beginUpload = Endpoint<UploadRequest, FileUpload>(
         .post, "/v1/uploads", "Start or resume the upload of an image file to this node", for: .operators,
         role: .administrator, deadline: .seconds(10), isRepeatable: true)
-    /// Adds a piece of the file.
-    ///
-    /// - Parameter offset: Where the piece belongs; no further than the file is there already.
+    /// The offset must not exceed the number of bytes received so far.
     public static let addToUpload = Endpoint<BinaryContent, FileUpload>(
         .post, "/v1/uploads/{id}/{from}", "Upload a chunk or the rest of the file, starting at the given byte offset", for: .operators,
         role: .administrator, deadline: .seconds(120), isRepeatable: true)
-    /// Gives an upload up.
     public static let endUpload = Endpoint<NoContent, NoContent>(
         .delete, "/v1/uploads/{id}", "Cancel an upload", for: .operators, role: .administrator, deadline: .seconds(10))
-    /// Refused while a machine has it in a drive.
     public static let removeImage = Endpoint<NoContent, NoContent>(
         .delete, "/v1/images/{name}", "Remove an image that is not in the CD-ROM drive of any VM", for: .operators, role: .administrator,
         deadline: .seconds(60))
-    /// Refused unless it is stopped. Its disks are kept until somebody needs their room.
     public static let deleteMachine = Endpoint<NoContent, NoContent>(
         .delete, "/v1/machines/{name}", "Delete a stopped VM (its disks are kept until their space is needed)", for: .operators,
         deadline: .seconds(60), task: { "Deleting \($1)" })
@@ -103,29 +86,24 @@ public enum Endpoints {
     public static let stopMachine = Endpoint<StopMachineRequest, VMStatus>(
         .post, "/v1/machines/{name}/stop", "Shut down or power off a VM", for: .operators, allowsTagLimitedUsers: true,
         deadline: .seconds(300), task: { "\($0.force ? "Powering off" : "Shutting down") \($1)" })
-    /// Where and when the cluster runs a machine by itself. It may run meanwhile.
     public static let setPolicy = Endpoint<MachinePolicy, VMStatus>(
         .post, "/v1/machines/{name}/policy", "Set the high availability policy of a VM", for: .operators,
         deadline: .seconds(30))
     public static let planMigration = Endpoint<MigrationOrder, MigrationPlan>(
         .post, "/v1/machines/{name}/migration-plan", "Estimate the duration and downtime of a migration without starting it",
         for: .operators, role: .reader, allowsTagLimitedUsers: true, deadline: .seconds(60), maxRequestBytes: 64 << 10)
-    /// The same for every node that could take the machine, sorted by name.
     public static let planMigrations = Endpoint<PlanMigrationsRequest, [DestinationPlan]>(
         .post, "/v1/machines/{name}/migration-plans", "Estimate the duration and downtime of a migration to each other node",
         for: .operators, role: .reader, allowsTagLimitedUsers: true, deadline: .seconds(60), maxRequestBytes: 64 << 10)
     public static let startMigration = Endpoint<MigrationOrder, MigrationStatus>(
         .post, "/v1/machines/{name}/migration", "Start a migration and respond when it is accepted or rejected", for: .operators,
         allowsTagLimitedUsers: true, deadline: .seconds(30))
-    /// Refused once switchover has begun.
     public static let cancelMigration = Endpoint<NoContent, MigrationStatus>(
         .delete, "/v1/machines/{name}/migration", "Cancel the migration of a VM (rejected after the switchover has started)",
         for: .operators, allowsTagLimitedUsers: true, deadline: .seconds(30))
-    /// Newest first; those under way and the last hundred that ended, over all nodes.
     public static let migrations = Endpoint<NoContent, [MigrationStatus]>(
         .get, "/v1/migrations", "List the migrations in progress and the last 100 finished ones, newest first", for: .operators,
         allowsTagLimitedUsers: true, deadline: .seconds(10))
-    /// The same migration again and again while it changes, ending with one that has a record. Ends after `id` ended.
     public static let followMigration = Endpoint<NoContent, MigrationStatus>(
         .get, "/v1/migrations/{id}/events", "Stream the status of a migration until it finishes", for: .operators,
         allowsTagLimitedUsers: true, deadline: .seconds(10), replies: .lines)
@@ -138,7 +116,7 @@ public enum Endpoints {
     public static let disks = Endpoint<NoContent, [SharedDiskStatus]>(
         .get, "/v1/disks", "List the shared disks that this node can access", for: .operators, allowsTagLimitedUsers: true,
         deadline: .seconds(30))
-    /// Makes an empty disk a Cluster Shared Volume. A disk with foreign content is refused unless `force` is set.
+    /// Rejects a disk with foreign data unless `force` is set.
     public static let initializeDisk = Endpoint<InitializeDiskRequest, SharedDiskStatus>(
         .post, "/v1/disks/initialize", "Format a shared disk as a volume (Cluster Shared Volume)", for: .operators, role: .administrator,
         deadline: .seconds(120)
@@ -151,21 +129,17 @@ public enum Endpoints {
         .get, "/v1/peer/machines", "List the VMs that this node owns or is receiving", for: .peers, deadline: .seconds(5))
     public static let ownMigrations = Endpoint<NoContent, [MigrationStatus]>(
         .get, "/v1/peer/migrations", "List the current and past outgoing migrations of this node", for: .peers, deadline: .seconds(5))
-    /// How busy this node and its machines are, as of at most two seconds ago.
+    /// The values are at most two seconds old.
     public static let load = Endpoint<NoContent, NodeLoad>(
         .get, "/v1/peer/load", "Get the current load of this node and its VMs", for: .peers, deadline: .seconds(5))
-    /// Coordinator only: gives room on a Cluster Shared Volume and an ownership record that names `owner`.
     public static let allocate = Endpoint<AllocationRequest, VirtualMachine>(
         .post, "/v1/peer/allocations", "Allocate the extents and the ownership record of a VM (coordinator only)", for: .peers,
         deadline: .seconds(30))
-    /// Coordinator only: takes back what ``allocate`` gave.
     public static let release = Endpoint<VirtualMachine, NoContent>(
         .post, "/v1/peer/allocations/release", "Release the extents and the ownership record of a VM (coordinator only)", for: .peers,
         deadline: .seconds(30))
-    /// Coordinator only: gives and takes room of what is there.
     public static let changeRoom = Endpoint<RoomOrder, RoomGrant>(
         .post, "/v1/peer/room", "Change the space allocations on volumes (coordinator only)", for: .peers, deadline: .seconds(60))
-    /// Says what stands in the way of receiving a machine. Nothing is built.
     public static let checkIncoming = Endpoint<IncomingOffer, IncomingCheck>(
         .post, "/v1/peer/incoming-check", "Check whether this node can receive a VM, without preparing it", for: .peers,
         deadline: .seconds(10), isRepeatable: true)
@@ -193,19 +167,15 @@ public enum Endpoints {
         deadline: .seconds(5))
 
     // Who belongs to the cluster.
-    /// What this node is to a cluster.
     public static let membership = Endpoint<NoContent, Membership>(
         .get, "/v1/membership", "Get the cluster membership status of this node", for: .operators, deadline: .seconds(5))
-    /// Makes a one-time token with which another node may take this one into a cluster. Only for root on this node.
     public static let makeToken = Endpoint<TokenRequest, TokenReply>(
         .post, "/v1/membership/token", "Create a join token for adding this node to a cluster", for: .root,
         deadline: .seconds(5))
-    /// Forms a cluster of this node, which belongs to none, and others.
     public static let createCluster = Endpoint<CreateClusterRequest, ClusterChange>(
         .post, "/v1/cluster", "Create a cluster from this node and other nodes", for: .operators, role: .administrator,
         deadline: .seconds(30),
         maxRequestBytes: 64 << 20)
-    /// Takes a node into this node's cluster.
     public static let addNode = Endpoint<AddNodeRequest, ClusterChange>(
         .post, "/v1/nodes", "Add a node to the cluster", for: .operators, role: .administrator, deadline: .seconds(30))
     public static let evictNode = Endpoint<ForceRequest, ClusterChange>(
@@ -216,7 +186,6 @@ public enum Endpoints {
         deadline: .seconds(30))
     public static let startNode = Endpoint<NoContent, ClusterChange>(
         .post, "/v1/nodes/{name}/start", "Start a stopped node", for: .operators, role: .administrator, deadline: .seconds(30))
-    /// Nothing new is placed on the node; with `drain` its machines leave it.
     public static let pauseNode = Endpoint<PauseNodeRequest, ClusterChange>(
         .post, "/v1/nodes/{name}/pause", "Pause a node so that it gets no new VMs, and optionally drain it", for: .operators,
         role: .administrator,
@@ -224,37 +193,32 @@ public enum Endpoints {
     public static let resumeNode = Endpoint<ResumeNodeRequest, ClusterChange>(
         .post, "/v1/nodes/{name}/resume", "Resume a paused node so that it accepts VMs again", for: .operators, role: .administrator,
         deadline: .seconds(30))
-    /// An operator vouches that a lost node is off: its machines are started elsewhere.
     public static let confirmNodeOff = Endpoint<NoContent, ClusterChange>(
         .post, "/v1/nodes/{name}/confirm-off", "Confirm that a failed node is powered off, so that its VMs fail over", for: .operators,
         role: .administrator,
         deadline: .seconds(30))
-    /// Fences a node that is cut off from the cluster, even if it is isolated. Its VMs restart on other nodes.
     public static let fenceNode = Endpoint<NoContent, ClusterChange>(
         .post, "/v1/nodes/{name}/fence", "Fence an isolated node, so that its VMs restart on other nodes", for: .operators,
         role: .administrator, deadline: .seconds(30))
-    /// Moves that would use the nodes more evenly; nothing is moved.
     public static let balance = Endpoint<NoContent, [BalanceMove]>(
         .get, "/v1/cluster/balance", "List the migrations that would balance the nodes, without starting them", for: .operators,
         deadline: .seconds(10)
     )
-    /// Shuts down every machine, for hosts that all go off. They start again when their nodes are back.
+    /// The VMs start again when their nodes return.
     public static let shutDownCluster = Endpoint<NoContent, ClusterChange>(
         .post, "/v1/cluster/shutdown", "Shut down all VMs before you power off all hosts", for: .operators, role: .administrator,
         deadline: .seconds(30))
-    /// Gives the hosts new packages, one after the other. When that is under way already, nothing is begun.
+    /// Starts nothing if an update is already in progress.
     public static let updateCluster = Endpoint<UpdateClusterRequest, ClusterUpdateStatus>(
         .post, "/v1/cluster/update", "Start a rolling update of the hosts", for: .root, deadline: .seconds(30))
     public static let updateStatus = Endpoint<NoContent, ClusterUpdateStatus>(
         .get, "/v1/cluster/update", "Get the progress of the rolling update", for: .operators, deadline: .seconds(5))
-    /// No further host is updated.
     public static let cancelUpdate = Endpoint<NoContent, ClusterUpdateStatus>(
         .delete, "/v1/cluster/update", "Cancel the rolling update for the remaining hosts", for: .operators, role: .administrator,
         deadline: .seconds(30))
     public static let destroyCluster = Endpoint<DestroyClusterRequest, ClusterChange>(
         .post, "/v1/cluster/destroy", "Destroy the cluster and make all its nodes standalone nodes", for: .operators, role: .administrator,
         deadline: .seconds(30))
-    /// The same change again and again while it goes on, ending with one that has an outcome.
     public static let followChange = Endpoint<NoContent, ClusterChange>(
         .get, "/v1/cluster/changes/{id}/events", "Stream the status of a cluster operation until it finishes",
         for: .operators, deadline: .seconds(10), replies: .lines)
@@ -266,46 +230,38 @@ public enum Endpoints {
         .get, "/v1/peer/host-update", "Get the progress of the package update on this host", for: .peers, deadline: .seconds(30))
     public static let workOnHost = Endpoint<HostWork, NoContent>(
         .post, "/v1/peer/host-update", "Check for package updates, install them, or reboot this host", for: .peers, deadline: .seconds(30))
-    /// The files of Corosync as this member has them, for one that was away while they changed.
     public static let corosyncFiles = Endpoint<NoContent, CorosyncFilesReply>(
         .get, "/v1/peer/corosync", "Get the Corosync files of this node", for: .peers, deadline: .seconds(5))
 
     // The cluster as a whole.
-    /// As this node sees it, at once: nobody else is asked.
+    /// Does not contact other nodes.
     public static let clusterStatus = Endpoint<NoContent, ClusterStatusReport>(
         .get, "/v1/cluster", "Get the cluster status as this node sees it: votes, witness and failure tolerance", for: .operators,
         allowsTagLimitedUsers: true, deadline: .seconds(5))
-    /// Changes how quorum is counted; the cluster goes on meanwhile.
     public static let setQuorum = Endpoint<SetQuorumRequest, ClusterStatusReport>(
         .post, "/v1/cluster/quorum", "Change the quorum settings", for: .operators, role: .administrator, deadline: .seconds(30))
-    /// Sets how much of their memory the hosts may promise to guests. What runs is left as it is.
+    /// Does not affect running VMs.
     public static let setMemory = Endpoint<SetMemoryRequest, ClusterStatusReport>(
         .post, "/v1/cluster/memory", "Set the memory overcommit limit of the hosts", for: .operators, role: .administrator,
         deadline: .seconds(30))
-    /// Gives the cluster another witness, or none, while it runs.
     public static let setWitness = Endpoint<SetWitnessRequest, ClusterChange>(
         .post, "/v1/cluster/witness", "Set, replace or remove the witness", for: .operators, role: .administrator,
         deadline: .seconds(30))
-    /// Makes this partition go on without a majority. What the others changed meanwhile is lost.
+    /// Changes that other partitions have made in the meantime are lost.
     public static let forceQuorum = Endpoint<ForceQuorumRequest, ClusterStatusReport>(
         .post, "/v1/cluster/quorum/force", "Force quorum in this partition (changes made in other partitions are lost)", for: .operators,
         role: .administrator,
         deadline: .seconds(60))
-    /// The history of the cluster after an event, oldest first.
-    ///
-    /// - Parameter after: The id of the last event known; 0 for all that are kept.
     public static let events = Endpoint<NoContent, [ClusterEvent]>(
         .get, "/v1/cluster/events/{after}", "List the events after an event ID, oldest first (0 lists all retained events)",
         for: .operators, allowsTagLimitedUsers: true, deadline: .seconds(5))
-    /// The same, and then every event as it happens.
     public static let followEvents = Endpoint<NoContent, ClusterEvent>(
         .get, "/v1/cluster/events/{after}/follow", "Stream the events after an event ID, then each new event", for: .operators,
         allowsTagLimitedUsers: true, deadline: .seconds(10), replies: .lines)
-    /// Up to 500 events before one, oldest first, as far as this node has kept them: further back than the configuration does.
     public static let earlierEvents = Endpoint<NoContent, [ClusterEvent]>(
         .get, "/v1/cluster/events/before/{event}", "List up to 500 events before an event ID that this node has retained, oldest first",
         for: .operators, allowsTagLimitedUsers: true, deadline: .seconds(5))
-    /// Writes a line of somebody's own into the history. It is there for good when this returns: durable on a majority of votes.
+    /// Responds when a majority has stored the note.
     public static let noteEvent = Endpoint<NoteEventRequest, NoContent>(
         .post, "/v1/cluster/events", "Add a note to the event log", for: .operators, deadline: .seconds(15), maxRequestBytes: 16 << 10)
 
@@ -314,7 +270,7 @@ public enum Endpoints {
         .get, "/v1/cluster/backup", "Get a backup of the cluster configuration, including its secrets", for: .operators,
         role: .administrator,
         deadline: .seconds(60))
-    /// Brings what a backup of another cluster has into this one, as far as it is not here yet. Safe to repeat.
+    /// Safe to repeat.
     public static let restoreCluster = Endpoint<RestoreClusterRequest, ClusterChange>(
         .post, "/v1/cluster/restore", "Restore the VMs, users and settings from a backup that are missing in this cluster",
         for: .operators, role: .administrator, deadline: .seconds(60), maxRequestBytes: 64 << 20)
@@ -323,40 +279,35 @@ public enum Endpoints {
     public static let followCluster = Endpoint<NoContent, ClusterChanges>(
         .get, "/v1/changes", "Stream the full cluster state, then each change", for: .operators, allowsTagLimitedUsers: true,
         deadline: .seconds(10), replies: .lines)
-    /// What goes on, and what ended a short while ago, the newest first.
     public static let tasks = Endpoint<NoContent, [ClusterTask]>(
         .get, "/v1/tasks", "List the running and recently finished tasks, newest first", for: .operators, allowsTagLimitedUsers: true,
         deadline: .seconds(10))
-    /// That of this node alone.
     public static let ownTasks = Endpoint<NoContent, [ClusterTask]>(
         .get, "/v1/peer/tasks", "List the tasks of this node", for: .peers, deadline: .seconds(5))
 
     // Who may sign in.
-    /// Sorted by name.
     public static let users = Endpoint<NoContent, [UserStatus]>(
         .get, "/v1/users", "List all users", for: .operators, role: .administrator, deadline: .seconds(5))
-    /// Makes a user, who needs a role and a way to sign in, or changes one. A new password ends the sessions that the old one began.
+    /// A new password ends the sessions that used the old one.
     public static let setUser = Endpoint<UserRequest, UserStatus>(
         .post, "/v1/users/{user}", "Create or change a user", for: .operators, role: .administrator, deadline: .seconds(30),
         maxRequestBytes: 16 << 10)
     public static let removeUser = Endpoint<NoContent, NoContent>(
         .delete, "/v1/users/{user}", "Remove a user", for: .operators, role: .administrator, deadline: .seconds(30))
-    /// From now on the user also shows a code at each sign-in.
     public static let setSecondFactor = Endpoint<SecondFactorRequest, RecoveryWords>(
         .post, "/v1/users/{user}/second-factor", "Enable two-factor authentication (TOTP) for a user", for: .operators,
         role: .administrator, deadline: .seconds(30), maxRequestBytes: 16 << 10)
-    /// For somebody who has lost it.
     public static let removeSecondFactor = Endpoint<NoContent, NoContent>(
         .delete, "/v1/users/{user}/second-factor", "Disable two-factor authentication for a user", for: .operators, role: .administrator,
         deadline: .seconds(30))
-    /// Replaces the token of that label.
+    /// Replaces a token with the same label.
     public static let makeAccessToken = Endpoint<AccessTokenRequest, AccessTokenReply>(
         .post, "/v1/users/{user}/tokens", "Create an API token for a user", for: .operators, role: .administrator,
         deadline: .seconds(30), maxRequestBytes: 16 << 10)
     public static let removeAccessToken = Endpoint<NoContent, NoContent>(
         .delete, "/v1/users/{user}/tokens/{label}", "Revoke an API token", for: .operators, role: .administrator,
         deadline: .seconds(30))
-    /// Without its secret; nil while there is none.
+    /// Omits the client secret.
     public static let signOn = Endpoint<NoContent, SignOnReport>(
         .get, "/v1/cluster/sign-on", "Get the single sign-on (SSO) settings", for: .operators, role: .administrator, deadline: .seconds(5))
     public static let setSignOn = Endpoint<SignOnRequest, SignOnReport>(
@@ -389,148 +340,120 @@ public enum Endpoints {
     public static let setOwnSecondFactor = Endpoint<OwnSecondFactorRequest, RecoveryWords>(
         .post, "/v1/session/second-factor", "Set up or replace your two-factor authentication", for: .browsers,
         deadline: .seconds(60), maxRequestBytes: 16 << 10)
-    /// Where the consoles of the cluster's nodes are reached.
     public static let doors = Endpoint<NoContent, [ConsoleDoor]>(
         .get, "/v1/cluster/doors", "List the web console URLs of all nodes", for: .operators, allowsTagLimitedUsers: true,
         deadline: .seconds(5))
 
     // For programs that watch the cluster.
-    /// What this node tells Prometheus: of itself and its machines, and of the whole cluster where it is the coordinator. So a scrape of all nodes
-    /// counts nothing twice. Waits for no other node and for no disk.
+    /// Only the coordinator reports cluster-wide metrics, so nothing is counted twice. Does not wait for other nodes or disks.
     public static let metrics = Endpoint<NoContent, MetricsPage>(
         .get, "/metrics", "Get the Prometheus metrics of this node (text exposition format 0.0.4)", for: .operators,
         allowsTagLimitedUsers: true, deadline: .seconds(10), replies: .text)
 
-    /// How busy or full something was, up to two months back.
-    ///
-    /// - Parameter subject: The identifier of a machine, a volume or the cluster, or the name of a node.
+    /// `subject` is the name of a node, or the UUID of a VM, a volume or the cluster.
     public static let loadHistory = Endpoint<NoContent, LoadHistory>(
         .get, "/v1/load/{subject}/{hours}", "Get the load history of a node or VM, or the usage history of a volume (up to 1440 hours)",
         for: .operators, allowsTagLimitedUsers: true, deadline: .seconds(10))
-    /// The same as this node alone has measured it.
-    ///
-    /// - Parameter id: Zero for the node itself.
+    /// An all-zero `id` selects the node itself.
     public static let ownLoadHistory = Endpoint<NoContent, LoadHistory>(
         .get, "/v1/peer/load/{id}/{hours}", "Get the load history that this node measured", for: .peers, deadline: .seconds(5))
-    /// What runs out of room within a year at its present pace, the first one first.
     public static let capacity = Endpoint<NoContent, [CapacityWarning]>(
         .get, "/v1/capacity", "List the volumes and memory that will be full within a year at the current growth rate", for: .operators,
         deadline: .seconds(30))
-    /// What every node knows of its host; one that does not answer says so in its place. Takes up to a minute.
     public static let evidence = Endpoint<NoContent, [HostEvidence]>(
         .get, "/v1/support", "Collect the logs and settings of all hosts for a support bundle", for: .operators, role: .administrator,
         deadline: .seconds(60))
-    /// The same of this node alone.
     public static let ownEvidence = Endpoint<NoContent, HostEvidence>(
         .get, "/v1/peer/support", "Collect the logs and settings of this host", for: .peers, deadline: .seconds(45))
-    /// How busy each node that answers is, sorted by name.
     public static let loads = Endpoint<NoContent, [NodeLoad]>(
         .get, "/v1/load", "Get the current load of all nodes and their VMs", for: .operators, allowsTagLimitedUsers: true,
         deadline: .seconds(10))
 
     // How lost nodes are fenced.
-    /// The order of the levels, and the fence device of each node. No password is told.
+    /// Omits passwords.
     public static let fencing = Endpoint<NoContent, FencingReport>(
         .get, "/v1/cluster/fencing", "Get the order of the fencing levels and the fence device of each node", for: .operators,
         deadline: .seconds(5))
     public static let setFencingOrder = Endpoint<FencingOrderRequest, FencingReport>(
         .post, "/v1/cluster/fencing", "Set the order in which the fencing levels are tried", for: .operators, role: .administrator,
         deadline: .seconds(30))
-    /// Every other node must have the agent, and the agent must know the options.
+    /// The fence agent must be installed on all other nodes and support the options.
     public static let setFenceDevice = Endpoint<FenceDeviceRequest, FencingReport>(
         .post, "/v1/nodes/{name}/fencing", "Set or remove the fence device of a node", for: .operators, role: .administrator,
         deadline: .seconds(60))
-    /// Has every other node ask the fence device of a node whether that has power. Nothing is switched.
     public static let testFenceDevice = Endpoint<NoContent, [FenceDeviceAnswer]>(
         .post, "/v1/nodes/{name}/fencing/test", "Query the fence device of a node from the other nodes, without changing the power state",
         for: .operators,
         role: .administrator,
         deadline: .seconds(60))
-    /// Among nodes: what a fence agent that is installed on this node knows.
     public static let fenceAgent = Endpoint<NoContent, FenceAgentFacts>(
         .get, "/v1/peer/fence-agents/{agent}", "Get the metadata of a fence agent that is installed on this node", for: .peers,
         deadline: .seconds(35))
-    /// Among nodes: this node asks the fence device of another.
     public static let askFenceDevice = Endpoint<NoContent, FenceDeviceAnswer>(
         .get, "/v1/peer/nodes/{name}/power", "Query the fence device of another node", for: .peers, deadline: .seconds(40))
 
     // Who is told of events outside of the cluster.
-    /// By name. No secret is told.
+    /// Omits secrets.
     public static let receivers = Endpoint<NoContent, [ReceiverStatus]>(
         .get, "/v1/cluster/receivers", "List the notification receivers and their delivery status", for: .operators,
         // The URL of a webhook may be all that it takes to call it.
         role: .administrator, deadline: .seconds(5))
-    /// One that has the name already is replaced; what it was sent before it is not sent again.
+    /// A replaced receiver does not get earlier events again.
     public static let setReceiver = Endpoint<SetReceiverRequest, [ReceiverStatus]>(
         .post, "/v1/cluster/receivers", "Create or replace a webhook or email notification receiver",
         for: .operators, role: .administrator, deadline: .seconds(30), maxRequestBytes: 64 << 10)
     public static let removeReceiver = Endpoint<NoContent, [ReceiverStatus]>(
         .delete, "/v1/cluster/receivers/{name}", "Remove a notification receiver", for: .operators, role: .administrator,
         deadline: .seconds(30))
-    /// Has every node that is up send a test, because any of them may lead when something happens.
     public static let testReceiver = Endpoint<NoContent, [ReceiverAnswer]>(
         .post, "/v1/cluster/receivers/{name}/test", "Send a test notification to a receiver from every node that is up", for: .operators,
         role: .administrator, deadline: .seconds(70))
-    /// Among nodes: this node sends a test.
     public static let tryReceiver = Endpoint<NoContent, ReceiverAnswer>(
         .post, "/v1/peer/receivers/{name}/test", "Send a test notification to a receiver from this node", for: .peers,
         deadline: .seconds(60))
 
     // Validation.
-    /// What can be validated from here, before anything is.
     public static let validationOffer = Endpoint<NoContent, ValidationOffer>(
         .get, "/v1/validations/offer", "List the nodes and tests that are available for validation from this node", for: .operators,
         deadline: .seconds(15))
-    /// Accepts the order and returns at once; this node then carries it out, one at a time. The status has ended already when a report
-    /// was recent enough.
+    /// A node runs one validation at a time. If a report is recent enough, the returned status is already final.
     public static let startValidation = Endpoint<StartValidationRequest, ValidationStatus>(
         .post, "/v1/validations", "Start a validation and respond when it is accepted or rejected", for: .operators,
         deadline: .seconds(15))
-    /// The same validation again and again while it changes, ending with one that has ended.
     public static let followValidation = Endpoint<NoContent, ValidationStatus>(
         .get, "/v1/validations/{id}/events", "Stream the status of a validation until it finishes", for: .operators,
         deadline: .seconds(10), replies: .lines)
-    /// Ends it: no further test begins, and what was left on the nodes is taken back. Follow it to its end.
     public static let cancelValidation = Endpoint<NoContent, ValidationStatus>(
         .delete, "/v1/validations/{id}", "Cancel a validation and undo its changes on the nodes", for: .operators,
         deadline: .seconds(10))
-    /// What a validation found, once it ended; also of earlier ones that are kept.
     public static let validationReport = Endpoint<NoContent, ValidationRun>(
         .get, "/v1/validations/{id}/report", "Get the report of a validation", for: .operators, deadline: .seconds(10))
-    /// The reports that this node keeps, the newest first; at a member those that concern its cluster.
     public static let keptReports = Endpoint<NoContent, [KeptReport]>(
         .get, "/v1/validations", "List the validation reports stored on this node, newest first", for: .operators, deadline: .seconds(15))
-    /// Nodes among themselves: fetches from that member the reports that this node lacks, and answers when it has them.
     public static let fetchReports = Endpoint<ReportNotice, NoContent>(
         .post, "/v1/peer/reports", "Fetch missing validation reports from the specified node", for: .peers, deadline: .seconds(30),
         maxRequestBytes: 4 << 10)
-    /// Nodes among themselves: looks at something or tries it, on this node.
     public static let probe = Endpoint<ProbeRequest, ProbeReply>(
         .post, "/v1/peer/probe", "Run a validation probe on this node", for: .peers, deadline: .seconds(60))
-    /// The same on a node that belongs to no cluster, for whoever knows its token. The token is not spent.
     public static let probeFree = Endpoint<FreeProbeRequest, ProbeReply>(
         .post, "/v1/join/probe", "Run a validation probe on a standalone node without using up its join token", for: .joiners,
         deadline: .seconds(60), maxRequestBytes: 64 << 10)
 
     // Joining. The caller has no certificate yet, so every request contains a secret. `prepareJoin` exchanges the secret of the join token
     // for a session secret. An idle session expires after a few minutes, together with data that was delivered but not activated.
-    /// Tells who this node is and what it has. Nothing changes on it.
     public static let prepareJoin = Endpoint<JoinPreparation, JoinOffer>(
         .post, "/v1/join/prepare", "Use up a join token and get the identity and capabilities of this node", for: .joiners,
         deadline: .seconds(15),
         maxRequestBytes: 64 << 10)
-    /// Keeps what makes this node a member, durable but without effect.
     public static let deliverMembership = Endpoint<MembershipDelivery, NoContent>(
         .post, "/v1/join/deliver", "Store the membership data on this node without activating it", for: .joiners, deadline: .seconds(30),
         maxRequestBytes: 64 << 20)
-    /// Makes the node a member: from here on a restart of the service starts it as one.
     public static let activateMembership = Endpoint<JoinOrder, NoContent>(
         .post, "/v1/join/activate", "Activate the cluster membership of this node", for: .joiners, deadline: .seconds(30),
         maxRequestBytes: 64 << 10)
-    /// How far the member is.
     public static let joinState = Endpoint<JoinOrder, JoinState>(
         .post, "/v1/join/state", "Get the progress of the joining node", for: .joiners, deadline: .seconds(5), maxRequestBytes: 64 << 10)
-    /// Makes the node what it was before ``prepareJoin``, also when it was activated. Its token may be used again while it lasts.
+    /// Also works after activation. The join token can be used again until it expires.
     public static let abortJoin = Endpoint<JoinOrder, NoContent>(
         .post, "/v1/join/abort", "Cancel the join and return this node to its previous state", for: .joiners, deadline: .seconds(60),
         maxRequestBytes: 64 << 10)
