@@ -75,6 +75,7 @@ let package = Package(
         // Values, and rules over them: no clock, no randomness, no I/O.
         library("Rules/ClusterModel"),
         library("Rules/ClusterRules", ["ClusterModel"]),
+        library("Rules/ApplyRules", ["ClusterModel", "ClusterRules"]),
         library("Rules/MachineRules", ["ClusterModel"]),
         library("Rules/MigrationRules", ["ClusterModel", "MachineRules"]),
         library("Rules/Validation", ["ClusterModel"]),
@@ -149,6 +150,8 @@ let package = Package(
         // How a node is spoken to, and what an administrator reads.
         library("API/ClusterAPI", ["ClusterModel", "Validation"]),
         library("API/VMDefinitions", ["ClusterModel", yams]),
+        // The files of `apus apply` and `apus export`.
+        library("API/Manifests", ["ApplyRules", "ClusterAPI", "ClusterModel", "VMDefinitions", yams]),
         // Machines of other products: what they become here.
         library("API/VMImport", ["Checksums", "ClusterModel", "VMDefinitions"]),
         library("API/ValidationReport", ["ClusterAPI", "ClusterModel", "DurableFiles", "Executors", "Validation"]),
@@ -162,6 +165,7 @@ let package = Package(
         library(
             "API/NodeServer",
             [
+                "ApplyRules", "Manifests", "VMDefinitions",
                 "ByteStreams", "ClusterAPI", "ClusterModel", "CZlib", "DurableFiles", "Executors", "NodeIdentity", crypto, lifecycle,
                 logging,
                 nioCore, nioFoundation, nioHTTP1, nioSSL, nioTLS, nioWebSocket, .product(name: "Hummingbird", package: "hummingbird"),
@@ -325,6 +329,10 @@ let package = Package(
         tests("ValidationTests", ["ClusterModel", "NodeHost", "NodeValidation", "SCSI", "SeededRandom", "Validation"]),
         tests("ValidationReportTests", ["ClusterAPI", "ClusterModel", "Validation", "ValidationReport"]),
         tests("VMDefinitionsTests", ["ClusterModel", "SeededRandom", "VMDefinitions"]),
+        .testTarget(
+            name: "ApplyTests",
+            dependencies: ["ApplyRules", "ClusterAPI", "ClusterModel", "ClusterRules", "Manifests", "SeededRandom", "VMDefinitions"],
+            exclude: ["fields.yaml"], swiftSettings: strict),
         tests("VMImportTests", ["Checksums", "ClusterModel", "VMDefinitions", "VMImport"]),
         tests("DurableFilesTests", ["DurableFiles"]),
         tests("ExecutorsTests", ["Executors"]),

@@ -5,11 +5,13 @@ import Yams
 /// Walks the nodes of one file along the documented form and notes every problem with its line.
 ///
 /// It goes only where the form leads, three levels down, so the shape of hostile input cannot make it work.
-struct DefinitionReader {
-    let fileName: String
-    private(set) var problems: [DefinitionProblem] = []
+package struct DefinitionReader {
+    package let fileName: String
+    package private(set) var problems: [DefinitionProblem] = []
     /// Where each field stands, by its path, so that breaches of ``DefinitionRules`` find their line.
-    private var lines: [String: Int] = [:]
+    package private(set) var lines: [String: Int] = [:]
+    /// Top-level fields that a definition may have in addition, because the caller reads them.
+    package var additionalFields: [String] = []
     /// Enough for an operator to work on; hostile input must not turn into megabytes of messages.
     private static let maximumProblems = 100
 
@@ -25,7 +27,7 @@ struct DefinitionReader {
     }
 
     /// - Returns: nil, with at least one problem noted, unless the whole file is right.
-    mutating func definition(_ root: Node, newID: UUID) -> VMDefinition? {
+    package mutating func definition(_ root: Node, newID: UUID) -> VMDefinition? {
         let fields = self.fields(
             of: root, path: "",
             allowed: [
@@ -34,7 +36,7 @@ struct DefinitionReader {
                 "networks", "vnc",
                 "onCrash", "clock",
                 "cloudInit", "secureBootKeys", "backupFreeze",
-            ])
+            ] + additionalFields)
         guard let fields else { return nil }
         // A stand-in takes the place of what cannot be read, so that the rules can still judge the rest.
         let name = name(fields)
@@ -189,7 +191,7 @@ struct DefinitionReader {
     }
 
     /// A value, or a list of values.
-    private mutating func words(_ node: Node, path: String) -> [String]? {
+    package mutating func words(_ node: Node, path: String) -> [String]? {
         guard case .sequence(let sequence) = node else { return scalar(node, path: path).map { [$0] } }
         refuseAnchor(node, path: path)
         guard sequence.count <= DefinitionRules.maximumFeatures else {
@@ -311,7 +313,7 @@ struct DefinitionReader {
         }
     }
 
-    private mutating func boolean(_ node: Node, path: String) -> Bool? {
+    package mutating func boolean(_ node: Node, path: String) -> Bool? {
         guard let text = scalar(node, path: path) else { return nil }
         switch text.lowercased() {
         case "true", "yes", "on": return true
@@ -335,13 +337,13 @@ struct DefinitionReader {
         return text(fields, key, in: path)
     }
 
-    mutating func text(_ fields: [String: Node], _ key: String, in path: String = "", mayBeEmpty: Bool = false) -> String? {
+    package mutating func text(_ fields: [String: Node], _ key: String, in path: String = "", mayBeEmpty: Bool = false) -> String? {
         fields[key].flatMap { scalar($0, path: path.isEmpty ? key : "\(path).\(key)", mayBeEmpty: mayBeEmpty) }
     }
 
     // MARK: Nodes
 
-    mutating func scalar(_ node: Node, path: String, mayBeEmpty: Bool = false) -> String? {
+    package mutating func scalar(_ node: Node, path: String, mayBeEmpty: Bool = false) -> String? {
         refuseAnchor(node, path: path)
         guard case .scalar(let scalar) = node else {
             note(path, "must be a single value, not a list or a mapping.", line: line(node))
@@ -354,7 +356,7 @@ struct DefinitionReader {
         return Self.isEmpty(node) ? "" : scalar.string
     }
 
-    mutating func fields(of node: Node, path: String, allowed: [String], otherwise: String? = nil) -> [String: Node]? {
+    package mutating func fields(of node: Node, path: String, allowed: [String], otherwise: String? = nil) -> [String: Node]? {
         lines[path] = line(node)
         refuseAnchor(node, path: path)
         guard case .mapping(let mapping) = node else {
@@ -397,12 +399,12 @@ struct DefinitionReader {
         }
     }
 
-    mutating func note(_ field: String, _ message: String, line: Int?) {
+    package mutating func note(_ field: String, _ message: String, line: Int?) {
         guard problems.count < Self.maximumProblems else { return }
         problems.append(DefinitionProblem(fileName: fileName, line: line ?? 1, field: field, message: message))
     }
 
-    func line(_ node: Node) -> Int { max(1, node.mark?.line ?? 1) }
+    package func line(_ node: Node) -> Int { max(1, node.mark?.line ?? 1) }
 
     /// The line of a field, else of the group it would stand in.
     private func line(ofField path: String) -> Int? {

@@ -101,7 +101,7 @@ extension VMDefinitionFile {
     }
 
     /// Unquoted where that reads back as the same text: letters, digits and hyphens, but not YAML's words for nothing.
-    private static func plain(_ text: String) -> String {
+    package static func plain(_ text: String) -> String {
         let safe = text.utf8.allSatisfy { byte in
             byte < 128 && (Character(UnicodeScalar(byte)).isLetter || Character(UnicodeScalar(byte)).isNumber || "-._".utf8.contains(byte))
         }

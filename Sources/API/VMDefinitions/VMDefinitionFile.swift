@@ -22,7 +22,14 @@ public enum VMDefinitionFile {
     public static func parse(
         _ text: String, fileName: String, newID: UUID = UUID(), mayLackSizes: Bool = false
     ) throws(DefinitionErrors) -> VMDefinition {
-        do { return try read(text, fileName: fileName, newID: newID, mayLackSizes: mayLackSizes) } catch {
+        try read(text, fileName: fileName, mayLackSizes: mayLackSizes) { $0.definition($1, newID: newID) }
+    }
+
+    /// Parses one YAML document within the limits of a definition, and passes its root to `body`.
+    package static func read<Value>(
+        _ text: String, fileName: String, mayLackSizes: Bool, _ body: (inout DefinitionReader, Node) -> Value?
+    ) throws(DefinitionErrors) -> Value {
+        do { return try readRoot(text, fileName: fileName, mayLackSizes: mayLackSizes, body) } catch {
             // Nobody sees why a line is refused that looks right.
             let lines = text.utf8.count <= maximumByteCount ? text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline) : []
             throw DefinitionErrors(error.problems.map { $0.naming(invisibleCharactersIn: lines) })
@@ -41,9 +48,9 @@ public enum VMDefinitionFile {
         return try parse(text, fileName: fileName, newID: newID, mayLackSizes: mayLackSizes)
     }
 
-    private static func read(
-        _ text: String, fileName: String, newID: UUID, mayLackSizes: Bool
-    ) throws(DefinitionErrors) -> VMDefinition {
+    private static func readRoot<Value>(
+        _ text: String, fileName: String, mayLackSizes: Bool, _ body: (inout DefinitionReader, Node) -> Value?
+    ) throws(DefinitionErrors) -> Value {
         func refusal(_ message: String, line: Int = 1) -> DefinitionErrors {
             DefinitionErrors([DefinitionProblem(fileName: fileName, line: line, field: "", message: message)])
         }
@@ -62,14 +69,14 @@ public enum VMDefinitionFile {
                 """)
         }
         var reader = DefinitionReader(fileName: fileName, mayLackSizes: mayLackSizes)
-        let definition: VMDefinition?
+        let value: Value?
         do {
             let parser = try Parser(yaml: text, encoding: .utf8)
             guard let root = try parser.singleRoot(), !DefinitionReader.isEmpty(root) else {
                 throw refusal("the file is empty. A definition requires at least name and memory.")
             }
             // Nodes know their anchors only as long as the parser, which owns them, is there.
-            definition = withExtendedLifetime(parser) { reader.definition(root, newID: newID) }
+            value = withExtendedLifetime(parser) { body(&reader, root) }
         } catch let error as YamlError {
             let (line, message) = explanation(of: error)
             throw refusal(message, line: line)
@@ -78,8 +85,8 @@ public enum VMDefinitionFile {
         } catch {
             throw refusal("the file cannot be read: \(error)")
         }
-        guard let definition else { throw DefinitionErrors(reader.sortedProblems) }
-        return definition
+        guard let value, reader.problems.isEmpty else { throw DefinitionErrors(reader.sortedProblems) }
+        return value
     }
 
     /// What surrounds a definition that was copied from a page: three backquotes, which begin nothing in YAML.

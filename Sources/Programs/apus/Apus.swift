@@ -32,6 +32,8 @@ struct Apus: AsyncParsableCommand {
             MigrationCommand.self,
             BackupCommand.self,
             NetworkCommand.self,
+            ApplyCommand.self,
+            ExportCommand.self,
             ValidateCommand.self,
             ClusterCommand.self,
             NodeCommand.self,

@@ -80,6 +80,8 @@ public struct ImageName: OperatorName {
     public let rawValue: String
     public init(unchecked rawValue: String) { self.rawValue = rawValue }
     public static var noun: String { "image name" }
+    /// Whether the image contains the VirtIO drivers for Windows: `virtio-win`, with or without a version.
+    public var isDriverImage: Bool { rawValue.hasPrefix("virtio-win") }
 
     /// Under which an image stands among a machine's exports and attachments. No disk is called so: their names have no dot.
     public var attachmentKey: String { "image.\(rawValue)" }

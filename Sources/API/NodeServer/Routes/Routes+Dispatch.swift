@@ -8,7 +8,7 @@ import NIOCore
 /// Decodes requests, runs their handlers and encodes the replies, as the endpoint declarations specify.
 extension Routes {
     func addNodeRoutes(to router: Router<APIContext>) {
-        let all = Route<RequestScope>.group(node.routes) { _ in } + serverRoutes + requestChecks + auditRoutes
+        let all = Route<RequestScope>.group(node.routes) { _ in } + serverRoutes + requestChecks + auditRoutes + applyRoutes
         // A route of the server takes precedence over the node's route for the same endpoint, and calls it.
         for (_, route) in Dictionary(all.map { ($0.endpoint.description, $0) }, uniquingKeysWith: { $1 }).sorted(by: { $0.key < $1.key }) {
             let endpoint = route.endpoint

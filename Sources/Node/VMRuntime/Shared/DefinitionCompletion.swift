@@ -94,8 +94,3 @@ extension MachinePart {
         }
     }
 }
-
-extension ImageName {
-    /// Whether it holds the drivers that Windows needs: `virtio-win`, also with a version behind it.
-    fileprivate var isDriverImage: Bool { rawValue.hasPrefix("virtio-win") }
-}

@@ -3,6 +3,7 @@ import ClusterAPI
 import ClusterModel
 import Foundation
 import NodeClient
+import VMDefinitions
 
 struct AddPlan: RemoteCommand {
     static let configuration = CommandConfiguration(
@@ -59,14 +60,16 @@ struct AddPlan: RemoteCommand {
     }
 
     static func minute(_ text: String) throws -> Int {
-        guard let minute = Moment.minute(text) else { throw ValidationError("Invalid time of day \"\(text)\". Use the format 01:30.") }
+        guard let minute = BackupPlan.minute(ofTime: text) else {
+            throw ValidationError("Invalid time of day \"\(text)\". Use the format 01:30.")
+        }
         return minute
     }
     static func interval(_ text: String) throws -> Int {
-        guard let match = text.lowercased().wholeMatch(of: /([0-9]{1,4}) ?(min|h|d)/), let count = Int(match.1) else {
+        guard let minutes = BackupPlan.minutes(ofInterval: text) else {
             throw ValidationError("Invalid interval \"\(text)\". Use a value such as 30min, 1h or 1d.")
         }
-        return count * (match.2 == "d" ? BackupPlan.minutesOfDay : match.2 == "h" ? 60 : 1)
+        return minutes
     }
     static func retention(_ text: String) throws -> BackupRetention {
         guard let keep = BackupRetention(text) else {
@@ -112,9 +115,7 @@ struct AddPlan: RemoteCommand {
         guard let location = try to.map(connection.repositoryLocation) ?? former?.repository else {
             throw ValidationError("There is no backup plan \(name) yet. To create it, specify a repository with --to.")
         }
-        var plan =
-            former
-            ?? BackupPlan(name: name, repository: location, minute: 90, timeZone: "", keep: BackupRetention(days: 7, weeks: 4, months: 12))
+        var plan = former ?? BackupPlan(name: name, repository: location)
         plan.repository = location
         // Names and the tag are one selection: combining new names with an old tag would silently exclude VMs.
         if all || !machines.isEmpty || tag != nil { (plan.machines, plan.tag) = (machines.isEmpty ? nil : machines, tag) }

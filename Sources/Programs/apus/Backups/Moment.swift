@@ -1,16 +1,9 @@
+import ClusterModel
 import Foundation
+import VMDefinitions
 
 /// Moments as people say them.
 enum Moment {
-    /// `01:30`, in minutes after midnight.
-    static func minute(_ text: some StringProtocol) -> Int? {
-        let parts = text.split(separator: ":", omittingEmptySubsequences: false)
-        guard parts.count == 2, parts.allSatisfy({ (1...2).contains($0.count) && $0.allSatisfy(\.isASCII) }), parts[1].count == 2,
-            let hour = Int(parts[0]), let minute = Int(parts[1]), (0..<24).contains(hour), (0..<60).contains(minute)
-        else { return nil }
-        return hour * 60 + minute
-    }
-
     /// `18:00` today, `yesterday 18:00`, `2026-12-24 18:00`; without a time the end of the day; or ISO 8601 with a time zone.
     ///
     /// A time means the end of its minute, so that it includes the backup that a list shows with that time.
@@ -24,7 +17,7 @@ enum Moment {
         if let date = try? Date(text, strategy: .iso8601) { return date }
         var words = text.lowercased().split { $0 == " " || $0 == "t" && text.first?.isNumber == true }
         guard (1...2).contains(words.count) else { return nil }
-        let time = words.last.flatMap { minute($0) }
+        let time = words.last.flatMap { BackupPlan.minute(ofTime: $0) }
         if time != nil { words.removeLast() }
         var day = calendar.dateComponents([.year, .month, .day], from: now)
         switch words.first {

@@ -96,9 +96,9 @@ struct SetMachine: RemoteCommand {
                 if let changed = try VMDefinitionFile.change(definition, parts[0], to: parts[1]) {
                     definition = changed
                 } else {
-                    try PolicyText.change(&policy, parts[0], parts[1])
+                    policy = try PolicyText.changing(policy, parts[0], to: parts[1])
                 }
-            } catch let errors as DefinitionErrors { throw ValidationError(errors.description) }
+            } catch { throw ValidationError("\(error)") }
         }
         var status = before
         if policy != before.policy ?? MachinePolicy() { status = try await client.setPolicy(of: name, policy) }
@@ -121,89 +121,5 @@ enum ChangeText {
             lines += planned.differences(from: after.machine.definition).map { "\($0), at the next start" }
         }
         return (["\(name) was changed."] + lines.map { "  " + $0 }).joined(separator: "\n")
-    }
-}
-
-/// A machine's policy as `apus vm set` takes it and `apus vm show` prints it.
-enum PolicyText {
-    static func change(_ policy: inout MachinePolicy, _ key: String, _ value: String) throws {
-        func wrong(_ allowed: String) -> ValidationError { ValidationError("\(key) cannot be \"\(value)\". Use \(allowed).") }
-        func nodes(_ none: String) throws -> [NodeName] {
-            try value.lowercased() == none ? [] : value.split(separator: ",").map { try NodeName.parse(String($0)) }
-        }
-        func word() -> String? { value.lowercased() == "none" ? nil : value }
-        switch key.lowercased() {
-        case "start":
-            guard ["auto", "manual"].contains(value.lowercased()) else { throw wrong("auto or manual") }
-            policy.startsByItself = value.lowercased() == "auto"
-        case "priority":
-            guard let priority = MachinePolicy.Priority(rawValue: value.lowercased()) else { throw wrong("high, normal or low") }
-            policy.priority = priority
-        case "after":
-            policy.startAfter = try word()?.split(separator: ",", omittingEmptySubsequences: false).map { try VMName.parse(String($0)) }
-        case "ready":
-            policy.readiness = MachinePolicy.Readiness(value)
-            guard policy.readiness != nil || value.lowercased() == "running" else {
-                throw wrong("running, agent, port:389, port:192.0.2.5/24:389, or a time from 1s to 60min")
-            }
-        case "readytimeout":
-            guard let seconds = MachinePolicy.Readiness.seconds(value) else { throw wrong("a time from 1s to 60min") }
-            policy.readinessTimeoutSeconds = seconds == MachinePolicy.Readiness.defaultTimeoutSeconds ? nil : seconds
-        case "balance":
-            guard ["yes", "no"].contains(value.lowercased()) else { throw wrong("yes or no") }
-            policy.isExcludedFromBalancing = value.lowercased() == "no" ? true : nil
-        case "owners": policy.possibleOwners = try nodes("any")
-        case "prefer": policy.preferredOwners = try nodes("none")
-        case "apart": policy.apart = word()
-        case "together": policy.together = word()
-        case "failures":
-            let numbers = value.lowercased().split(separator: "/").map(String.init)
-            if value.lowercased() == "any" {
-                policy.failureLimit = nil
-            } else if numbers.count == 2, numbers[1].hasSuffix("h"), let count = Int(numbers[0]), let hours = Int(numbers[1].dropLast()) {
-                policy.failureLimit = .init(count: count, hours: hours)
-            } else {
-                throw wrong("a count and a number of hours, such as 3/6h, or any")
-            }
-        case "failback":
-            let hours = value.split(separator: "-").map { Int($0) }
-            switch value.lowercased() {
-            case "never": policy.failback = nil
-            case "always": policy.failback = .always
-            default:
-                guard hours.count == 2, let from = hours[0], let to = hours[1] else {
-                    throw wrong("never, always, or a range of hours, such as 22-6")
-                }
-                policy.failback = .init(from: from, to: to)
-            }
-        case "drain":
-            policy.savesOnDrain = value.lowercased() == "save" ? true : nil
-            guard let departure = policy.savesOnDrain == true ? .stop : MachinePolicy.Departure(rawValue: value.lowercased()) else {
-                throw wrong("live, quick, stop or save")
-            }
-            policy.departure = departure == .live ? nil : departure
-        default:
-            throw ValidationError(
-                "Unknown setting \"\(key)\". Valid settings: start, priority, owners, prefer, apart, together, failures, failback, drain, "
-                    + "after, ready, readyTimeout, balance, "
-                    + VMDefinitionFile.settings.map(\.key).joined(separator: ", ") + ".")
-        }
-        if let mistake = policy.mistake { throw ValidationError(mistake) }
-    }
-
-    static func settings(of policy: MachinePolicy) -> [String] {
-        func list(_ nodes: [NodeName], _ none: String) -> String { nodes.isEmpty ? none : nodes.map(\.rawValue).joined(separator: ",") }
-        let failback = policy.failback.map { $0 == .always ? "always" : "\($0.from)-\($0.to)" } ?? "never"
-        return [
-            "start=\(policy.startsByItself ? "auto" : "manual")", "priority=\(policy.priority.rawValue)",
-            "owners=\(list(policy.possibleOwners, "any"))", "prefer=\(list(policy.preferredOwners, "none"))",
-            "after=\(policy.startAfter?.map(\.rawValue).joined(separator: ",") ?? "none")",
-            "ready=\(policy.readiness?.description ?? "running")",
-            "readyTimeout=\(policy.readinessTimeoutSeconds ?? MachinePolicy.Readiness.defaultTimeoutSeconds)s",
-            "balance=\(policy.isExcludedFromBalancing == true ? "no" : "yes")",
-            "apart=\(policy.apart ?? "none")", "together=\(policy.together ?? "none")",
-            "failures=\(policy.failureLimit.map { "\($0.count)/\($0.hours)h" } ?? "any")", "failback=\(failback)",
-            policy.departure == .stop && policy.savesOnDrain == true ? "drain=save" : "drain=\((policy.departure ?? .live).rawValue)",
-        ]
     }
 }

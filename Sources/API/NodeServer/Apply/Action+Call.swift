@@ -1,0 +1,27 @@
+import ApplyRules
+import ClusterAPI
+import ClusterModel
+
+extension ApplyPlan.Action {
+    /// The API request that performs the action.
+    func call(by user: APIUser?) -> APICall<any Sendable> {
+        func request<Body, Reply>(_ endpoint: Endpoint<Body, Reply>, _ name: (any OperatorName)?, _ body: Body) -> APICall<any Sendable> {
+            APICall(endpoint.description, name.map { [$0.rawValue] } ?? [], body: body, user: user)
+        }
+        return switch self {
+        case .setNetwork(let network, _): request(Endpoints.setNetwork, nil, network)
+        case .stopVM(let name, let force): request(Endpoints.stopMachine, name, .init(force: force))
+        case .changeVM(let new, let old, _): request(Endpoints.changeMachine, old.name, .init(definition: new, basis: old))
+        case .createVM(let new, let volume, let images):
+            request(Endpoints.createMachine, nil, .init(definition: new, volume: volume, images: images))
+        case .setPolicy(let name, let policy, _): request(Endpoints.setPolicy, name, policy)
+        case .setBackupPlan(let plan, _): request(Endpoints.setBackupPlan, nil, .init(plan: plan))
+        case .startVM(let name): request(Endpoints.startMachine, name, NoContent())
+        case .resumeVM(let name): request(Endpoints.resumeMachine, name, NoContent())
+        case .restartVM(let name): request(Endpoints.restartMachine, name, .init(force: false))
+        case .deleteVM(let old): request(Endpoints.deleteMachine, old.name, NoContent())
+        case .removeBackupPlan(let plan): request(Endpoints.removeBackupPlan, plan.name, NoContent())
+        case .removeNetwork(let network): request(Endpoints.removeNetwork, network.name, NoContent())
+        }
+    }
+}

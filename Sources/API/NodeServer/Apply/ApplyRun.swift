@@ -1,0 +1,151 @@
+import ApplyRules
+import ClusterAPI
+import ClusterModel
+import Foundation
+import Logging
+import Manifests
+import Synchronization
+import VMDefinitions
+
+/// Handles one request to apply files: it plans the steps, checks all of them, and then runs them in order (decision 0052).
+struct ApplyRun: Sendable {
+    let routes: Routes
+    let scope: RequestScope
+    let request: ApplyRequest
+
+    /// - Throws: Only before the first change. A step that fails is part of the report.
+    func run() async throws -> ApplyReport {
+        let options = try options()
+        var inventory = try await scope.configuredObjects()
+        let manifest = try manifest(for: inventory)
+        try await scope.addResources(to: &inventory, for: manifest)
+        let plan = ApplyPlan(manifest, for: inventory, options: options)
+        // Permissions come first, because objects that are hidden from the caller look like missing ones.
+        try await checkEach(plan.steps) { try await authorize($0.action) }
+        guard plan.problems.isEmpty else { throw APIError(.refused, plan.problems.joined(separator: "\n")) }
+        try await checkEach(plan.steps) { try await preflight($0.action, inventory) }
+
+        var report = ApplyReport(steps: plan.steps.map { ApplyStep($0) }, notices: [])
+        if request.isPlan != true { await execute(plan.steps, &report.steps) }
+        if !plan.pendingRestarts.isEmpty, !report.steps.contains(where: { $0.outcome == .failed }) {
+            let names = abbreviatedList(plan.pendingRestarts.map(\.rawValue), showing: 20)
+            report.notices.append("Some changes take effect at the next start of: \(names). To restart running VMs, use --restart.")
+        }
+        if inventory.backupPlans.isEmpty, report.steps.contains(where: { $0.kind == .backupPlan && $0.outcome == .done }) {
+            report.notices.append("You cannot restore backups without the encryption key. Store it outside the cluster: apus backup key")
+        }
+        return report
+    }
+
+    private func options() throws(APIError) -> ApplyPlan.Options {
+        guard request.pruneAll != true || request.pruneTag == nil else {
+            throw APIError(.invalid, "Specify pruneTag or pruneAll, not both.")
+        }
+        let prune: ApplyPlan.PruneScope? = request.pruneAll == true ? .all : request.pruneTag.map { .tag($0) }
+        return ApplyPlan.Options(restart: request.restart == true, force: request.force == true, prune: prune)
+    }
+
+    private func manifest(for inventory: ClusterInventory) throws(APIError) -> Manifest {
+        guard !request.files.isEmpty else { throw APIError(.invalid, "The request contains no files. Specify at least one.") }
+        guard request.files.allSatisfy({ $0.name.utf8.count <= 1_024 }) else {
+            throw APIError(.invalid, "A file name has more than 1024 bytes. Use a shorter name.")
+        }
+        let ids = Dictionary(inventory.vms.map { ($0.machine.name, $0.machine.definition.id) }) { first, _ in first }
+        let manifest: Manifest
+        do { manifest = try Manifest(files: request.files) { ids[$0] ?? UUID() } } catch { throw APIError(.invalid, error.description) }
+        // Even a plan without steps would reveal the settings of these objects.
+        if scope.caller.sight != nil, let source = manifest.networks.first?.source ?? manifest.backupPlans.first?.source {
+            throw APIError(.forbidden, source.describe(scope.caller.refusal(of: Endpoints.networks.description).message))
+        }
+        return manifest
+    }
+
+    // MARK: Checks
+
+    /// Collects the errors of all steps in one error.
+    private func checkEach(_ steps: [ApplyPlan.Step], _ check: (ApplyPlan.Step) async throws -> Void) async throws {
+        var errors: [APIError] = []
+        for step in steps {
+            do { try await check(step) } catch let error as APIError {
+                let message = "\(ApplyStep(step).summary): \(error.message)"
+                errors.append(APIError(error.code, step.source?.describe(message) ?? message))
+            }
+        }
+        if let first = errors.first { throw APIError(first.code, errors.map(\.message).joined(separator: "\n")) }
+    }
+
+    /// The VM in the path needs no check, because the plan contains only VMs that the caller can see.
+    private func authorize(_ action: ApplyPlan.Action) async throws {
+        let call = action.call(by: scope.call.user)
+        guard scope.caller.may(call: call.endpoint) else { throw scope.caller.refusal(of: call.endpoint) }
+        if let creation = call.body as? CreateMachineRequest {
+            try await scope.requireMayName(creation.hostFiles)
+            try await scope.requireMayTag(Set(creation.definition.tags ?? []))
+        } else if let change = call.body as? ChangeMachineRequest {
+            try await scope.requireMayName(change.definition.hostFiles)
+            _ = try await scope(for: call).permitted(change)
+        }
+    }
+
+    /// The checks that need the node's files or a backup repository.
+    private func preflight(_ action: ApplyPlan.Action, _ inventory: ClusterInventory) async throws {
+        if case .createVM(_, _, let images) = action, let path = images.values.filter({ $0.hasPrefix("/") && !Self.isFile($0) }).min() {
+            throw APIError(.notFound, "The image \(quoted(path)) is not a file on the node. Copy it there, or see: apus image add --help")
+        }
+        guard case .setBackupPlan(var plan, _) = action else { return }
+        // The preview rejects VMs that an earlier step has yet to create.
+        let existing = (plan.machines ?? []).filter { name in inventory.vms.contains { $0.machine.name == name } }
+        plan.machines = existing.isEmpty ? nil : existing
+        let count = try await scope.node.call(Endpoints.previewBackupPlan, body: SetBackupPlanRequest(plan: plan)).deleted.count
+        if count > 0, request.force != true {
+            throw APIError(.refused, "The next runs would delete \(count) of the existing backups. Increase keep, or use --force.")
+        }
+    }
+
+    /// Also true for a path inside an archive, such as `/srv/web.ova/disk1.vmdk`.
+    private static func isFile(_ path: String) -> Bool {
+        var status = stat()
+        return stat(path, &status) == 0 ? status.st_mode & S_IFMT != S_IFDIR : errno == ENOTDIR
+    }
+
+    // MARK: Execution
+
+    private func execute(_ steps: [ApplyPlan.Step], _ reports: inout [ApplyStep]) async {
+        for index in reports.indices { reports[index].outcome = .skipped }
+        for (index, step) in steps.enumerated() {
+            let title = OrderBook.Title(subject: reports[index].name, text: reports[index].summary)
+            do {
+                try Task.checkCancellation()
+                _ = try await scope.stillAdmitted()
+                try await routes.orders.carryOut(title) { try await perform(step.action) }
+                reports[index].outcome = .done
+                scope.logger.info("applied a step", metadata: ["caller": "\(scope.caller)", "step": "\(title.text)"])
+            } catch {
+                scope.logger.info("failed to apply a step", metadata: ["step": "\(title.text)", "error": "\(error)"])
+                reports[index].outcome = .failed
+                reports[index].error = "\(scope.caller.visible(error, answering: scope.body.text.withLock { $0 } ?? ""))"
+                return
+            }
+        }
+    }
+
+    /// Sends a step through the same checks and handler as a separate request.
+    private func perform(_ action: ApplyPlan.Action) async throws {
+        // Earlier steps can take hours, and another VM can have the name by now.
+        if case .deleteVM(let old) = action, try await scope.node.call(Endpoints.machine, old.name).latestDefinition != old {
+            throw APIError(.refused, "\(old.name) was changed by another request. Review it with: apus vm show \(old.name)")
+        }
+        let call = action.call(by: scope.call.user)
+        if let route = routes.requestChecks.first(where: { $0.endpoint.description == call.endpoint.description }) {
+            let _: any Sendable = try await route.handle(call, in: scope(for: call))
+        } else {
+            let _: any Sendable = try await scope.node.handle(call)
+        }
+    }
+
+    private func scope(for call: APICall<any Sendable>) -> RequestScope {
+        RequestScope(
+            node: scope.node, call: call.with(body: NoContent()), caller: scope.caller, address: scope.address, logger: scope.logger,
+            stillAdmitted: scope.stillAdmitted)
+    }
+}

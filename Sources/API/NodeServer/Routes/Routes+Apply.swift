@@ -1,0 +1,52 @@
+import ApplyRules
+import ClusterAPI
+import ClusterModel
+import Foundation
+import Manifests
+
+extension Routes {
+    /// The server handles these endpoints itself, because their steps must pass its access checks.
+    var applyRoutes: [Route<RequestScope>] {
+        [
+            Route(Endpoints.apply) { scope, call in try await ApplyRun(routes: self, scope: scope, request: call.body).run() },
+            Route(Endpoints.export) { scope, _ in ManifestWriter.files(of: try await scope.configuredObjects()) },
+        ]
+    }
+}
+
+extension RequestScope {
+    /// The VMs, networks and backup plans that the caller can see. The definitions include secrets, so that they can be compared.
+    func configuredObjects() async throws(APIError) -> ClusterInventory {
+        var inventory = ClusterInventory()
+        inventory.vms = try await node.call(Endpoints.machines).compactMap { vm in
+            var visible = caller.part(of: vm)
+            visible?.machine = vm.machine
+            visible?.planned = vm.planned
+            return visible
+        }
+        inventory.networks = try await list(Endpoints.networks).map(\.network)
+        inventory.backupPlans = try await list(Endpoints.backupPlans).map(\.plan)
+        return inventory
+    }
+
+    /// Adds the objects that the VMs of a manifest can refer to.
+    func addResources(to inventory: inout ClusterInventory, for manifest: Manifest) async throws(APIError) {
+        inventory.nodes = try await list(Endpoints.nodes)
+        inventory.deletedVMs = Set(try await list(Endpoints.deletedMachines).map(\.definition.id))
+        for image in try await list(Endpoints.images) where image.digest != nil { inventory.images[image.name] = image.byteCount }
+        if let sight = caller.sight {
+            inventory.networks = try await node.call(Endpoints.networks).filter { $0.machines.contains(where: sight.sees) }.map(\.network)
+        }
+        // Listing the volumes reads every LUN.
+        guard manifest.vms.contains(where: { $0.volume != nil }) else { return }
+        for disk in try await list(Endpoints.disks) {
+            if case .clusterSharedVolume(_, let label) = disk.content { inventory.volumes.insert(label) }
+        }
+    }
+
+    /// The list as the caller would receive it; empty if the caller cannot use the endpoint.
+    private func list<Element: Described>(_ endpoint: Endpoint<NoContent, [Element]>) async throws(APIError) -> [Element] {
+        guard caller.may(call: endpoint.description) else { return [] }
+        return try caller.visible(await node.call(endpoint))
+    }
+}

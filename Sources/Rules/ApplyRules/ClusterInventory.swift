@@ -1,0 +1,36 @@
+import ClusterModel
+import Foundation
+
+/// The objects of a cluster that a manifest is compared with, or can refer to.
+public struct ClusterInventory: Sendable {
+    /// The VMs, sorted by name.
+    public var vms: [VMStatus] = []
+    /// The UUIDs of the deleted VMs that can still be restored.
+    public var deletedVMs: Set<UUID> = []
+    /// The VM networks, sorted by name.
+    public var networks: [ClusterNetwork] = []
+    /// The backup plans, sorted by name.
+    public var backupPlans: [BackupPlan] = []
+    /// All nodes, including those that did not respond.
+    public var nodes: [NodeStatus] = []
+    /// The size in bytes of each complete image in the library.
+    public var images: [ImageName: UInt64] = [:]
+    /// The labels of the volumes.
+    public var volumes: Set<String> = []
+
+    /// Creates an empty inventory.
+    public init() {}
+}
+
+extension VMStatus {
+    /// The definition including the changes that are pending until the next start.
+    public var latestDefinition: VMDefinition { planned ?? machine.definition }
+
+    /// Whether the guest has been started and has not stopped since.
+    var isPoweredOn: Bool { ![.stopped, .crashed, .lost].contains(state) }
+
+    /// An attached, pending or detached disk.
+    func disk(named name: String) -> VMDisk? {
+        (machine.definition.disks + (machine.detached ?? []) + (planned?.disks ?? [])).first { $0.name == name }
+    }
+}

@@ -1,0 +1,88 @@
+import ApplyRules
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import Foundation
+import Manifests
+import Testing
+import VMDefinitions
+
+/// Executes plans on an inventory in memory, and fills in the values that a cluster chooses.
+struct ModelCluster {
+    var inventory = ClusterInventory()
+
+    init(_ text: String? = nil) throws {
+        inventory.nodes = try ["n1", "n2"].map {
+            NodeStatus(name: try NodeName($0), address: "", facts: nil, problem: nil, isCoordinator: false)
+        }
+        inventory.images = [try ImageName("media"): 2 << 20]
+        inventory.volumes = ["csv1"]
+        if let text { try apply(text) }
+    }
+
+    /// The documents of `fields.yaml`.
+    static func fieldDocuments() throws -> [String] {
+        let file = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "fields.yaml")
+        return try String(contentsOf: file, encoding: .utf8).split(separator: "\n").map { String($0) }.filter { $0.hasPrefix("---") }
+    }
+
+    var export: String { ManifestWriter.files(of: inventory).map(\.text).joined(separator: "---\n") }
+
+    func plan(_ text: String, _ options: ApplyPlan.Options = .init()) throws(DefinitionErrors) -> ApplyPlan {
+        ApplyPlan(try Manifest(files: [ConfigurationFile(name: "f.yaml", text: text)]) { _ in UUID() }, for: inventory, options: options)
+    }
+
+    func problems(_ text: String, _ options: ApplyPlan.Options = .init()) -> [String] {
+        do { return try plan(text, options).problems } catch { return error.problems.map(\.description) }
+    }
+
+    /// - Returns: The summaries of the steps.
+    @discardableResult
+    mutating func apply(_ text: String, _ options: ApplyPlan.Options = .init()) throws -> [String] {
+        let plan = try plan(text, options)
+        try #require(plan.problems.isEmpty, "\(text)")
+        for step in plan.steps { try perform(step.action) }
+        return plan.steps.map { ApplyStep($0).summary }
+    }
+
+    private mutating func perform(_ action: ApplyPlan.Action) throws {
+        switch action {
+        case .setNetwork(let network, let old): inventory.networks = inventory.networks.filter { $0 != old } + [network]
+        case .removeNetwork(let network): inventory.networks.removeAll { $0 == network }
+        case .setBackupPlan(var plan, let old):
+            if plan.timeZone.isEmpty { plan.timeZone = "Asia/Tokyo" }
+            inventory.backupPlans = inventory.backupPlans.filter { $0 != old } + [plan]
+        case .removeBackupPlan(let plan): inventory.backupPlans.removeAll { $0 == plan }
+        case .createVM(let definition, _, _): try create(definition)
+        case .deleteVM(let definition): inventory.vms.removeAll { $0.machine.name == definition.name }
+        case .changeVM(let new, let old, let immediate):
+            try update(old.name) { ($0.machine.definition, $0.planned) = (immediate, immediate == new ? nil : new) }
+        case .stopVM(let name, _): try update(name) { $0.state = .stopped }
+        case .resumeVM(let name): try update(name) { $0.state = .running }
+        case .startVM(let name), .restartVM(let name):
+            try update(name) { ($0.state, $0.machine.definition, $0.planned) = (.running, $0.latestDefinition, nil) }
+        case .setPolicy(let name, let policy, _):
+            try update(name) { $0.policy = policy }
+            let policies = Dictionary(uniqueKeysWithValues: inventory.vms.map { ($0.machine.name, $0.policy ?? MachinePolicy()) })
+            #expect(StartDependencies(policies: policies).problem(of: name) == nil)
+        }
+    }
+
+    private mutating func create(_ requested: VMDefinition) throws {
+        var definition = requested
+        if definition.cpuModel == "best" {
+            (definition.cpuModel, definition.cpuFeatures) = ("x86-64-v3", (requested.cpuFeatures ?? []) + ["aes"])
+        }
+        if definition.isTrusted { definition.secureBootKeys = .of2023 }
+        if definition.guest == .windows { definition.cdroms?.append(CDROMDrive(image: try ImageName("virtio-win"))) }
+        for index in definition.disks.indices where definition.disks[index].byteCount == 0 { definition.disks[index].byteCount = 2 << 20 }
+        let slot = OwnershipSlot(disk: DiskID("disk"), index: 0)
+        let machine = VirtualMachine(definition: definition, extents: [:], firmwareVariables: nil, ownershipSlot: slot)
+        inventory.vms.append(VMStatus(machine: machine, state: .stopped, owner: nil, epoch: 1))
+    }
+
+    private mutating func update(_ name: VMName, _ change: (inout VMStatus) -> Void) throws {
+        let index = try #require(inventory.vms.map(\.machine.name).firstIndex(of: name))
+        change(&inventory.vms[index])
+    }
+}

@@ -1,0 +1,167 @@
+import ApplyRules
+import ClusterAPI
+import ClusterModel
+import Manifests
+import SeededRandom
+import Testing
+
+@Suite("Plans for configuration files")
+struct PlanTests {
+    private static let shop = """
+        {kind: network, name: lan, uplink: eth0, vlan: 20}
+        --- {name: web, memory: 1G, tags: shop, disks: [{name: a, size: 8M}], networks: [{name: a, network: lan, mac: 525400000001}]}
+        --- {name: db, memory: 1G, tags: shop, state: running, policy: {after: web}, uuid: 2c1f7a90-0000-4000-8000-000000000002}
+        --- {name: other, memory: 1G}
+        """
+
+    @Test("Every field is idempotent and survives an export, and no output contains a secret")
+    func everyField() throws {
+        var cluster = try ModelCluster()
+        let appendOnly = "{kind: backup-plan, name: safe, repository: 'rest:https://vault.example.org/a', appendOnly: true}"
+        for document in try ModelCluster.fieldDocuments() + [appendOnly] {
+            let shown = try cluster.plan(document).steps.map { ApplyStep($0) }
+            #expect(try cluster.apply(document) != [], "\(document)")
+            #expect(try cluster.apply(document) == [], "\(document)")
+            #expect(try cluster.apply(cluster.export, .init(prune: .all)) == [], "\(cluster.export)")
+            #expect(!"\(shown) \(cluster.export)".contains("secret"))
+        }
+    }
+
+    @Test(
+        "fields.yaml contains every field that the reader accepts",
+        arguments: [
+            "", "kind: network,", "kind: backup-plan,", "policy: {x: 1},", "disks: [{x: 1}],", "networks: [{x: 1}],", "cloudInit: {x: 1},",
+        ])
+    func coverage(context: String) throws {
+        let lists = try ModelCluster().problems("{\(context) x: 1}").compactMap { $0.firstMatch(of: /Valid fields: (.*)\./)?.1 }
+        let documents = try ModelCluster.fieldDocuments().joined()
+        #expect(!lists.isEmpty)
+        for field in lists.flatMap({ $0.split(separator: ", ") }) { #expect(documents.contains("\(field): ")) }
+    }
+
+    @Test("Any sequence of definitions and power states settles after one run", arguments: UInt64(0)..<10)
+    func sequences(seed: UInt64) throws {
+        var random = SeededGenerator(seed: seed)
+        var cluster = try ModelCluster(
+            "{kind: network, name: office, uplink: eth0}\n--- {name: vm, memory: 1G, disks: [{name: a, size: 8M}]}")
+        let documents = try ModelCluster.fieldDocuments().filter { $0.contains("name: vm, memory") && !$0.contains(/uuid|\{name: b\}/) }
+        for _ in 0..<20 {
+            let state = ["present", "running", "stopped"][random.below(3)]
+            let document = "\(documents[random.below(documents.count)].dropLast()), state: \(state)}"
+            let options = ApplyPlan.Options(restart: random.chance(300), force: true)
+            let steps = try cluster.apply(document, options)
+            #expect(options.restart || !steps.contains("Restart VM vm"))
+            #expect(try cluster.apply(document, options) == [], "\(document)")
+        }
+    }
+
+    @Test("Changing from one dependency graph to another never creates a cycle", arguments: UInt64(0)..<10)
+    func dependencies(seed: UInt64) throws {
+        var random = SeededGenerator(seed: seed)
+        var cluster = try ModelCluster()
+        for _ in 0..<5 {
+            let names = (0..<6).map { "vm\($0)" }.shuffled(using: &random)
+            let documents = names.indices.map { index in
+                "--- {name: \(names[index]), memory: 1G, policy: {after: \(names[..<index].filter { _ in random.chance(400) })}}\n"
+            }
+            try cluster.apply(documents.sorted().joined())
+            #expect(try cluster.apply(documents.joined()) == [])
+        }
+    }
+
+    @Test("A VM restarts only on request, and only if a change is pending")
+    func restarts() throws {
+        var cluster = try ModelCluster(Self.shop)
+        #expect(try cluster.apply("{name: db, memory: 1G, tags: new}", .init(restart: true)) == ["Update VM db"])
+        let larger = "{name: db, memory: 2G, tags: new}"
+        #expect(try cluster.plan(larger).steps.flatMap { ApplyStep($0).changes } == ["memory: 2 GiB (was 1 GiB), at the next start"])
+        #expect(try cluster.apply(larger) == ["Update VM db"])
+        #expect(try cluster.plan(larger).pendingRestarts == [VMName("db")])
+        #expect(try cluster.apply(larger, .init(restart: true)) == ["Restart VM db"])
+    }
+
+    @Test("Pruning stays within its scope and protects running VMs")
+    func pruning() throws {
+        var cluster = try ModelCluster(Self.shop)
+        let scope = ApplyPlan.PruneScope.tag(try MachineTag("shop"))
+        #expect(try cluster.apply("name: web") == [])
+        #expect(cluster.problems("name: web", .init(prune: scope)).first?.hasPrefix("Cannot prune db") == true)
+        #expect(try cluster.apply("name: web", .init(force: true, prune: scope)) == ["Stop VM db", "Delete VM db"])
+        #expect(try cluster.apply("name: other", .init(prune: .all)) == ["Delete VM web", "Delete network lan"])
+    }
+
+    @Test("A network can take the VLAN that another one releases")
+    func vlans() throws {
+        var cluster = try ModelCluster(Self.shop)
+        let text = "{kind: network, name: new, uplink: eth0, vlan: 20}\n--- {kind: network, name: lan, uplink: eth0, vlan: 21}"
+        #expect(try cluster.apply(text) == ["Update network lan", "Create network new"])
+    }
+
+    private static let errors: [String: String] = [
+        "# nothing": "1: the file is empty",
+        "name: web\n---\nname: db\nmemory: lots": "4: memory:",
+        "name: web\n---\nname: db\n  a: b": "4: invalid YAML",
+        "name: web\n---\nname: web": "3: VM web is already described at f.yaml:1",
+        "name: a\nkind: pod": "2: kind:",
+        "name: a\nstate: running": "1: name: There is no VM a",
+        "name: web\nmemory: 1G": "1: disks: Disk a of web is not listed",
+        "name: web\nmemory: 1G\ndisks:\n- name: a\n  size: 4M": "5: disks[0].size: Disk a cannot shrink",
+        "name: web\nmemory: 1G\ndisks: [{name: a, thin: true}]": "3: disks[0].thin:",
+        "name: web\nmemory: 1G\nuuid: 2c1f7a90-0000-4000-8000-000000000009": "3: uuid:",
+        "name: copy\nmemory: 1G\nuuid: 2c1f7a90-0000-4000-8000-000000000002": "1: name: This UUID belongs to db",
+        "name: a\nmemory: 1G\ndisks: [{name: a}]": "3: disks[0].size: is missing",
+        "name: a\nmemory: 1G\ndisks: [{name: a}]\nimage: nope": "4: image: There is no image",
+        "name: a\nmemory: 1G\ndisks: [{name: a, size: 1M}]\nimage: {a: media}": "3: disks[0].size: is smaller",
+        "name: a\nmemory: 1G\nvolume: nope": "3: volume:",
+        "name: a\nmemory: 1G\ncdrom: nope": "3: cdrom:",
+        "name: a\nmemory: 1G\nnetworks: [{name: a, network: nope}]": "3: networks[0].network:",
+        "name: a\nmemory: 1G\nnetworks: [{name: a, network: lan, mac: 525400000001}]": "3: networks[0].mac:",
+        "name: web\npolicy:\n  priority: top": "3: policy.priority:",
+        "name: web\npolicy:\n  owners: n9": "3: policy.owners:",
+        "name: web\npolicy:\n  after: db": "3: policy.after:",
+        "name: db\npolicy:\n  after: web\n--- {name: web, state: absent}": "3: policy.after:",
+        "kind: network\nname: lan\nstate: absent": "3: state: Cannot delete network lan",
+        "kind: network\nname: b\nuplink: eth0\nvlan: 20": "4: vlan: Network lan already",
+        "kind: network\nname: b\nuplink: eth0\nvlan: 5000": "4: vlan:",
+        "kind: backup-plan\nname: b": "1: repository:",
+        "kind: backup-plan\nname: b\nrepository: /b\nvms: []": "4: vms:",
+        "kind: backup-plan\nname: b\nrepository: /b\nvms: nope": "4: vms:",
+        "kind: backup-plan\nname: b\nrepository: /b\nevery: 0h": "4: every:",
+    ]
+
+    @Test("An error names the file, line and field, with any line ending", arguments: ["\n", "\r\n", "\r"])
+    func rejections(lineEnd: String) throws {
+        let cluster = try ModelCluster(Self.shop)
+        for (text, expected) in Self.errors {
+            let problems = cluster.problems(text.replacing("\n", with: lineEnd))
+            #expect(problems.count == 1 && problems[0].hasPrefix("f.yaml:" + expected), "\(text): \(problems)")
+        }
+    }
+
+    @Test("Line endings, byte-order marks and document markers do not change the result")
+    func variants() throws {
+        let text = "name: a\nmemory: 1G\ndescription: |\n  Größe\n  ---\n"
+        var cluster = try ModelCluster(text)
+        let variants = [
+            text.replacing("\n", with: "\r\n"), "\u{feff}" + text, String(text.dropLast()), "%YAML 1.1\n--- # VM\n\(text)...\n---\n",
+        ]
+        for variant in variants { #expect(try cluster.apply(variant) == [], "\(variant)") }
+    }
+
+    @Test("A damaged file is rejected with a location, or is idempotent", arguments: UInt64(0)..<10)
+    func damage(seed: UInt64) throws {
+        var random = SeededGenerator(seed: seed)
+        let original = try ModelCluster(Self.shop + "\n--- {kind: backup-plan, name: b, repository: /b}")
+        let characters = Array("\n\t\0 :-[]{}&*#'\"09xé")
+        for _ in 0..<20 {
+            var (cluster, text) = (original, Array(original.export))
+            let index = random.below(text.count)
+            text[index] = characters[random.below(characters.count)]
+            let problems = cluster.problems(String(text))
+            for problem in problems { #expect(problem.starts(with: #/f\.yaml:\d+: /#)) }
+            guard problems.isEmpty else { continue }
+            try cluster.apply(String(text))
+            #expect(try cluster.apply(String(text)) == [])
+        }
+    }
+}

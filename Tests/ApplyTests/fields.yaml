@@ -1,0 +1,38 @@
+# Every field of a configuration file. The unit tests and the lab test apply the lines in order, one at a time.
+# Each line must change the cluster, and must change nothing when it is applied again. It also resets the fields that it omits.
+--- {kind: network, name: office}
+--- {kind: network, name: office, isolated: true, note: "Büro: 2nd floor"}
+--- {kind: network, name: office, uplink: spare0, vlan: 20}
+--- {name: dc, memory: 64M, disks: [{name: root}], image: media, volume: csv1}
+--- {name: win, memory: 64M, guest: windows, cdrom: media, disks: [{name: c, size: 8M}]}
+--- {name: win, memory: 64M, guest: windows, cdrom: [media, empty], disks: [{name: c}], secureBootKeys: 2023, clock: utc, vnc: false}
+--- {name: old, memory: 64M, uuid: 2c1f7a90-0000-4000-8000-000000000001, disks: [{name: a, size: 8M}]}
+--- {name: vm, memory: 64M, uuid: 2c1f7a90-0000-4000-8000-000000000001, disks: [{name: a}]}
+--- {name: vm, memory: 96M, disks: [{name: a}], vcpus: 2, description: "Größe 🚀\nline 2", tags: [Shop, web]}
+--- {name: vm, memory: 64M, disks: [{name: a}], cpu: westmere, cpuFeatures: [aes], machine: pc-i440fx-7.2}
+--- {name: vm, memory: 64M, disks: [{name: a}], cpu: x86-64-v2, firmware: uefi, machine: pc-q35-7.2}
+--- {name: vm, memory: 64M, disks: [{name: a}], cpu: best, cpuFeatures: [rdtscp], firmware: uefi, guest: windows}
+--- {name: vm, memory: 64M, disks: [{name: a}], firmware: {kernel: /boot/k, initrd: /boot/i, commandLine: quiet}}
+--- {name: vm, memory: 64M, disks: [{name: a}], vnc: true, onCrash: stop, clock: local, backupFreeze: false}
+--- {name: vm, memory: 64M, disks: [{name: a}], cdrom: [media, empty], boot: [cdrom, a]}
+--- {name: vm, memory: 64M, disks: [{name: a}], cloudInit: {user: ops, passwordHash: "$6$secret$DC2dxCGwAyeDeL2Ziw7vsi2KY/yH80okmDArWKKEAg43HU6Q8.zuW.br6bYPgcjF7KjQ6jEmlOjvR.BpvkmaA.", userData: "#cloud-config\nhostname: secret\n"}}
+--- {name: vm, memory: 64M, disks: [{name: a}], cloudInit: {user: ops, keys: ["ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f test"], network: {version: 2, ethernets: {eth0: {dhcp4: true}}}}}
+--- {name: vm, memory: 64M, disks: [{name: a}], networks: [{name: lan, bridge: br0}]}
+--- {name: vm, memory: 64M, disks: [{name: a}], networks: [{name: lan, bridge: br0, mac: 52-54-00-AA-00-01, macFilter: false, queues: 2}]}
+--- {name: vm, memory: 64M, disks: [{name: a}], networks: [{name: lan, bridge: br0, addresses: [192.0.2.10, "2001:DB8::/64"], rate: 100 Mbit/s}]}
+--- {name: vm, memory: 64M, disks: [{name: a}], networks: [{name: wan, network: office, vlans: [30-39, 21]}, {name: lan, bridge: br0}]}
+--- {name: vm, memory: 64M, disks: [{name: a, size: 16M, iops: 500, bandwidth: 50 MiB/s}]}
+--- {name: vm, memory: 64M, disks: [{name: b, size: 8M, thin: true}, {name: a}]}
+--- {name: vm, memory: 64M, disks: [{name: a}, {name: b}]}
+--- {name: vm, policy: {start: manual, priority: high, owners: [n2, n1], prefer: n2, apart: "group a", together: b}}
+--- {name: vm, policy: {failures: 3/6h, failback: 22-6, drain: quick}}
+--- {name: vm, policy: {after: [win, dc], ready: agent, readyTimeout: 2min, balance: false, drain: save}}
+--- {name: vm, policy: {ready: "port:389", failback: always, drain: stop}}
+--- {name: vm, policy: {ready: 120s, readyTimeout: 300s, after: []}}
+--- {name: vm, policy: {}}
+--- {kind: backup-plan, name: nightly, repository: /REPOSITORY, tag: unused}
+--- {kind: backup-plan, name: nightly, repository: /REPOSITORY, tag: unused, vms: [vm, dc], at: "3:15", every: 4h, timeZone: Europe/Berlin}
+--- {kind: backup-plan, name: nightly, repository: /REPOSITORY, tag: unused, keep: "48h, 7d", verify: false, appendOnly: false}
+--- {kind: backup-plan, name: nightly, state: absent}
+--- {kind: network, name: office, state: absent}
+--- {name: win, state: absent}
