@@ -1,5 +1,5 @@
 #!/bin/bash
-# lint.sh - static checks of the Swift sources, the web console and the shell scripts. Runs all checks; exits 1 if any fails.
+# lint.sh - static checks of the Swift sources, the web console, the Ansible collection and the shell scripts. Runs all checks; exits 1 if any fails.
 set -uo pipefail
 cd "$(dirname "$(realpath "$0")")/.." || exit 1
 
@@ -26,6 +26,8 @@ status=0
 Lab/check-tuples.sh || status=1
 Lab/check-extensions.sh || status=1
 tsc -p Web || status=1
+(cd Ansible && flake8 .) || status=1
+(cd Ansible && mypy --no-error-summary .) || status=1
 scripts=$(shell_scripts) || status=1
 grep -vxFf <(printf '%s\n' "${exempt[@]}") <<<"$scripts" | xargs -d '\n' shellcheck --external-sources --source-path=SCRIPTDIR || status=1
 exit $status

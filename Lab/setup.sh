@@ -26,7 +26,8 @@ packages=(
   libarchive-tools mmdebstrap fdisk              # cloud images: reading a seed, building an image
   grub-pc-bin apt-utils                          # emulated hosts: their boot loader, and their source of packages
   tcpdump                                        # packet captures on emulated hosts
-  shellcheck                                     # make lint
+  ansible-core                                   # the tests of the Ansible collection
+  shellcheck flake8 mypy                         # make lint
 )
 case ${1:-} in
   '') ;;

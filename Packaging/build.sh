@@ -15,6 +15,7 @@ for program in apus apusd apus-diskd apus-heartbeat apus-relay apus-watchdog apu
   cp "$programs/$program" "$source/programs/"
 done
 cp -r Packaging/debian Packaging/udev Packaging/host-update Packaging/node.yaml Systemd Web "$source/"
+tar -C Ansible --exclude=__pycache__ -c ansible_collections | tar -C "$source" -x
 cp -r Docs "$source/manual"
 mkdir "$source/lab"; cp -r Lab/guest Lab/demo.sh Lab/cloud-image.sh "$source/lab/"
 

@@ -1,0 +1,177 @@
+"""The module apus.cluster.vm. The node compares and applies the settings, as it does for `apus apply`."""
+
+from __future__ import annotations
+
+import json
+import re
+from typing import Any
+
+from ansible.module_utils.basic import AnsibleModule
+
+from ..module_utils.client import ApusError, Client
+from ..module_utils.facts import vm_facts
+
+DOCUMENTATION = r"""
+module: vm
+short_description: Manage a VM in an Apus cluster
+description:
+  - Creates, changes, starts, stops or deletes a VM, with the same rules as C(apus apply).
+  - Supports check mode and diff mode.
+author: The Apus project
+extends_documentation_fragment: apus.cluster.connection
+options:
+  name:
+    description: The name of the VM.
+    type: str
+    required: true
+  state:
+    description: C(present) does not change the power state. C(absent) shuts down and deletes the VM.
+    type: str
+    choices: [present, running, stopped, absent]
+    default: present
+  definition:
+    description:
+      - The complete VM definition without the name. Omitted fields get their defaults, except for values that the cluster has chosen.
+      - If you omit this option, an existing VM keeps its definition.
+    type: dict
+  policy:
+    description: The complete high availability policy, with the keys of C(apus vm set). If you omit it, the VM keeps its policy.
+    type: dict
+  image:
+    description: The source image for the first disk of a new VM, or a dictionary with an image for each disk name.
+    type: raw
+  volume:
+    description: The volume for the disks of a new VM. Defaults to the volume with the most free space.
+    type: str
+  password_hash:
+    description: Sets C(cloudInit.passwordHash) in I(definition) and hides the value from logs.
+    type: str
+  user_data:
+    description: Sets C(cloudInit.userData) in I(definition) and hides the value from logs.
+    type: str
+  restart:
+    description: Restart a running VM if it has changes that take effect only at the next start.
+    type: bool
+    default: false
+  force:
+    description: Detach the disks that I(definition) does not list. Their data is kept.
+    type: bool
+    default: false
+  timeout:
+    description: The time to wait for the result, in seconds.
+    type: int
+    default: 3600
+"""
+
+EXAMPLES = r"""
+- name: Run a web server
+  apus.cluster.vm:
+    name: web
+    state: running
+    image: debian-12
+    definition:
+      memory: 2 GiB
+      tags: [shop]
+      disks: [{name: root, size: 20 GiB}]
+      networks: [{name: lan, network: office}]
+    policy:
+      priority: high
+"""
+
+RETURN = r"""
+steps:
+  description: The steps that ran, or that would run in check mode. Each has a C(summary), C(changes) and an C(outcome).
+  returned: if the settings are valid
+  type: list
+  elements: dict
+vm:
+  description: >-
+    The C(name), C(uuid), C(description), C(tags), C(state), C(node), C(memory_mib), C(vcpus), C(restart_required), C(addresses) and
+    C(operating_system) of the VM. The last two require the guest agent.
+  returned: if the VM exists
+  type: dict
+"""
+
+DOCUMENT_OPTIONS = ("name", "state", "policy", "image", "volume")
+
+
+def document(options: dict[str, Any]) -> str:
+    """Returns the configuration file that corresponds to the module options."""
+    fields = dict(options["definition"] or {})
+    for key in ("kind", *DOCUMENT_OPTIONS):
+        if key in fields:
+            raise ApusError(f"definition must not contain {key}. Use the module options instead.")
+    fields.update({key: options[key] for key in DOCUMENT_OPTIONS if options[key] is not None}, kind="vm")
+    for option, key in (("password_hash", "passwordHash"), ("user_data", "userData")):
+        if options[option] is not None:
+            cloud_init = fields.get("cloudInit", {})
+            if not isinstance(cloud_init, dict):
+                raise ApusError("definition.cloudInit must be a dictionary.")
+            fields["cloudInit"] = {**cloud_init, key: options[option]}
+    # The node reads JSON as YAML, which does not accept escaped surrogate pairs.
+    return json.dumps(fields, ensure_ascii=False)
+
+
+def diff(step: dict[str, Any]) -> dict[str, str]:
+    """Returns the output of diff mode. Power changes and secrets do not appear in the YAML, so they are described instead."""
+    before, after = step.get("before", ""), step.get("after", "")
+    if before == after:
+        return {"prepared": "\n  ".join([step["summary"], *step["changes"]]) + "\n"}
+    return {"before": before, "after": after, "before_header": step["name"], "after_header": step["name"]}
+
+
+def apply(module: AnsibleModule, result: dict[str, Any]) -> None:
+    """Applies the options. `result` also describes the completed steps if a later one raises ApusError."""
+    options = module.params
+    client = Client(options.get)
+    files = [{"name": "task", "text": document(options)}]
+    request = {"files": files, "isPlan": module.check_mode, "restart": options["restart"], "force": options["force"]}
+    steps = client.request("POST", "/v1/apply", request)["steps"]
+    effective = [step for step in steps if step["outcome"] in ("planned", "done")]
+    result["changed"] = bool(effective)
+    result["steps"] = [{key: step[key] for key in ("summary", "changes", "outcome")} for step in steps]
+    if module._diff:
+        result["diff"] = [diff(step) for step in effective]
+    for step in steps:
+        if step["outcome"] == "failed":
+            raise ApusError(f"{step['summary']} failed: {step['error']}")
+    is_only_planned = module.check_mode and any(step["action"] == "create" or step["name"] != options["name"] for step in steps)
+    if options["state"] != "absent" and not is_only_planned:
+        result["vm"] = vm_facts(client.request("GET", f"/v1/machines/{options['name']}"))
+        if result["vm"]["restart_required"] and not options["restart"]:
+            module.warn(f"{options['name']} has changes that take effect at its next start. To apply them now, set restart: true.")
+
+
+def main() -> None:
+    module = AnsibleModule(
+        argument_spec={
+            "name": {"type": "str", "required": True},
+            "state": {"type": "str", "choices": ["present", "running", "stopped", "absent"], "default": "present"},
+            "definition": {"type": "dict"},
+            "policy": {"type": "dict"},
+            "image": {"type": "raw"},
+            "volume": {"type": "str"},
+            "password_hash": {"type": "str", "no_log": True},
+            "user_data": {"type": "str", "no_log": True},
+            "restart": {"type": "bool", "default": False},
+            "force": {"type": "bool", "default": False},
+            "timeout": {"type": "int", "default": 3600},
+            "url": {"type": "str"},
+            "token": {"type": "str", "no_log": True},
+            "ca_path": {"type": "path"},
+            "socket": {"type": "path"},
+        },
+        required_by={key: "definition" for key in ("image", "volume", "password_hash", "user_data")},
+        supports_check_mode=True,
+    )
+    result: dict[str, Any] = {"changed": False}
+    try:
+        apply(module, result)
+    except ApusError as error:
+        # The line numbers refer to the generated document, not to the playbook.
+        module.fail_json(msg=re.sub(r"(?m)^task:\d+: ", "", str(error)).replace("--force", "force: true"), **result)
+    module.exit_json(**result)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,107 @@
+# ClusterTests.ApplyLabTests runs this playbook on node n1 of a lab, with an operator's token for n2 in the environment.
+- name: Test the collection
+  hosts: localhost
+  gather_facts: false
+  vars:
+    web:
+      memory: 192 MiB
+      description: !unsafe "Größe 🚀 {{ 6 * 7 }}"
+      tags: [web-shop]
+      disks: [{name: root}]
+      networks: [{name: lan, bridge: br0, mac: "52:54:00:00:00:01"}]
+  tasks:
+    - name: Preview the creation
+      apus.cluster.vm: &create
+        name: web
+        state: running
+        image: guest
+        definition: "{{ web }}"
+        policy: {priority: high, balance: no}
+      check_mode: true
+      diff: true
+      register: result
+      failed_when: "result is not changed or 'memory: 192 MiB' not in result.diff[0].after"
+
+    - name: Create and start the VM
+      apus.cluster.vm: *create
+      register: result
+      failed_when: result.steps | map(attribute='outcome') | list != ['done', 'done', 'done']
+
+    - name: Create an untagged VM with a secret, through the socket of the lab node
+      apus.cluster.vm:
+        name: other
+        socket: /run/apus/apusd.sock
+        definition: {memory: 64 MiB, disks: [{name: root, size: 4 MiB}]}
+        user_data: "#!/bin/secret"
+      diff: true
+      register: result
+      failed_when: result is not changed or 'secret' in result | string
+
+    - name: Reject an invalid value
+      apus.cluster.vm: {name: web, definition: {memory: lots}}
+      register: result
+      failed_when: result is changed or not result.msg.startswith('memory:')
+
+    - name: Reject an invalid token
+      apus.cluster.vm: {name: web, state: absent, token: wrong}
+      register: result
+      failed_when: result is changed or 'msg' not in result
+
+    - name: Wait for the guest's address
+      apus.cluster.vm: {name: web}
+      register: result
+      until: result.vm.addresses | length > 0
+      retries: 40
+      delay: 3
+
+    - name: Read the inventory
+      ansible.builtin.meta: refresh_inventory
+
+    - name: Check the groups and the address, and that text is not evaluated
+      ansible.builtin.assert:
+        that:
+          - groups.all == groups.tag_web_shop == groups.state_running == groups.node_n2 == groups.small == ['web']
+          - hostvars.web.ansible_host == '10.77.0.1'
+          - "'6 * 7' in hostvars.web.apus_description and '🚀' in hostvars.web.apus_description"
+          - "'6 * 7' in hostvars.web.copied_description"
+
+    - name: Migrate the VM
+      ansible.builtin.command: apus vm migrate web --to n1
+
+    - name: A second run changes nothing
+      apus.cluster.vm: *create
+      register: result
+      failed_when: result is changed or result.vm.node != 'n1'
+
+    - name: Add memory without a restart
+      apus.cluster.vm: &larger
+        name: web
+        definition: "{{ web | combine({'memory': '256 MiB'}) }}"
+      register: result
+      failed_when: result is not changed or not result.vm.restart_required
+
+    - name: A pending change is not a difference
+      apus.cluster.vm: *larger
+      register: result
+      failed_when: result is changed or result.vm.memory_mib != 192
+
+    - name: Restart the VM
+      apus.cluster.vm: {name: web, restart: true}
+      register: result
+      failed_when: result is not changed or result.vm.memory_mib != 256
+
+    - name: Wait for the guest, which does not restart again
+      apus.cluster.vm: {name: web, restart: true}
+      register: result
+      until: result is changed or result.vm.addresses | length > 0
+      failed_when: result is changed
+      retries: 40
+      delay: 3
+
+    - name: Shut down and delete the VM
+      apus.cluster.vm: {name: web, state: absent}
+
+    - name: Deleting it again changes nothing
+      apus.cluster.vm: {name: web, state: absent}
+      register: result
+      failed_when: result.steps != []
