@@ -35,7 +35,6 @@ extension VMController {
         notes.stored.epoch = epoch
         notes.isUnsaved = true
         notes.ranHere = true
-        dependencyWait = nil
         saveAgain()
         do {
             // Building it took a while.

@@ -154,6 +154,7 @@ extension VMController {
             try await launch(stored.machine)
         } catch { return await startFailed(because: error) }
         attempts.started(at: clock.now)
+        endDependencyWait()
         rest.note = nil
         rest.state = .stopped
         if isSaved { return }

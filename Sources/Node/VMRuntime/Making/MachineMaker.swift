@@ -123,7 +123,7 @@ actor MachineMaker: MachinePart {
             AllocationRequest(definition: definition, volume: request.volume, owner: node, thinRoom: thinRoom))
         // The configuration has it in the step in which the machine becomes complete.
         machine.origin = parts?.origin
-        let controller = VMController(StoredMachine(machine: machine, shouldRun: false), making: progress, tools: tools)
+        let controller = VMController(StoredMachine(machine: machine, shouldRun: false, isConfirmed: true), making: progress, tools: tools)
         try await controller.make { [machine] () async throws in
             try await self.fill(machine, machine.origin == nil ? sources : [:], original, parts?.variables, progress)
         }
