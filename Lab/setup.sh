@@ -19,7 +19,7 @@ packages=(
   fence-agents ipmitool openipmi                 # switching a node off at its management board, and a simulator of one
   curl python3-aiosmtpd                          # mail for events, and a server that takes it
   openssh-client                                 # into cloud images
-  busybox-static cpio                            # the guest
+  busybox-static cpio lz4                        # the guest
   syslinux syslinux-common syslinux-efi mtools dosfstools      # the guest's disk image
   gdisk openssl strace nftables faketime libnbd-bin         # tests read what we write with other people's programs
   gzip xz-utils zstd bzip2                       # disk images that come packed

@@ -15,7 +15,8 @@ die() { echo "Lab/guest/image.sh: $*" >&2; exit 1; }
 [ $# -ge 1 ] || { sed -n 2,12p "$0"; exit 64; }
 out=$1; shift
 # As LabGuest.commandLine(options:) has it: without what an emulated guest spends a third of its start on.
-always='console=ttyS0 quiet cryptomgr.notests mitigations=off init_on_alloc=0'
+# Without no_timer_check, the kernel can panic if a busy host delays its first timer interrupts.
+always='console=ttyS0 quiet cryptomgr.notests mitigations=off init_on_alloc=0 no_timer_check'
 size=64 signed= words=
 while [ $# -gt 0 ]; do
   case $1 in

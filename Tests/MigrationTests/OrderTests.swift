@@ -14,7 +14,7 @@ extension MigrationTests {
         func twoStarts() async throws {
             let stage = try Stage.get()
             let machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 15)
-            try await machine.create()
+            try await machine.createWithoutGuest()
             // At both nodes, and twice at one of them.
             let answers = await Self.atOnce([Stage.n1, Stage.n1, Stage.n2]) { try await machine.client($0).startMachine(machine.name) }
             #expect(answers.count { $0 == nil } == 1, "\(answers)")
@@ -29,7 +29,7 @@ extension MigrationTests {
         func forceOvertakes() async throws {
             let stage = try Stage.get()
             let machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 16)
-            try await machine.create()
+            try await machine.createWithoutGuest()
             // Its firmware knows of no power button, so the first stop would wait for a minute.
             _ = try await machine.client().startMachine(machine.name)
             async let patient = Self.answer { try await machine.client().stopMachine(machine.name, force: false) }
@@ -49,7 +49,7 @@ extension MigrationTests {
         func mixed() async throws {
             let stage = try Stage.get()
             let machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 17)
-            try await machine.create()
+            try await machine.createWithoutGuest()
             for _ in 0..<3 {
                 async let started = Self.atOnce(Stage.nodes) { try await machine.client($0).startMachine(machine.name) }
                 async let stopped = Self.atOnce(Stage.nodes) { try await machine.client($0).stopMachine(machine.name, force: true) }
@@ -77,7 +77,7 @@ extension MigrationTests {
         func unkillable() async throws {
             let stage = try Stage.get()
             let machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 18)
-            try await machine.create()
+            try await machine.createWithoutGuest()
             _ = try await machine.client().startMachine(machine.name)
             let process = try #require(try machine.processes(on: Stage.n1).first)
             let freezer = try Freezer(process)

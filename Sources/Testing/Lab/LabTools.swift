@@ -1,3 +1,4 @@
+import ClusterModel
 import Foundation
 
 /// The programs and scripts that a lab is made with.
@@ -99,9 +100,24 @@ public struct LabGuest: Hashable, Sendable {
         try await Command.check([scripts + "/guest/image.sh", path, "--size", String(sizeMiB)] + options, seconds: 60)
     }
 
+    /// Returns firmware that boots the unpacked kernel directly. In an emulated guest, this takes about half the CPU time of a disk boot.
+    ///
+    /// - Parameter options: Kernel options for the guest, for example `apus.journal=10`.
+    public func directBoot(options: [String] = []) async throws(LabError) -> Firmware {
+        let output = try await Command.check([scripts + "/guest/unpack.sh"], seconds: 120)
+        let folder = output.trimmingCharacters(in: .whitespacesAndNewlines)
+        // Tests need neither kernel hardening nor tracing. A busy host must not make the guest switch to a slower clock source.
+        let shortcuts = [
+            "noreplace-smp", "lsm=capability", "rodata=off", "audit=0", "tsc=reliable",
+            "initcall_blacklist=ftrace_check_for_weak_functions,trace_eval_init,tracer_init_tracefs,slab_sysfs_init",
+        ]
+        return .kernel(path: folder + "/vmlinux", initrd: folder + "/initrd", commandLine: Self.commandLine(options: shortcuts + options))
+    }
+
     /// The command line to boot the kernel with, when not from an image, for which `Lab/guest/image.sh` has the same words.
     public static func commandLine(options: [String] = []) -> String {
-        (["console=ttyS0", "quiet", "cryptomgr.notests", "mitigations=off", "init_on_alloc=0"] + options).joined(separator: " ")
+        (["console=ttyS0", "quiet", "cryptomgr.notests", "mitigations=off", "init_on_alloc=0", "no_timer_check"] + options)
+            .joined(separator: " ")
     }
 
     /// The addresses that the guest with this MAC address, 52:54:00:xx:hh:ll, takes: 10.77.hh.ll and fd77::hhll.

@@ -9,7 +9,7 @@ import Testing
 /// Machines whose node is gone, hangs, or is to be free for work.
 ///
 /// Goal: they run elsewhere soon, and never two nodes write to one disk: the guest's journal, which every story ends with, would show it.
-@Suite(.serialized, .machines, .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(.serialized, .machinesWithDirectBoot, .enabled(if: geteuid() == 0, "The lab needs root."))
 struct FailoverTests {
     /// Seconds are usual. Where three clusters share two processors, nodes may lose each other and join again meanwhile.
     private static let untilStarted = 60.0

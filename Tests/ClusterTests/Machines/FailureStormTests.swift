@@ -33,7 +33,7 @@ struct FailureStormTests {
             try await GuestMachine.prepare(stage)
             let machines = [GuestMachine(stage, number: 1), GuestMachine(stage, number: 2, isThin: true)]
             for machine in machines {
-                try await machine.create()
+                try await machine.create(bootsFromDisk: false)
                 _ = try await machine.client(ClusterStage.n1).startMachine(machine.name)
             }
             for machine in machines { try await machine.awaitRecords(beyond: 0) }

@@ -34,7 +34,7 @@ struct FencingTests {
     }
 
     private func boardStory(_ stage: ClusterStage, _ machine: GuestMachine) async throws {
-        try await machine.create(on: Self.n2)
+        try await machine.create(on: Self.n2, bootsFromDisk: false)
         _ = try await machine.client(Self.n2).startMachine(machine.name)
         try await machine.waitForGuest()
         let (client, victim) = (try machine.client(Self.n1), try stage.node(Self.n2))

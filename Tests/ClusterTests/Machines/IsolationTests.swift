@@ -7,7 +7,7 @@ import NodeClient
 import Testing
 
 /// Goal: a fault of the cluster network does not interrupt a healthy guest, and two guests of one VM never run at the same time.
-@Suite(.serialized, MachinesTrait(usesMigrationNetwork: true), .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(.serialized, MachinesTrait(bootsFromDisk: false, usesMigrationNetwork: true), .enabled(if: geteuid() == 0, "The lab needs root."))
 struct IsolationTests {
     /// All networks over which nodes reach each other.
     private static let links = [LabNetwork.cluster, .migration]

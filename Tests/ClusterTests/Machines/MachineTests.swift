@@ -10,7 +10,7 @@ import Testing
 ///
 /// Goal: never do two QEMUs run one machine, whatever is cut or killed, and when all is whole again exactly one does. The guest's
 /// journal is read at the end of every story: two writers, or a lost write, would show in it.
-@Suite(.serialized, .machines, .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(.serialized, .machinesWithDirectBoot, .enabled(if: geteuid() == 0, "The lab needs root."))
 struct MachineTests {
     /// A node's ring has to break, votequorum and the witness to decide, and a slow machine takes its time.
     private static let untilPaused = 120.0

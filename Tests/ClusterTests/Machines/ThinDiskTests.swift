@@ -16,7 +16,8 @@ struct ThinDiskTests {
     /// Runs a machine with a thin disk for its system, and one of 1 GiB for data.
     private func start(_ machine: GuestMachine) async throws -> VMDefinition {
         let definition = VMDefinition(
-            name: machine.name, id: machine.id, memoryMiB: 256, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2", firmware: .bios,
+            name: machine.name, id: machine.id, memoryMiB: 256, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2",
+            firmware: try await machine.directBoot(),
             disks: [VMDisk(name: "root", byteCount: 64 << 20, isThin: true), VMDisk(name: "data", byteCount: 1 << 30, isThin: true)],
             interfaces: [])
         let client = try machine.client(n1)
@@ -61,6 +62,8 @@ struct ThinDiskTests {
             if !isRunning { _ = try await client.stopMachine(machine.name, force: true) }
             definition.name = copy.name
             definition.id = UUID()
+            // One copy boots from its thin root disk, to prove that this disk is intact too.
+            definition.firmware = isRunning ? .bios : try await copy.directBoot()
             _ = try await client.createMachine(CreateMachineRequest(definition: definition, copyOf: machine.name))
             #expect(try await client.call(Endpoints.snapshots, copy.name).map(\.name) == (isRunning ? [] : [before.name]))
             let owner = try #require(try await client.startMachine(copy.name).owner)

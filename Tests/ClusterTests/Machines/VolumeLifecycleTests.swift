@@ -7,7 +7,7 @@ import NodeClient
 import Testing
 
 /// Goal: a volume is grown, drained and removed while a guest writes, and no data is lost. `Lab/hosts/volumes.sh` covers kernel disks.
-@Suite(.serialized, .machines, .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(.serialized, .machinesWithDirectBoot, .enabled(if: geteuid() == 0, "The lab needs root."))
 struct VolumeLifecycleTests {
     private let n1 = ClusterStage.n1
     private let n2 = ClusterStage.n2

@@ -45,15 +45,23 @@ struct MovingMachine: Sendable {
 
     func client(_ node: NodeName = Stage.n1) throws -> NodeClient { try #require(clients[node]) }
 
-    func create(image: String = Stage.image) async throws {
-        _ = try await client().createMachine(CreateMachineRequest(definition: definition, image: image))
+    /// - Parameter image: A disk image to boot from. Without it, the standard guest boots directly, unless ``change`` sets the firmware.
+    func create(image: String? = nil) async throws {
+        var definition = try definition
+        if image == nil, definition.firmware == .bios { definition.firmware = try await lab.guest().directBoot(options: [Stage.journal]) }
+        _ = try await client().createMachine(CreateMachineRequest(definition: definition, image: image ?? Stage.image))
+    }
+
+    /// Creates the VM with an empty disk, for tests that need only its QEMU process.
+    func createWithoutGuest() async throws {
+        _ = try await client().createMachine(CreateMachineRequest(definition: definition))
     }
 
     /// How long a guest may take to boot on a machine that has a lot else to do; it takes about 4 s.
     static let bootSeconds = 90.0
 
     /// Runs a test with it, created and booted. It is gone afterwards, whatever happened.
-    func whileThere(image: String = Stage.image, _ body: () async throws -> Void) async throws {
+    func whileThere(image: String? = nil, _ body: () async throws -> Void) async throws {
         try await create(image: image)
         do {
             _ = try await client().startMachine(name)

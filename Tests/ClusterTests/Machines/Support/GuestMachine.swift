@@ -12,6 +12,7 @@ struct GuestMachine: Sendable {
     static let journalByteCount: UInt64 = 4 << 20
     /// As the nodes see it, also after they were off.
     static let image = "/var/lib/apus/guest.img"
+    private static let journalOption = "apus.journal=40:/dev/vda:\(LabGuest.journalOffset):\(journalByteCount)"
 
     let stage: ClusterStage
     let name: VMName
@@ -33,9 +34,8 @@ struct GuestMachine: Sendable {
 
     /// Builds the guest's image and a volume for machines. Once for each lab.
     static func prepare(_ stage: ClusterStage) async throws {
-        let journal = "apus.journal=40:/dev/vda:\(LabGuest.journalOffset):\(journalByteCount)"
         for node in ClusterStage.nodes {
-            try await stage.lab.guest().makeImage(at: stage.node(node).stateFolder + "/guest.img", options: [journal])
+            try await stage.lab.guest().makeImage(at: stage.node(node).stateFolder + "/guest.img", options: [journalOption])
         }
         try await stage.lab.makeVolume()
     }
@@ -43,9 +43,14 @@ struct GuestMachine: Sendable {
     /// Each operation may take as long as an operator would wait.
     func client(_ node: NodeName) throws -> NodeClient { try stage.client(of: node).waiting(.seconds(60)) }
 
-    func create(on node: NodeName = ClusterStage.n1) async throws {
+    /// Firmware that boots the same guest as the image, but faster.
+    func directBoot() async throws -> Firmware { try await stage.lab.guest().directBoot(options: [Self.journalOption]) }
+
+    /// - Parameter bootsFromDisk: Pass false to save CPU time, unless the boot is to prove that the disk is intact.
+    func create(on node: NodeName = ClusterStage.n1, bootsFromDisk: Bool = true) async throws {
+        let firmware = bootsFromDisk ? .bios : try await directBoot()
         let definition = VMDefinition(
-            name: name, id: id, memoryMiB: memoryMiB, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2", firmware: .bios,
+            name: name, id: id, memoryMiB: memoryMiB, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2", firmware: firmware,
             disks: [VMDisk(name: "root", byteCount: 64 << 20, isThin: isThin ? true : nil)],
             interfaces: [VMInterface(name: "net0", mac: try #require(MACAddress(mac)), bridge: "br0", hasMACFilter: true)],
             onCrash: onCrash)

@@ -10,6 +10,8 @@ struct MachinesTrait: SuiteTrait, TestScoping {
 
     /// Whether the suite's VM is started.
     var bootsMachine = true
+    /// See ``GuestMachine/create(on:bootsFromDisk:)``.
+    var bootsFromDisk = true
     /// See ``ClusterStage/build(prefix:nodes:hasWitness:links:usesMigrationNetwork:tools:_:)``.
     var usesMigrationNetwork = false
 
@@ -23,7 +25,7 @@ struct MachinesTrait: SuiteTrait, TestScoping {
             try await stage.settle()
             try await GuestMachine.prepare(stage)
             let machine = GuestMachine(stage, number: 1)
-            try await machine.create()
+            try await machine.create(bootsFromDisk: bootsFromDisk)
             if bootsMachine {
                 _ = try await machine.client(ClusterStage.n1).startMachine(machine.name)
                 try await machine.waitForGuest()
@@ -40,6 +42,8 @@ struct MachinesTrait: SuiteTrait, TestScoping {
 
 extension Trait where Self == MachinesTrait {
     static var machines: MachinesTrait { MachinesTrait() }
+    /// For suites that check only the journal on the VM's disk. Each boot takes about half the CPU time.
+    static var machinesWithDirectBoot: MachinesTrait { MachinesTrait(bootsFromDisk: false) }
     /// For suites whose tests create their own VMs. It saves a boot, and the CPU time of an unused guest.
     static var machinesWithoutBoot: MachinesTrait { MachinesTrait(bootsMachine: false) }
 }
