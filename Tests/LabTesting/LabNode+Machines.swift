@@ -5,9 +5,10 @@ import Lab
 extension LabNode {
     /// The QEMU processes of a machine on this node.
     public func processes(of machine: UUID) -> [Int32] {
-        member.processes(named: "qemu-system-x86_64").filter { process in
+        let id = Data(machine.uuidString.lowercased().utf8)
+        return member.processes(named: "qemu-system-x86_64").filter { process in
             let arguments = FileManager.default.contents(atPath: "/proc/\(process)/cmdline") ?? Data()
-            return String(decoding: arguments, as: UTF8.self).contains(machine.uuidString.lowercased())
+            return arguments.range(of: id) != nil
         }
     }
 

@@ -28,7 +28,6 @@ public final class RunWatcher: Sendable {
     private let name: VMName
     private let nodes: [LabNode]
     private let known = Mutex<[Run]>([])
-    private let watched = Mutex<Set<Int32>>([])
     private let monitors = Mutex<[Int32: QMPClient]>([:])
 
     private init(_ machine: UUID, _ name: VMName, _ nodes: [LabNode]) {
@@ -98,11 +97,13 @@ public final class RunWatcher: Sendable {
 
     private func watch() async {
         await withTaskGroup(of: Void.self) { group in
+            var watched: Set<Int32> = []
             while !Task.isCancelled {
                 for node in nodes {
                     for process in node.processes(of: machine) {
                         noteSuspension(of: process)
-                        guard isReady(process, on: node), watched.withLock({ $0.insert(process).inserted }) else { continue }
+                        guard !watched.contains(process), isReady(process, on: node) else { continue }
+                        watched.insert(process)
                         group.addTask { await self.watch(process, on: node) }
                     }
                 }
@@ -115,12 +116,15 @@ public final class RunWatcher: Sendable {
     private func noteSuspension(of process: Int32) {
         // The process may have exited since it was listed.
         guard let status = try? String(contentsOfFile: "/proc/\(process)/status", encoding: .utf8) else { return }
+        let isStopped = status.prefix(100).contains("State:\tT")
+        // This runs 50 times per second, so the usual case must not reach the regular expression.
+        guard isStopped || runs.contains(where: { $0.process == process && $0.suspended != nil }) else { return }
         // SIGKILL wakes a stopped process, but its guest does not run again.
         let pending = status.firstMatch(of: /ShdPnd:\s(\w+)/).flatMap { UInt64($0.1, radix: 16) } ?? 0
         guard pending & 1 << (SIGKILL - 1) == 0 else { return }
         known.withLock { runs in
             guard let index = runs.firstIndex(where: { $0.process == process && $0.ended == nil }) else { return }
-            runs[index].suspended = status.contains("State:\tT") ? runs[index].suspended ?? Self.now : nil
+            runs[index].suspended = isStopped ? runs[index].suspended ?? Self.now : nil
         }
     }
 

@@ -1,8 +1,11 @@
+import Glibc
+
 /// One record of a guest's disk journal, 512 bytes, integers big endian. `Lab/guest/journal.h` fixes the form.
 struct JournalRecord {
     static let byteCount = 512
+    private static let emptySlot = [UInt8](repeating: 0, count: byteCount)
 
-    var boot: String
+    var boot: UInt128
     var sequence: UInt64
     /// The guest's monotonic clock in nanoseconds; begins anew with each boot.
     var time: UInt64
@@ -20,13 +23,13 @@ struct JournalRecord {
         func integer<Value: FixedWidthInteger>(_ offset: Int, as type: Value.Type) -> Value {
             Value(bigEndian: bytes.loadUnaligned(fromByteOffset: offset, as: type))
         }
-        guard bytes.count == byteCount else { return .broken }
-        if bytes.allSatisfy({ $0 == 0 }) { return .empty }
+        guard bytes.count == byteCount, let start = bytes.baseAddress else { return .broken }
+        if memcmp(start, emptySlot, byteCount) == 0 { return .empty }
         let checksum = integer(12, as: UInt32.self)
         guard bytes.prefix(8).elementsEqual("APUSJRNL".utf8), integer(8, as: UInt32.self) == 1,
             CRC32.of(bytes, zeroing: 12..<16) == checksum
         else { return .broken }
-        let boot = bytes[16..<32].map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
+        let boot = integer(16, as: UInt128.self)
         return .record(
             JournalRecord(
                 boot: boot, sequence: integer(32, as: UInt64.self), time: integer(40, as: UInt64.self),
@@ -42,8 +45,13 @@ enum CRC32 {
 
     static func of(_ bytes: UnsafeRawBufferPointer, zeroing hole: Range<Int>) -> UInt32 {
         var crc: UInt32 = .max
-        for (index, byte) in bytes.enumerated() {
-            crc = crc >> 8 ^ table[Int((crc ^ UInt32(hole.contains(index) ? 0 : byte)) & 0xff)]
+        var index = 0
+        let count = bytes.count
+        // Tests poll journals with a debug build, in which iterators and ranges are many times slower than this loop.
+        while index < count {
+            let byte = index >= hole.lowerBound && index < hole.upperBound ? 0 : bytes[index]
+            crc = crc &>> 8 ^ table[Int((crc ^ UInt32(byte)) & 0xff)]
+            index += 1
         }
         return ~crc
     }
@@ -105,7 +113,7 @@ struct JournalReport: Encodable {
     }
 
     private mutating func check(_ records: [JournalRecord]) {
-        var starts: [String: UInt64] = [:]
+        var starts: [UInt128: UInt64] = [:]
         for record in records { starts[record.boot] = record.bootStart }
         boots = starts.count
         let sortedStarts = starts.values.sorted()

@@ -45,6 +45,7 @@ final class ChangeWriter: Sendable {
 
     private func write() async {
         var turn = 0
+        var lastRead: [NodeName: UInt64] = [:]
         while !Task.isCancelled {
             let node = stage.nodes[turn % stage.nodes.count]
             turn += 1
@@ -56,7 +57,8 @@ final class ChangeWriter: Sendable {
                 _ = try await stage.client(of: node).waiting(.seconds(2)).call(
                     Endpoints.setQuorum, body: SetQuorumRequest(secondsUntilStop: number))
                 _ = book.withLock { $0.acknowledged.insert(number) }
-                await read(node)
+                // Only new events: `verify()` compares the whole event log of every node at the end.
+                if let last = await read(node, after: lastRead[node] ?? 0)?.last { lastRead[node] = last.id }
             } catch {
                 // Refused, or nobody knows: no promise was made.
             }
@@ -66,9 +68,8 @@ final class ChangeWriter: Sendable {
     }
 
     /// Reads what a node's history holds and compares it with what was seen before.
-    @discardableResult
-    private func read(_ node: NodeName) async -> [ClusterEvent]? {
-        guard let events = try? await stage.client(of: node).events(after: 0) else { return nil }
+    private func read(_ node: NodeName, after id: UInt64 = 0) async -> [ClusterEvent]? {
+        guard let events = try? await stage.client(of: node).events(after: id) else { return nil }
         book.withLock { book in
             for event in events {
                 if let known = book.lines[event.id], known != event {

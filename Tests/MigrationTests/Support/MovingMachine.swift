@@ -251,7 +251,7 @@ struct MovingMachine: Sendable {
     /// Waits for what the migration's node says at the end.
     func record(of migration: MigrationStatus, within seconds: Double) async throws -> MigrationRecord {
         var last: MigrationStatus?
-        let hasEnded = try await eventually(within: seconds, every: 20) {
+        let hasEnded = try await eventually(within: seconds) {
             let all = try? await client(migration.source).waiting(.seconds(3)).ownMigrations()
             last = all?.first { $0.id == migration.id }
             return last?.record != nil
