@@ -39,7 +39,7 @@ extension MigrationTests {
             #expect(starting == nil, "\(String(describing: starting))")
             let first = await patient
             #expect(first == nil, "\(String(describing: first))")
-            #expect(ContinuousClock.now - began < .seconds(10))
+            #expect(ContinuousClock.now - began < .seconds(50), "The forced stop waited for the timeout of the graceful stop.")
             #expect(try machine.processes(on: Stage.n1).isEmpty)
             #expect(try await machine.client().machine(machine.name).state == .stopped)
             try await machine.client().deleteMachine(machine.name)

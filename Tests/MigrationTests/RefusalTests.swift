@@ -178,23 +178,20 @@ extension MigrationTests {
 
         @Test("The destination has not the memory", .timeLimit(.minutes(4)))
         func noMemory() async throws {
-            let stage = try Stage.get()
-            // Almost all that is free: it starts, for it touches little, but then others take theirs.
-            let free = try await stage.client(of: Stage.n1).facts().memoryAvailableMiB
-            let large = MovingMachine(lab: stage.lab, clients: stage.clients, number: 12, memoryMiB: free - 1_500)
-            try #require(large.memoryMiB >= 128, "This test needs about 2 GiB of free memory.")
-            try await large.create()
-            _ = try await large.client().startMachine(large.name)
-            let ballast = UnsafeMutableRawPointer.allocate(byteCount: 2_500 << 20, alignment: 4_096)
-            defer { ballast.deallocate() }
-            memset(ballast, 1, 2_500 << 20)
-            let error = await #expect(throws: APIError.self) { try await large.start(large.order(to: Stage.n2)) }
-            #expect(error?.code == .refused)
-            #expect(
-                error?.message.contains("MiB of memory free, but web12 needs \(large.memoryMiB) MiB and 128 MiB are reserved") == true,
-                "\(String(describing: error))")
-            #expect(try await large.client().machine(large.name).state == .running)
-            try await large.delete()
+            let n2 = try Stage.get().node(Stage.n2)
+            func run(_ script: String) async throws {
+                let result = try await n2.exec(["sh", "-ec", script])
+                try #require(result.isSuccess, "\(result)")
+            }
+            try await Self.refused(.refused, "MiB of memory free, but web10 needs 256 MiB and 128 MiB are reserved") { machine in
+                // The node has its own mount namespace, so the result does not depend on the host's free memory.
+                try await run("sed 's/^MemAvailable:.*/MemAvailable: 102400 kB/' /proc/meminfo >/run/meminfo")
+                try await run("mount --bind /run/meminfo /proc/meminfo")
+                try #require(try await eventually(within: 60) { try await machine.client(Stage.n2).facts().memoryAvailableMiB <= 100 })
+                return machine.order(to: Stage.n2)
+            } afterwards: {
+                try await run("umount --lazy /proc/meminfo")
+            }
         }
 
         @Test("The destination is powered off", .timeLimit(.minutes(4)))
