@@ -5,7 +5,7 @@
 #                                  With --kvm the nodes have an AMD CPU with SVM, and so a working /dev/kvm
 #   down                           ends them and removes everything
 #   status                         which run, and how many paths to the SAN each node has
-#   run HOST COMMAND...            as root; `run HOST` alone opens a shell
+#   run HOST COMMAND...            as root; `run HOST` alone opens a shell. The variable deadline sets a timeout in seconds
 #   copy FROM... TO                as scp: n1:/etc/hosts is a file on n1
 #   install PACKAGE.deb... [-- HOST...]   on all nodes that run, or these, with everything they depend on
 #   offer RELEASE                  gives the nodes that run a source of packages, which has what they need to get that next release
@@ -369,7 +369,8 @@ case $command:$# in
 esac
 case $command in
   status) status ;;
-  run) number "$1" >/dev/null; exec ip netns exec $space ssh -F "$state/ssh" "$@" ;;
+  # --foreground lets ssh read from the terminal. A timeout of 0 means no limit.
+  run) number "$1" >/dev/null; exec timeout --foreground "${deadline:-0}" ip netns exec $space ssh -F "$state/ssh" "$@" ;;
   copy) exec ip netns exec $space scp -q -r -F "$state/ssh" "$@" ;;
   install) install_packages "$@" ;;
   offer) offer "$1" ;;
