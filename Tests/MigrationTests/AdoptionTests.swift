@@ -9,7 +9,7 @@ extension MigrationTests {
     /// Machines outlive the service, and what happens to them without it is seen when it is back.
     @Suite(.serialized)
     struct Adoption {
-        @Test("The service ends and the machine does not notice", .timeLimit(.minutes(4)), arguments: [SIGTERM, SIGKILL])
+        @Test("The service ends and the machine does not notice", .timeLimit(.minutes(4)), arguments: TestPart.of([SIGKILL, SIGTERM]))
         func restart(signal: Int32) async throws {
             let stage = try Stage.get()
             let machine = stage.machine
@@ -36,7 +36,7 @@ extension MigrationTests {
 
         @Test(
             "A machine whose QEMU dies is booted again, or left, as its policy says", .timeLimit(.minutes(4)),
-            arguments: CrashPolicy.allCases)
+            arguments: TestPart.of(CrashPolicy.allCases, standard: { $0 == .restart }))
         func crash(policy: CrashPolicy) async throws {
             let stage = try Stage.get()
             let machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 13, onCrash: policy)

@@ -97,7 +97,7 @@ struct IsolationTests {
 
     @Test(
         "a fenced node's guest stops before its successor starts, also while apusd or QEMU hangs", .timeLimit(.minutes(4)),
-        arguments: Hung.allCases)
+        arguments: TestPart.of(Hung.allCases, standard: { $0 != .nothing }))
     func fenced(hung: Hung) async throws {
         let scene = try await Scene()
         let old = try #require(try scene.machine.processes(on: scene.victim.name).first)
