@@ -26,8 +26,10 @@ final class Stage: Sendable {
     /// The stage of the suite that runs.
     static func get() throws -> Stage { try #require(current, "This test runs without its lab.") }
 
-    /// - Parameter nodes: What they are; ``LabNodes/fixed`` ones have a list of nodes in their files instead of a cluster.
-    static func build(prefix: String, nodes: LabNodes = .unjoined) async throws -> Stage {
+    /// - Parameters:
+    ///   - nodes: What they are; ``LabNodes/fixed`` ones have a list of nodes in their files instead of a cluster.
+    ///   - image: See ``MovingMachine/create(image:)``.
+    static func build(prefix: String, nodes: LabNodes = .unjoined, image: String? = nil) async throws -> Stage {
         let description = try LabDescription(prefix: prefix, owner: getpid())
         let lab = try await LabBuilder(description, tools: .find(), nodes: nodes, serviceSeconds: 90).up()
         if nodes == .unjoined { try await lab.formCluster() }
@@ -37,7 +39,7 @@ final class Stage: Sendable {
         try await lab.guest().makeImage(at: n1.runtimeFolder + "/guest.img", options: [journal])
         try await lab.makeVolume()
         let machine = MovingMachine(lab: lab, clients: clients, number: 10)
-        try await machine.create()
+        try await machine.create(image: image)
         return Stage(lab: lab, clients: clients, machine: machine)
     }
 
