@@ -5,6 +5,7 @@
 #   ALL=1 Lab/test.sh                             all tests, with all their cases
 #   Lab/test.sh NAME...                           only these targets, suites or tests: Migration, ClusterTests.FailoverTests/frozen
 #   SLOWEST=30 Lab/test.sh                        also prints the slowest tests and what they waited for
+#   JOBS=2 Lab/test.sh                            runs at most 2 CPU-intensive processes (default: number of CPUs + 1)
 #   APUS_PROGRAMS=.build/release Lab/test.sh      the labs start the programs of `swift build -c release`
 #
 # Continues after a failure. The last line is "N passed, N failed, N skipped". Exits 1 if a test failed or none passed.
@@ -15,40 +16,46 @@ die() { echo "Lab/test.sh: $*" >&2; exit 1; }
 export APUS_LAB=${APUS_LAB:-$PWD/Lab}
 
 # Each expression is one process. It runs its tests one at a time, except those that an earlier expression matches.
-# Tests without a lab run first: they fail fast, and their CPU load would starve a lab. Keep the longest first.
-without_lab=(
+# Two queues run at the same time. In each, keep the tests without a lab first, because they fail fast, and then the longest.
+# These mostly wait for timeouts, and each uses about a fifth of a CPU.
+waiting=(
   'NodeServerTests\.'
+  'ClusterTests\.(TwoNode|Quorum|Forced|Witness)'
+  'ValidationLabTests\.'
+  'ClusterTests\.(Three|Four|TwoLink)'
+  'SharedDisksTests\.'
+  'ClusterTests\.Fencing'
+  'ClusterTests\.Eviction'
+)
+# These compute, or run guests, restic or a browser.
+busy=(
   '(Restic|DiskImages)Tests\.'
   '(ClusterRules|MigrationRules|Membership|ClusterStore|SwitchoverFrames|SCSI|DataPathServer)Tests\.'
+  '(?!(Cluster|QEMU|Lab|Console|Migration|Corosync|Simulation)Tests\.)'
   'SimulationTests\.'
-  '(?!(Cluster|SharedDisks|QEMU|Lab|ValidationLab|Console|Migration|Corosync)Tests\.)'
-)
-# These mostly wait for QEMU, iSCSI targets and Corosync, so they run in parallel in separate labs. Keep the longest first.
-with_lab=(
   'ClusterTests\.BackupMonth'
   'ClusterTests\.CloudImage'
+  'ConsoleTests\.'
   'MigrationTests\.(FixedList|MigrationTests/(Command|Crashes|Faults|LostWay|Orders|Refusals|Standstill))'
   'ClusterTests\.MachineTests'
-  'ClusterTests\.(TwoNode|Quorum|Forced|Witness)'
-  'ConsoleTests\.'
-  'ValidationLabTests\.'
-  'ClusterTests\.(ThinDisk|DiskMove)Tests'
-  '(SharedDisks|QEMU|Lab)Tests\.'
-  'ClusterTests\.(Windows|Restore|DisasterRecovery)Tests'
+  '(QEMU|Lab)Tests\.'
+  'ClusterTests\.(Five|Many)'
   'MigrationTests\.MixedRelease'
-  'ClusterTests\.FailoverTests'
-  'ClusterTests\.IsolationTests'
-  'ClusterTests\.(Three|Four|Five|Many|TwoLink)'
   'ClusterTests\.ChangeTests'
+  'ClusterTests\.(ThinDisk|DiskMove)Tests'
+  'ClusterTests\.IsolationTests'
+  'ClusterTests\.FailoverTests'
   'ClusterTests\.FirstCluster'
-  'ClusterTests\.(Fencing|Eviction)'
+  'ClusterTests\.(Windows|Restore|DisasterRecovery)Tests'
   'ClusterTests\.FailureStorm'
   'ClusterTests\.'
+  'MigrationTests\.MigrationTests/(Adoption/(crash|shutdown)|HostCapabilities|Switchovers/thinDisk)'
 )
 # These run alone: they count lost packets during a migration, and a Corosync that waits for a CPU loses its token.
 alone=('(Migration|Corosync)Tests\.')
 # More processes would starve each other on a host that emulates its guests.
-parallel=$(($(nproc) + 1))
+jobs=${JOBS:-$(($(nproc) + 1))}
+[[ $jobs =~ ^[1-9][0-9]*$ ]] || die "JOBS must be a positive number, not \"$jobs\""
 
 # `swift test` would lock the build directory and check the whole package for each process, so the script runs the bundle itself.
 bundle=$("${SWIFT:-swift}" build --show-bin-path)/apusPackageTests.xctest || exit 1
@@ -85,8 +92,8 @@ if [ -n "${ALL:-}" ]; then excluded=' ' timeout=3600; else excluded=$extended ti
 count() { grep -cP "^(?=$selected)($1)" <<<"$all_tests"; }
 
 directory=$(mktemp -d)
-# Stopping this script also stops the tests in the background.
-trap 'kill $(cat "$directory"/*.pid 2>/dev/null) 2>/dev/null; rm -rf "$directory"' EXIT
+# Stopping this script also stops the queues, and then the tests in the background.
+trap 'kill $(cat "$directory"/{queue-,}*.pid 2>/dev/null) 2>/dev/null; rm -rf "$directory"' EXIT
 
 # run TITLE EXPECTED OPTION... - runs the EXPECTED number of tests in one process, prints the result and writes the counts to a file.
 run() {
@@ -96,7 +103,8 @@ run() {
   log=$name.log
   # Counts as a failure if this function is killed.
   echo "0 1 0" >"$name.count"
-  timeout --kill-after=10 "$timeout" "$bundle" --testing-library swift-testing --no-parallel "$@" >"$log" 2>&1 &
+  # Linux shares the CPUs between sessions, and each QEMU has its own. In one session, all tests together would get one guest's share.
+  setsid timeout --kill-after=10 "$timeout" "$bundle" --testing-library swift-testing --no-parallel "$@" >"$log" 2>&1 &
   echo $! >"$name.pid"
   wait $!
   status=$?
@@ -137,10 +145,24 @@ run_groups() {
   echo "$title: $((SECONDS - began)) s"
 }
 
+# start_queue TITLE LIMIT EXPRESSION... - calls run_groups in the background, and excludes its tests from later queues.
+start_queue() {
+  local group
+  (
+    pid_file=$directory/queue-$BASHPID.pid
+    echo $BASHPID >"$pid_file"
+    run_groups "$@"
+    rm "$pid_file"
+  ) &
+  for group in "${@:3}"; do excluded+="|$group"; done
+}
+
 left_out=$(count "$excluded")
 echo "0 0 $left_out" >"$directory/extended.count"
-run_groups 'Tests without a lab' $parallel "${without_lab[@]}"
-run_groups 'Parallel lab tests' $parallel "${with_lab[@]}"
+start_queue 'Tests that mostly wait' 2 "${waiting[@]}"
+start_queue 'CPU-intensive tests' "$jobs" "${busy[@]}"
+wait
+! compgen -G "$directory/queue-*.pid" >/dev/null || die "a queue was killed before it had run all its tests"
 run_groups 'Lab tests that run alone' 1 "${alone[@]}"
 unassigned=$(count "(?!$excluded)")
 [ "$unassigned" = 0 ] || die "$unassigned tests belong to no group of this script"
