@@ -53,6 +53,7 @@ extension TwoNodeTests {
             while isQuorate, ContinuousClock.now - start < .seconds(10) {
                 let tool = try await stage.node(holder).exec(["corosync-quorumtool", "-s"])
                 isQuorate = tool.output.contains(/Quorate: +Yes/)
+                try await Task.sleep(for: .milliseconds(100))
             }
             #expect(!isQuorate, "the witness still counts 10 s after its last poll")
             Timetable.note("no quorum any more", after: ContinuousClock.now - start)

@@ -106,9 +106,8 @@ struct TwoNodeTests {
             try await stage.powerOff([n2])
             try await stage.wait(open: [n1], "n1 alone")
             let before = try #require(await stage.status(n1)).index
-            try await Task.sleep(for: .seconds(1))
+            try await stage.wait(until: "n1 has made a change", of: [n1]) { $0[n1].map { $0.index > before } ?? false }
             let known = try #require(await stage.status(n1)).index
-            #expect(known > before, "nothing was changed by n1 alone")
             try await stage.powerOff([n1])
             try await stage.powerOn([n2])
             try await stage.wait(open: [n2], "n2 alone")
