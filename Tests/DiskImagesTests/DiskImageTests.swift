@@ -6,13 +6,13 @@ import Testing
 
 /// Images that the real tools made, read as a node reads them.
 @Suite struct DiskImageTests {
-    /// Data at the beginning, in the middle and at the very end.
-    private static let disk: [UInt8] = {
+    /// Data at the beginning, in the middle and at the very end. A debug build compares `Data` much faster than arrays.
+    private static let disk: Data = {
         var bytes = [UInt8](repeating: 0, count: 5 << 20)
         for (place, value) in [(0, 0x41), (2_100_000, 0x42), (bytes.count - 700, 0x43)] as [(Int, UInt8)] {
             bytes.replaceSubrange(place..<place + 700, with: [UInt8](repeating: value, count: 700))
         }
-        return bytes
+        return Data(bytes)
     }()
 
     private static func run(_ script: String, in folder: String) async throws {
@@ -26,16 +26,18 @@ import Testing
         let folder = FileManager.default.temporaryDirectory.path + "/apus-images-\(UUID())"
         try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(atPath: folder) }
-        try Data(disk).write(to: URL(fileURLWithPath: folder + "/disk.raw"))
+        try disk.write(to: URL(fileURLWithPath: folder + "/disk.raw"))
         try await body(folder)
     }
 
-    private static func content(of path: String, unpackingIn folder: String) async throws -> (kind: ImageKind, disk: [UInt8]) {
+    private static func content(of path: String, unpackingIn folder: String) async throws -> (kind: ImageKind, disk: Data) {
         let image = try await DiskImage.open(path, unpackingIn: folder)
         let memory = MemoryDisk(byteCount: 8 << 20)
         try await image.write(to: memory)
-        #expect(memory.bytes[Int(image.byteCount)...].allSatisfy { $0 == 0 })
-        return (image.kind, Array(memory.bytes[..<Int(image.byteCount)]))
+        let bytes = Data(memory.bytes)
+        let rest = bytes[Int(image.byteCount)...]
+        #expect(rest == Data(count: rest.count))
+        return (image.kind, bytes[..<Int(image.byteCount)])
     }
 
     @Test(

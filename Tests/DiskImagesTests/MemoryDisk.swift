@@ -13,7 +13,7 @@ final class MemoryDisk: ImageBytes, @unchecked Sendable {
     init(byteCount: Int) { content = [UInt8](repeating: 0, count: byteCount) }
 
     func fill(_ run: Range<Int>, with byte: UInt8) {
-        lock.withLock { content.replaceSubrange(run, with: repeatElement(byte, count: run.count)) }
+        lock.withLock { content.replaceSubrange(run, with: [UInt8](repeating: byte, count: run.count)) }
     }
 
     func read(at offset: UInt64, count: Int) async throws -> [UInt8] { Array(bytes[Int(offset)..<Int(offset) + count]) }

@@ -17,18 +17,18 @@ import Testing
         try await image.make(byteCount: UInt64(size), in: NSTemporaryDirectory())
         return image
     }
-    private static func content(of image: ThinImage) async throws -> [UInt8] {
+    private static func content(of image: ThinImage) async throws -> Data {
         let disk = MemoryDisk(byteCount: size)
         try await image.write(to: disk) { _ in }
-        return disk.bytes
+        return Data(disk.bytes)
     }
 
     @Test func keepsWhatIsWritten() async throws {
         let image = try await Self.image()
-        #expect(try await Self.content(of: image).allSatisfy { $0 == 0 })
+        #expect(try await Self.content(of: image) == Data(count: Self.size))
         let disk = Self.disk
         try await image.fill(from: disk) { _ in }
-        #expect(try await Self.content(of: image) == disk.bytes)
+        #expect(try await Self.content(of: image) == Data(disk.bytes))
     }
 
     /// A source whose reads do not return before a given time.
@@ -52,7 +52,7 @@ import Testing
     func stalledSource() async throws {
         let (image, disk) = (try await Self.image(), Self.disk)
         try await image.fill(from: StalledDisk(disk: disk, stalledUntil: .now + .seconds(65), readTimeout: .seconds(120))) { _ in }
-        #expect(try await Self.content(of: image) == disk.bytes)
+        #expect(try await Self.content(of: image) == Data(disk.bytes))
     }
 
     @Test("a conversion fails when its source exceeds its read timeout")
@@ -72,12 +72,12 @@ import Testing
         #expect(try await image.snapshots().map(\.name) == ["empty", "full"])
         // Twice is as good as once.
         for _ in 1...2 { try await image.revert(to: "empty") }
-        #expect(try await Self.content(of: image).allSatisfy { $0 == 0 })
+        #expect(try await Self.content(of: image) == Data(count: Self.size))
 
         let copy = try await Self.image(byteCount: 16 << 20)
         try await image.copy(to: copy) { _ in }
         try await copy.revert(to: "full")
-        #expect(try await Self.content(of: copy) == disk.bytes)
+        #expect(try await Self.content(of: copy) == Data(disk.bytes))
         try await copy.deleteSnapshot("empty")
         #expect(try await copy.snapshots().map(\.name) == ["full"])
         await #expect(throws: (any Error).self) { try await copy.revert(to: "empty") }
@@ -92,7 +92,7 @@ import Testing
         try await image.takeSnapshot("1")
         try await image.revert(to: "2")
         try await image.revert(to: "1")
-        #expect(try await Self.content(of: image) == disk.bytes)
+        #expect(try await Self.content(of: image) == Data(disk.bytes))
     }
 
     /// Earlier versions let a name be used twice.
@@ -103,7 +103,7 @@ import Testing
         try await image.fill(from: disk) { _ in }
         try await image.takeSnapshot("a")
         try await image.revert(to: "a")
-        #expect(try await Self.content(of: image) == disk.bytes)
+        #expect(try await Self.content(of: image) == Data(disk.bytes))
         try await image.deleteSnapshot("a")
         #expect(try await image.snapshots().isEmpty)
     }

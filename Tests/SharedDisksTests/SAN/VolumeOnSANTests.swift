@@ -88,7 +88,7 @@ struct VolumeOnSANTests {
             try await two.write(byteOffset: 20 << 20, bytes: [UInt8](repeating: 0xee, count: 8 << 20), durable: true)
             let volume = try await ClusterSharedVolume.initialize(two, label: "csv1", cluster: "lab")
             let extent = try await volume.allocate(name: "vm1/disk0", byteCount: 64 << 20)
-            #expect(try await two.read(byteOffset: 20 << 20, count: 8 << 20).allSatisfy { $0 == 0 })
+            #expect(Data(try await two.read(byteOffset: 20 << 20, count: 8 << 20)) == Data(count: 8 << 20))
             #expect(extent.byteOffset == 17 << 20)
             let status = try #require(try await SharedDiskInventory.take(of: session).statuses.first { $0.lun == 2 })
             #expect(status.content == .clusterSharedVolume(id: volume.id, label: "csv1"))
