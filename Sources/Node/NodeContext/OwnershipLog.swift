@@ -76,6 +76,23 @@ package protocol MachineRegistry: OwnershipLog, OwnershipMode {
 extension MachineRegistry {
     /// The configuration in ``view``.
     package var state: ClusterState? { get async { await view?.state } }
+
+    /// Orders a change that gives room to somebody.
+    ///
+    /// - Throws: ``RoomWasTaken`` when it was refused because of that.
+    package func settle(
+        _ command: ClusterCommand, isTaken: @Sendable (ClusterState) -> Bool, isDone: @Sendable (ClusterState) -> Bool
+    ) async throws {
+        do { try await settle(command, requestedBy: nil, isDone: isDone) } catch let refusal as APIError where refusal.code == .refused {
+            guard let state = await state, isTaken(state) else { throw refusal }
+            throw RoomWasTaken()
+        }
+    }
+}
+
+/// The cluster gave the room to another machine meanwhile: another coordinator was quicker.
+package struct RoomWasTaken: Error {
+    package init() {}
 }
 
 /// What is certain about a change of ownership.

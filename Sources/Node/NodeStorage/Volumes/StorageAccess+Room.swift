@@ -121,6 +121,3 @@ extension StorageAccess {
         return StoredBytes(disk: try await volume(export.disk, covering: extents).disk.patient, export: export)
     }
 }
-
-/// The cluster gave the room to another machine meanwhile: another coordinator was quicker.
-struct RoomWasTaken: Error {}

@@ -190,17 +190,3 @@ extension VolumeError {
         }
     }
 }
-
-extension MachineRegistry {
-    /// Orders a change that gives room to somebody.
-    ///
-    /// - Throws: ``RoomWasTaken`` when it was refused because of that.
-    fileprivate func settle(
-        _ command: ClusterCommand, isTaken: @Sendable (ClusterState) -> Bool, isDone: @Sendable (ClusterState) -> Bool
-    ) async throws {
-        do { try await settle(command, requestedBy: nil, isDone: isDone) } catch let refusal as APIError where refusal.code == .refused {
-            guard let state = await state, isTaken(state) else { throw refusal }
-            throw RoomWasTaken()
-        }
-    }
-}
