@@ -23,7 +23,7 @@ extension EvictionTests {
         let image = try await store.load()
         try await store.close()
         guard let first = image.entries.first,
-            case .call(Endpoints.createCluster, body: let founding) = try ClusterCoding.proposal(from: first.payload).command
+            case .createCluster(let founding) = try ClusterCoding.proposal(from: first.payload).command
         else {
             throw Unexpected("The log does not begin with the founding of the cluster.")
         }
