@@ -55,8 +55,7 @@ extension MachineService {
             try await Snapshots.revert(vm, to: call.name("snapshot"))
             return try await service.machine(call.name())
         },
-        .onOwner(Endpoints.planMigration, needsQuorumTo: "migrate a VM") { _, vm, call in try await MigrationPreflight.plan(vm, call.body)
-        },
+        Route(Endpoints.planMigration) { service, call in try await service.planMigration(call.body) },
         .onOwner(Endpoints.planMigrations, needsQuorumTo: "migrate a VM") { _, vm, call in
             try await MigrationPreflight.planAll(vm, call.body.kind)
         },

@@ -171,6 +171,13 @@ extension MachineService: MachineOperations {
 
     // MARK: Moving
 
+    /// Predicts a migration on the node that owns the VM.
+    package func planMigration(_ order: MigrationOrder) async throws(APIError) -> MigrationPlan {
+        try await requireQuorum(to: "migrate a VM")
+        if let owner = try await remoteOwner(of: order.vm) { return try await owner.planMigration(order) }
+        return try await MigrationPreflight.plan(controller(of: order.vm), order)
+    }
+
     public func startMigration(_ order: MigrationOrder) async throws(APIError) -> MigrationStatus {
         try await requireQuorum(to: "migrate a VM")
         if let owner = try await remoteOwner(of: order.vm) { return try await owner.startMigration(order) }
