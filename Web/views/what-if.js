@@ -22,7 +22,7 @@ export function WhatIf() {
   const cluster = useCluster()
   const [selection, select] = useFilter('nodes')
   const nodes = selection.split(',').filter(node => cluster.nodes.has(node))
-  const { answer, problem } = /** @type {Answer<WhatIfReport>} */ (
+  const { answer, problem } = /** @type {Answer<FailureForecast>} */ (
     useAnswer(nodes.length ? route('cluster', 'what-if') : undefined, cluster.events[0]?.id, { nodes }))
   return h(Page, {
     title, shell: `apus cluster what-if ${nodes.join(' ') || 'NODE'}`, actions: [[{ label: 'Back to overview', to: pageOf() }]],
