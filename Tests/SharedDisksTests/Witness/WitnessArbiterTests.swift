@@ -67,6 +67,33 @@ struct WitnessArbiterTests {
         return .now - began
     }
 
+    @Test("The holder renews its vote while other work occupies all shared threads")
+    func busyThreadPool() async throws {
+        try await TestSAN.with([.init(mebibytes: 32, serial: "W1")]) { san in
+            try await prepare(san)
+            let (holder, alone) = (try node(1, of: 1, san), ring(1, 1))
+            await holder.disk.ringChanged(alone)
+            try await wait(.seconds(20), "the node votes") { counts(holder, alone) }
+            let renewed = ContinuousClock.now + ArbitrationTimings().lease + .seconds(1)
+            let (arbiter, deadline) = (holder.disk, renewed + .seconds(10))
+            let wasRenewed = await withTaskGroup(of: Bool.self) { group in
+                for _ in 0..<256 {
+                    group.addTask {
+                        // This never suspends, so it keeps its thread.
+                        while ContinuousClock.now < deadline {
+                            if let vote = arbiter.currentVote, vote.isYes, vote.validUntil > renewed { return true }
+                            usleep(1_000)
+                        }
+                        return false
+                    }
+                }
+                return await group.allSatisfy { $0 }
+            }
+            #expect(wasRenewed)
+            await holder.stop()
+        }
+    }
+
     @Test("Two nodes: one holds it, both vote; after a cut the holder keeps it; when it dies the other one takes it")
     func twoNodes() async throws {
         try await TestSAN.with([.init(mebibytes: 32, serial: "W1")]) { san in
