@@ -222,12 +222,18 @@ actor ClusterFollower: MachinePart {
         await start(due)
     }
 
+    /// More simultaneous QEMU starts than CPUs finish no earlier, and starve the cluster's own processes.
+    private static let concurrentStarts = max(ProcessInfo.processInfo.activeProcessorCount, 8)
+
     /// As far as each is to run here. Those of the highest priority first, each rank side by side.
     private func start(_ names: [VMName]) async {
         let inLog = await registry.state?.machines ?? [:]
         for (_, alike) in Dictionary(grouping: names, by: { inLog[$0]?.rank ?? 0 }).sorted(by: { $0.key < $1.key }) {
             await withTaskGroup(of: Void.self) { group in
-                for controller in alike.compactMap({ roster[$0] }) { group.addTask { await controller.reconcile() } }
+                for (index, controller) in alike.compactMap({ roster[$0] }).enumerated() {
+                    if index >= Self.concurrentStarts { await group.next() }
+                    group.addTask { await controller.reconcile() }
+                }
             }
         }
     }
