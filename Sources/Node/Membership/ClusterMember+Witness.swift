@@ -51,9 +51,12 @@ extension ClusterMember {
     private func use(_ port: WitnessPort, for witness: WitnessStatus) async {
         opened(port)
         let work = witnessWork
+        // Not the thread of the heartbeats, because encoding a large configuration takes long.
+        let thread = WitnessThread(label: "witness-config")
+        defer { withExtendedLifetime(thread) {} }
         await withTaskGroup(of: Void.self) { tasks in
             tasks.addTask { await self.receive(from: port) }
-            tasks.addTask { await self.carryOut(work, at: port) }
+            tasks.addTask(executorPreference: thread) { await self.carryOut(work, at: port) }
             tasks.addTask { await self.awaitOther(than: witness) }
             await tasks.next()
             tasks.cancelAll()

@@ -25,6 +25,7 @@ public actor WitnessArbiter {
     private var hasEnded = false
     // Heartbeats must not wait for a thread behind other work of the process.
     private let executor = ThreadExecutor(label: "apus-witness")
+    private let heartbeatThread = WitnessThread(label: "witness-beat")
     public nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
 
     private var machine: WitnessArbitration
@@ -77,7 +78,7 @@ public actor WitnessArbiter {
     /// that starts again takes over what it left.
     public func run() async {
         await withDiscardingTaskGroup { group in
-            group.addTask { await self.operate() }
+            group.addTask(executorPreference: heartbeatThread) { await self.operate() }
             group.addTask { await self.tickUntilCancelled() }
         }
         vote.withLock { $0 = nil }
