@@ -12,7 +12,7 @@ extension Endpoints {
     /// `apus cluster what-if`.
     public static let whatIf = Endpoint<WhatIfRequest, FailureForecast>(
         .post, "/v1/cluster/what-if", "Predict what happens to each VM if some nodes fail", for: .operators, role: .reader,
-        allowsTagLimitedUsers: true, deadline: .seconds(15))
+        allowsTagLimitedUsers: true, deadline: .seconds(15), maxRequestBytes: 64 << 10)
     /// `apus cluster auto-balance`.
     public static let balancing = Endpoint<NoContent, BalancingSettings>(
         .get, "/v1/cluster/balancing", "Get the settings of automatic balancing", for: .operators, deadline: .seconds(10))
