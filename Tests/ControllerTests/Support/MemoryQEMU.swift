@@ -40,7 +40,10 @@ final class MemoryQEMU: Sendable {
         guard let identity = ProcessIdentity.current(shell.processIdentifier) else { throw Failure(reason: "The shell has exited.") }
         try "\(identity.processID) \(identity.startTicks)\n".write(toFile: folder.processRecord, atomically: true, encoding: .utf8)
         // The arguments of a new process appear in /proc a moment after it has started.
-        for _ in 0..<1_000 where MachineProcess.adopt(folder: folder) == nil { try await Task.sleep(for: .milliseconds(10)) }
+        for _ in 0..<10_000 {
+            if MachineProcess.adopt(folder: folder) != nil { break }
+            try await Task.sleep(for: .milliseconds(2))
+        }
         guard let found = MachineProcess.adopt(folder: folder) else { throw Failure(reason: "The shell was not found.") }
         process = found
         unlink(folder.controlSocket)
@@ -68,11 +71,11 @@ final class MemoryQEMU: Sendable {
         write(#"{"QMP": {"version": {"qemu": {"micro": 0, "minor": 2, "major": 7}, "package": ""}, "capabilities": ["oob"]}}"#)
         var line: [UInt8] = []
         var byte: UInt8 = 0
-        while recv(connection, &byte, 1, 0) == 1, !process.hasEnded {
+        while recv(connection, &byte, 1, 0) == 1 {
             line.append(byte)
             guard byte == UInt8(ascii: "\n") else { continue }
             struct Request: Decodable { var execute, id: String }
-            guard let request = try? JSONDecoder().decode(Request.self, from: Data(line)) else { return }
+            guard !process.hasEnded, let request = try? JSONDecoder().decode(Request.self, from: Data(line)) else { return }
             line = []
             write(#"{\#(reply(to: request.execute)), "id": "\#(request.id)"}"#)
             if request.execute == "quit" {
