@@ -8,7 +8,9 @@ struct AgentChannelTests {
     private static let reply = #"{"return": 1}"#
 
     private func query(_ server: FakeMonitor) async -> [String?] {
-        await GuestAgent.query(["a", "b"], at: server.path, within: .seconds(20)).map { $0.map { String(decoding: $0, as: UTF8.self) } }
+        await GuestAgent.query(["a", "b"], at: server.path, within: .seconds(20)).map {
+            $0.map { String(decoding: $0, as: UTF8.self).filter { !$0.isNewline } }
+        }
     }
 
     @Test("A command waits for the query in progress, and the remaining queries are not sent")
