@@ -53,10 +53,11 @@ package actor IncomingMachine {
         let isRelayed = offer.hasRelay == true
         if !isRelayed { try await MigrationSetup.addCredentials(endpoint: .server, of: streams, to: local) }
         try await monitor.execute(.migrateSetCapabilities(MigrationSetup.capabilities(postCopy: offer.postCopy)))
-        // No announcement before the machine runs: it would draw frames here that QEMU drops.
+        // QEMU holds this one announcement until the guest runs, so it draws no frames here early. With 0 rounds, virtio-net frees its
+        // announce timer, and QEMU 7.2 crashes when the adapter is next reset, for example by a reboot.
         try await monitor.execute(
             .migrateSetParameters(
-                QMPMigrationParameters(tlsCredentials: isRelayed ? "" : MigrationSetup.credentials, announceRounds: 0)))
+                QMPMigrationParameters(tlsCredentials: isRelayed ? "" : MigrationSetup.credentials, announceRounds: 1)))
         try openAdapters()
         let ready: IncomingReady
         if isRelayed {
