@@ -19,8 +19,8 @@ package struct EndingReport {
         case .moved:
             outcome = .completed
             owner = order.destination
-            isRunning = true
-            message = "\(order.vm) is running on \(order.destination)."
+            isRunning = before != .paused
+            message = "\(order.vm) is \(isRunning ? "running" : "paused") on \(order.destination)."
         case .kept(let failure) where hasShutDown:
             outcome = failure == .cancelled ? .cancelled : .failed
             owner = source

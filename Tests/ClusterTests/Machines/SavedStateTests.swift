@@ -104,12 +104,13 @@ struct SavedStateTests {
         _ = try await guest.client.call(Endpoints.backUpMachine, guest.name, body: BackupRequest(folder: "/var/lib/apus/paused"))
         #expect(try await guest.status.state == .paused && guest.vm.lastRecord() == last)
         let record = try await guest.vm.record(of: guest.vm.start(to: other(owner)), on: owner)
-        #expect(record.outcome == .completed, "\(record.message)")
+        #expect(record.outcome == .completed && !record.isRunning, "\(record.message)")
         try await guest.snapshot("first")
         #expect(try await guest.status.state == .paused)
         try await guest.call(Endpoints.resumeMachine)
         #expect(try await guest.bootID() == boot)
 
+        // The reset must follow a migration, which once made it crash QEMU.
         let before = try await guest.status
         #expect(try await guest.call(Endpoints.resetMachine).processID == before.processID)
         #expect(try await guest.bootID() != boot)
