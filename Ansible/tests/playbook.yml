@@ -98,7 +98,18 @@
       retries: 40
       delay: 3
 
-    - name: Shut down and delete the VM
+    - name: Save the VM
+      ansible.builtin.command: apus vm save web
+
+    - name: Change the saved VM and continue it
+      apus.cluster.vm: *create
+      register: result
+      failed_when: result.vm.state != 'running' or not result.vm.restart_required
+
+    - name: Pause the VM
+      ansible.builtin.command: apus vm pause web
+
+    - name: Resume, shut down and delete the VM
       apus.cluster.vm: {name: web, state: absent}
 
     - name: Deleting it again changes nothing

@@ -1,6 +1,7 @@
 import ApplyRules
 import ClusterAPI
 import ClusterModel
+import Foundation
 import Manifests
 import SeededRandom
 import Testing
@@ -80,6 +81,19 @@ struct PlanTests {
         #expect(try cluster.apply(larger, .init(restart: true)) == ["Restart VM db"])
     }
 
+    @Test("A paused VM resumes before it shuts down, and a saved VM keeps its changes pending")
+    func pausedAndSaved() throws {
+        var paused = try ModelCluster("{name: a, memory: 1G}")
+        var saved = paused
+        paused.inventory.vms[0].state = .paused
+        paused.inventory.vms[0].isPausedByUser = true
+        #expect(try paused.apply("{name: a, memory: 2G}", .init(restart: true)) == ["Update VM a"])
+        #expect(try paused.apply("{name: a, state: stopped}") == ["Resume VM a", "Stop VM a"])
+        saved.inventory.vms[0].savedAt = Date(timeIntervalSince1970: 0)
+        #expect(try saved.apply("{name: a, memory: 2G}", .init(restart: true)) == ["Update VM a"])
+        #expect(try saved.apply("{name: a, state: running}", .init(restart: true)) == ["Start VM a", "Restart VM a"])
+    }
+
     @Test("Pruning stays within its scope and protects running VMs")
     func pruning() throws {
         var cluster = try ModelCluster(Self.shop)
@@ -102,6 +116,7 @@ struct PlanTests {
         "name: web\n---\nname: db\nmemory: lots": "4: memory:",
         "name: web\n---\nname: db\n  a: b": "4: invalid YAML",
         "name: web\n---\nname: web": "3: VM web is already described at f.yaml:1",
+        "{kind: network, name: b}\n--- {name: a, memory: 1G, state: running, networks: [{name: a, network: b}]}": "2: policy.owners:",
         "name: a\nkind: pod": "2: kind:",
         "name: a\nstate: running": "1: name: There is no VM a",
         "name: web\nmemory: 1G": "1: disks: Disk a of web is not listed",

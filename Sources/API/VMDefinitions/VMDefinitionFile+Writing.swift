@@ -94,7 +94,7 @@ extension VMDefinitionFile {
     }
 
     /// The largest unit that gives a whole number.
-    static func size(mebibytes: UInt64) -> String {
+    package static func size(mebibytes: UInt64) -> String {
         if mebibytes > 0, mebibytes % (1 << 20) == 0 { return "\(mebibytes >> 20) TiB" }
         if mebibytes > 0, mebibytes % (1 << 10) == 0 { return "\(mebibytes >> 10) GiB" }
         return "\(mebibytes) MiB"

@@ -58,6 +58,14 @@ extension Planner {
         checkReferences(target)
     }
 
+    mutating func checkStart(_ target: VMTarget) {
+        let used = target.definition.interfaces.compactMap(\.network).compactMap { networks[$0] }
+        let owners = (target.desired.policy ?? target.status?.policy)?.possibleOwners
+        if let local = used.first(where: { $0.uplink == nil }), owners?.count != 1 {
+            reject(target.source, "policy.owners", "Network \(local.name) has no uplink. To start the VM, specify exactly one owner.")
+        }
+    }
+
     private mutating func checkReferences(_ target: VMTarget) {
         let (new, old, source) = (target.definition, target.status?.latestDefinition, target.source)
         if new.cpuModel != old?.cpuModel, new.cpuModel != ProcessorLevel.bestModel { checkCPU(of: new, old: old, source) }

@@ -97,7 +97,10 @@ extension Planner {
 
     mutating func planStart(_ target: VMTarget) {
         let (name, mustRun, isPaused) = (target.definition.name, target.desired.state == .running, target.status?.state == .paused)
-        if mustRun, !target.staysOn { add(.startVM(name), target.source) }
+        if mustRun, !target.staysOn {
+            checkStart(target)
+            add(.startVM(name), target.source)
+        }
         if mustRun, isPaused { add(.resumeVM(name), target.source) }
         guard target.needsRestart else { return }
         let willRun = mustRun || (target.staysOn && !isPaused)
@@ -114,6 +117,8 @@ extension Planner {
     }
 
     private mutating func planStop(of vm: VMStatus, _ source: DocumentSource?) {
+        // A paused guest cannot respond to the shutdown request.
+        if vm.isPausedByUser == true { add(.resumeVM(vm.machine.name), source) }
         // A crashed guest can still have a QEMU process, but it cannot shut down.
         if vm.isPoweredOn || vm.processID != nil { add(.stopVM(vm.machine.name, force: !vm.isPoweredOn), source) }
     }

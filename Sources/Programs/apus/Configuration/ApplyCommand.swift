@@ -52,7 +52,7 @@ struct ApplyCommand: RemoteCommand {
         (request.isPlan, request.restart, request.force, request.pruneTag, request.pruneAll) = (true, restart, force, tag, all)
         var report = try await client.call(Endpoints.apply, body: request)
         if !plan, !check, !report.steps.isEmpty {
-            try confirmDeletions(in: report)
+            try await confirmDeletions(in: report) { [request] in try await client.call(Endpoints.apply, body: request) }
             request.isPlan = false
             report = try await execute(request, expecting: report.steps.map(\.summary), client)
         }
@@ -64,12 +64,16 @@ struct ApplyCommand: RemoteCommand {
         if check, !report.steps.isEmpty { throw CommandFailure(message: nil, exitCode: 3) }
     }
 
-    private func confirmDeletions(in report: ApplyReport) throws {
+    private func confirmDeletions(in report: ApplyReport, replan: () async throws -> ApplyReport) async throws {
         let deletions = report.steps.filter { $0.action == .delete }
         guard !yes, !deletions.isEmpty else { return }
         let list = (["The plan includes these deletions:"] + deletions.map(\.summary)).joined(separator: "\n  ")
         Console.progress(list + "\n")
         try Question(text: "Apply the plan?", refusal: "Nothing was changed.", warning: list).confirm()
+        // A VM that was created while the prompt was open must not be pruned.
+        guard Set(try await replan().steps.filter { $0.action == .delete }).isSubset(of: deletions) else {
+            throw CommandFailure(message: "The objects to delete have changed in the meantime. Nothing was changed. Run the command again.")
+        }
     }
 
     /// Each step is a task, so the task list shows the progress.
