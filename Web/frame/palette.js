@@ -93,7 +93,8 @@ function find(text, cluster, session, images = []) {
   const fits = (/** @type {string} */ label) => label.toLowerCase().includes(wanted)
   const machines = wanted ? sortedMachines(cluster).filter(machine => fits(nameOf(machine))).slice(0, shownOfEach) : []
   const seesCluster = Boolean(wanted && session?.cluster && !session.seesSomeMachines)
-  const commands = [...offered(), ...seesCluster ? clusterActions(cluster, session).flat() : []]
+  // Other pages offer only the cluster actions that open a page. Otherwise "start" and Enter would start witness maintenance.
+  const commands = [...offered(), ...seesCluster ? clusterActions(cluster, session).flat().filter(action => action.to) : []]
     .filter((action, index, all) => !action.reason && fits(action.label) && all.findIndex(({ label }) => label === action.label) === index)
   /** @param {string} group @param {string} icon @param {string[]} names @param {(name: string) => string} page @returns {Hit[]} */
   const links = (group, icon, names, page) => names.filter(name => wanted && fits(name)).slice(0, shownOfEach)

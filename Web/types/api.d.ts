@@ -8,6 +8,11 @@ interface AccessTokenReply {
   token: string  // API token for the Authorization: Bearer header on the web console port. It is returned only in this response.
 }
 
+interface ApplyReport {
+  notices: string[]  // Follow-up work for the user, such as pending restarts.
+  steps: ({ action: 'create' | 'update' | 'start' | 'stop' | 'restart' | 'delete', after?: string, before?: string, changes: string[], error?: string, kind: 'vm' | 'network' | 'backup-plan', name: string, outcome: 'planned' | 'done' | 'failed' | 'skipped', source?: string, summary: string })[]  // Empty if the cluster matches the files. Check each outcome: the status is 200 even if a step fails.
+}
+
 interface BackupKey {
   key: string
   repositories?: Record<string, string>  // Keys of the repositories that use a different key, by location.
@@ -56,6 +61,18 @@ interface BalanceMove {
   machine: string
   reason: string
   to: string
+}
+
+interface BalancingSettings {
+  cpuPercent: number  // CPU use at which a node is overloaded, from 20 to 100. 100 ignores CPU use.
+  isEnabled: boolean
+  memoryPercent: number  // Committed memory at which a node is overloaded, from 20 to 100. 100 ignores memory.
+  sustainedSeconds: number  // How long a node must be overloaded before a VM is migrated, from 30 to 3600.
+}
+
+interface BestNode {
+  node: string
+  reason: string
 }
 
 interface CDROMDrive {
@@ -147,7 +164,7 @@ interface ClusterTask {
   node?: string  // Node that runs the task.
   outcome?: 'done' | 'failed' | 'cancelled'
   problem?: string
-  requestedBy?: string
+  requestedBy?: string  // User who started the task. Empty if the cluster started it, and absent if unknown.
   startedAt: string
   step?: string
   subject: string  // Name of the VM, node or cluster.
@@ -169,6 +186,12 @@ interface ClusterWitnessLine {
   votes: number
 }
 
+interface ConfigurationFile {
+  name: string  // Name for error messages. In an export, a relative path.
+  tags?: string[]  // In an export, the tags of the VM that the file describes.
+  text: string  // YAML or JSON documents, separated by ---.
+}
+
 interface DeletedMachineStatus {
   byteCount: number  // Total size of the VM's disks.
   definition: VMDefinition
@@ -182,6 +205,13 @@ interface DestinationPlan {
   node: string
   plan?: MigrationPlan
   refusal?: string  // Why no estimate is available.
+}
+
+interface FailureForecast {
+  failedNodes: string[]
+  hasQuorum: boolean  // Whether the remaining nodes would have quorum.
+  machines: ({ destination?: string, name: string, node: string, outcome: 'down' | 'pauses' | 'restarts' | 'stays' | 'stopped', reason?: string })[]
+  summary: string
 }
 
 type FencingLevel = 'reservations' | 'agent' | 'watchdog'
@@ -204,6 +234,17 @@ interface FileUpload {
   id: string
   path: string  // Path to pass to POST /v1/images on the same node when the upload is complete.
   receivedByteCount: number  // Number of bytes received, counted from the start of the file.
+}
+
+interface GuestInfo {
+  fileSystems: { mountPoint: string, totalBytes: number, type: string, usedBytes: number }[]
+  hostName?: string
+  interfaces: { addresses: string[], mac?: string, name: string }[]  // Interfaces that have an IP address, with the network adapters of the VM first.
+  kernel?: string
+  memory?: { totalBytes: number, usedBytes: number }  // Absent if the guest has no balloon driver.
+  operatingSystem?: string
+  reportedAt?: string  // When the guest agent last responded. Absent without an agent.
+  startedAt?: string  // When the VM was last started or reset. A migration does not change it.
 }
 
 interface HostEvidence {
@@ -263,15 +304,23 @@ interface MachinePolicy {
   departure?: Departure  // How the VM leaves a node that is drained. Absent for live migration.
   failback?: { from: number, to: number }  // Hours of the day during which the VM fails back to its preferred owner. Absent for no failback.
   failureLimit?: { count: number, hours: number }  // After this many failovers within this many hours, the VM stays stopped until an administrator acts.
+  isExcludedFromBalancing?: boolean  // Whether balancing must not migrate the VM.
   possibleOwners: string[]  // The only nodes that can run the VM. Empty for all nodes.
   preferredOwners: string[]  // Preferred owner nodes, most preferred first.
   priority: Priority
+  readiness?: string  // Check that this VM must pass before its dependents start. Absent if it only has to run.
+  readinessTimeoutSeconds?: number  // How long its dependents wait for this VM. Absent for 300.
+  savesOnDrain?: boolean  // With the departure `stop`: the VM is saved instead of shut down.
+  startAfter?: string[]  // VMs that must be ready before this VM starts automatically. Absent for none.
   startsByItself: boolean  // Whether the VM restarts on another node when its node fails.
   together?: string  // Affinity group: VMs with the same value run on the same node.
 }
 
 interface MachineSnapshot {
+  changedHardware?: string[]  // Hardware that has changed since the snapshot. If present, a revert restores only the disks.
+  description?: string
   disks?: string[]  // Names of the disks in the snapshot, including disks that were detached later.
+  memoryByteCount?: number  // Size of the stored memory. Absent if the snapshot has only disks.
   name: string
   takenAt: string
 }
@@ -330,6 +379,7 @@ interface MigrationRecord {
   outcome: MigrationOutcome
   owner?: string  // Node that is now allowed to run the VM.
   passes: number
+  requestedBy?: string
   source: string
   startedAt: string
   totalMilliseconds: number  // Time from the request to the end of the migration.
@@ -392,6 +442,7 @@ interface NodeFacts {
 
 interface NodeLoad {
   cpu: number  // CPU utilization of the node, from 0 to 1.
+  cpuCount?: number
   history: number[]  // CPU utilization for each of the last 60 minutes, newest last.
   machines: MachineLoad[]  // VMs that are running on the node, sorted by name.
   memoryBytes: number
@@ -534,6 +585,8 @@ interface VMDefinition {
 
 interface VMDisk {
   byteCount: number  // A multiple of 1 MiB. For a new disk with a source image, 0 selects the size of the image.
+  bytesPerSecondLimit?: number  // Maximum bandwidth of reads and writes together, a multiple of 1 MiB/s. Absent for no limit.
+  iopsLimit?: number  // Maximum reads and writes per second. Absent for no limit.
   isThin?: boolean  // If true, the disk is thin-provisioned: it uses volume space only as the guest writes. You cannot change this later.
   name: string
   port?: number  // Device slot of the disk, if it differs from the position in the list.
@@ -541,6 +594,7 @@ interface VMDisk {
 
 interface VMInterface {
   addresses?: string[]  // IP addresses and networks that the guest is allowed to send from. Absent for any.
+  bitsPerSecondLimit?: number  // Maximum rate in each direction, a multiple of 1,000,000. Absent for no limit.
   bridge: string  // Bridge on the node. Empty if network is set.
   hasMACFilter?: boolean  // If true, frames that the guest sends from a MAC address other than its own are dropped.
   mac: string
@@ -556,6 +610,8 @@ type VMRunState = 'stopped' | 'starting' | 'running' | 'paused' | 'io-error' | '
 interface VMStatus {
   backedUpAt?: string  // Point in time of the newest backup that a backup plan created.
   epoch: number  // Counter of ownership changes.
+  guest?: GuestInfo  // What the running guest reports. The guest controls these values, so treat them as untrusted.
+  isPausedByUser?: boolean  // True if a user has paused the VM. Otherwise absent.
   machine: VirtualMachine
   namedAt?: string
   note?: string  // Reason for the current state.
@@ -563,6 +619,7 @@ interface VMStatus {
   planned?: VMDefinition  // Definition that takes effect at the next start.
   policy?: MachinePolicy  // High availability policy. Absent for the default policy.
   processID?: number
+  savedAt?: string  // Time of the saved state that the next start continues from. The state of a saved VM is `stopped`.
   state: VMRunState
 }
 
