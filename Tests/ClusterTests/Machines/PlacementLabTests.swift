@@ -65,7 +65,7 @@ struct PlacementLabTests {
             // Dynamic quorum leaves the only vote with n1.
             try await stage.wait(until: "one vote remains", of: [n2]) { $0[n2]?.votesTotal == 1 }
             let outcomes = try await compareWithPowerCut(of: n1, in: stage, seenFrom: n2)
-            #expect(outcomes.first == .down && outcomes.last == .stays)
+            #expect(outcomes == [.down, .stopped, .down, .stopped, .down, .stays])
         }
     }
 

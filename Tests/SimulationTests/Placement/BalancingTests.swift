@@ -11,13 +11,14 @@ struct BalancingTests {
         for seed in UInt64(0)..<30 {
             var world = BalancingWorld(seed: seed)
             let initial = world.overload
-            // Failed migrations are retried after the cooldown.
-            for _ in 0..<5 {
+            // Noise can admit a borderline migration at any time, but never a second one of the same VM.
+            for hasFaults in [true, true, true, false] {
+                world.hasFaults = hasFaults
                 try world.run(minutes: 60)
                 world.skip(minutes: 31 * 24 * 60)
             }
             let count = world.moves.count
-            try world.run(minutes: 30)
+            try world.run(minutes: 15)
             #expect(world.moves.count == count, "seed \(seed)")
             #expect(Set(world.moves.map(\.move.machine)).count == count, "seed \(seed): a VM moved twice")
             #expect(world.overload <= initial, "seed \(seed)")

@@ -12,6 +12,8 @@ struct BalancingWorld {
     var cluster: GeneratedCluster
     /// The share of its vCPUs that each VM would use on an idle host.
     var demand: [VMName: Double] = [:]
+    /// Whether measurements are noisy, migrations fail and leaders change.
+    var hasFaults = true
     private(set) var moves: [(move: BalanceMove, minute: Int)] = []
     private(set) var minute = 0
     private var rule = AutomaticBalancing()
@@ -54,12 +56,12 @@ struct BalancingWorld {
 
     private mutating func step() throws {
         minute += 1
-        if random.chance(10) { rule = AutomaticBalancing() }
+        if hasFaults, random.chance(10) { rule = AutomaticBalancing() }
         let (now, facts) = (Duration.seconds(minute * 60), cluster.facts)
         let place = CommandPlace(index: UInt64(minute), time: WallTime(milliseconds: Int64(minute) * 60_000))
         var samples: [NodeID: PressureSample] = [:]
         for (id, node) in facts.sorted(by: { $0.key < $1.key }) {
-            let noise = 0.97 + Double(random.below(7)) / 100
+            let noise = hasFaults ? 0.97 + Double(random.below(7)) / 100 : 1
             samples[id] = sample(node, running(on: id), noise: noise)
         }
         rule.record(samples, settings: cluster.state.balancing ?? BalancingSettings(), at: now)
@@ -74,7 +76,7 @@ struct BalancingWorld {
         let destination = try #require(cluster.state.node(named: move.to)).id
         try check(move, of: machine, to: destination)
         try apply(.recordBalancing(move: move), at: place, to: &cluster.state)
-        guard !random.chance(100) else { return }
+        if hasFaults, random.chance(100) { return }
         cluster.state.machines[move.machine]?.owner = destination
         moves.append((move, minute))
     }

@@ -5,8 +5,12 @@ extension ClusterState {
     ///
     /// It assumes that fencing succeeds and that a remaining node can take over the witness.
     ///
-    /// - Parameter facts: The facts of the nodes that accept VMs and respond.
-    public func forecast(failureOf failed: Set<NodeID>, facts: [NodeID: NodeFacts], at now: WallTime) -> FailureForecast {
+    /// - Parameters:
+    ///   - facts: The facts of the nodes that accept VMs and respond.
+    ///   - inactive: The VMs that their owners report as stopped or crashed. The configuration can still want them to run.
+    public func forecast(
+        failureOf failed: Set<NodeID>, facts: [NodeID: NodeFacts], inactive: Set<VMName> = [], at now: WallTime
+    ) -> FailureForecast {
         var after = self
         for node in nodes.values {
             // A node that has just failed is about to be fenced, too. A node that was stopped keeps its VMs.
@@ -16,7 +20,7 @@ extension ClusterState {
         let survivors = after.nodes.values.filter { $0.presence == .up }.sorted { $0.id < $1.id }
         let quorum = QuorumStanding(of: self, present: survivors.map(\.id), witnessHolder: witness.isUsable ? survivors.first?.id : nil)
         let usable = facts.filter { after.nodes[$0.key]?.takesMachines == true }
-        let forecasts = after.forecasts(after: quorum.isQuorate ? after.failover(to: usable, at: now) : nil)
+        let forecasts = after.forecasts(after: quorum.isQuorate ? after.failover(to: usable, at: now) : nil, inactive: inactive)
 
         let tally = "\(quorum.votesPresent) of \(quorum.votesTotal) votes remain, \(quorum.votesNeeded) needed"
         var summary = quorum.isQuorate ? "The cluster keeps quorum: \(tally)." : "The cluster loses quorum: \(tally). No VM can start."
@@ -45,8 +49,12 @@ extension ClusterState {
     }
 
     /// - Parameter failover: nil without quorum.
-    private func forecasts(after failover: Placement?) -> [VMForecast] {
+    private func forecasts(after failover: Placement?, inactive: Set<VMName>) -> [VMForecast] {
         var forecasts = machines.compactMapValues { forecast(for: $0, after: failover) }
+        for name in inactive where [.stays, .pauses].contains(forecasts[name]?.outcome) {
+            forecasts[name]?.outcome = .stopped
+            forecasts[name]?.reason = machines[name]?.problem
+        }
         for name in (failover?.nodes ?? [:]).keys where forecasts[name]?.outcome == .restarts {
             guard let dependencies = machines[name]?.policy?.startAfter else { continue }
             let notes = dependencies.compactMap { dependency -> String? in
