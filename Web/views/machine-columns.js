@@ -21,7 +21,12 @@ export function machineColumns(cluster, hasTags) {
   const orders = ordersUnderWay(cluster)
   /** @param {VMStatus} machine */
   const conditionOf = machine => machineCondition(machine, orders.get(nameOf(machine)))
-  return [
+  const hasAddresses = [...cluster.machines.values()].some(machine => guestAddresses(machine).length)
+  const hasBackups = [...cluster.machines.values()].some(machine => machine.backedUpAt)
+  // With several optional columns, the table omits less important details to fit a laptop screen.
+  const isCompact = [hasAddresses, hasTags, hasBackups].filter(Boolean).length > 1 && innerWidth < 1700
+  /** @type {import('../parts/grid.js').Column<VMStatus>[]} */
+  const columns = [
     {
       title: 'Name', width: '10rem', order: nameOf,
       cell: machine => h('a', { href: pageOf('machines', nameOf(machine)), tabIndex: -1 }, nameOf(machine)),
@@ -45,24 +50,24 @@ export function machineColumns(cluster, hasTags) {
       cell: machine => machine.machine.definition.vcpus,
     },
     {
-      title: 'CPU', width: '7rem', className: 'less', order: machine => loads.get(nameOf(machine))?.cpu ?? -1, cell: machine => {
+      title: 'CPU', width: isCompact ? '3.75rem' : '7rem', className: 'less', order: machine => loads.get(nameOf(machine))?.cpu ?? -1, cell: machine => {
         const part = loads.get(nameOf(machine))?.cpu
-        return part !== undefined && together(h(Bar, { part }), percent(part))
+        return part !== undefined && together(!isCompact && h(Bar, { part }), percent(part))
       },
     },
     {
       title: 'Disks', width: '5rem', className: 'number less', order: diskBytes,
       cell: machine => diskBytes(machine) > 0 && bytes(diskBytes(machine)),
     },
-    ...[...cluster.machines.values()].some(machine => guestAddresses(machine).length) ? [{
+    ...hasAddresses ? [{
       title: 'IP address', width: '7.5rem', className: 'less', order: (/** @type {VMStatus} */ machine) => guestAddresses(machine)[0] ?? '',
       cell: (/** @type {VMStatus} */ machine) => h('span', { title: guestAddresses(machine).join(', ') }, guestAddresses(machine)[0]),
     }] : [],
     ...hasTags ? [{
-      title: 'Tags', width: '8rem', className: 'less', order: (/** @type {VMStatus} */ machine) => tagsOf(machine).join(),
+      title: 'Tags', width: isCompact ? '6rem' : '8rem', className: 'less', order: (/** @type {VMStatus} */ machine) => tagsOf(machine).join(),
       cell: (/** @type {VMStatus} */ machine) => h(Tags, { tags: tagsOf(machine) }),
     }] : [],
-    ...[...cluster.machines.values()].some(machine => machine.backedUpAt) ? [{
+    ...hasBackups ? [{
       title: 'Last backup', width: '7rem', className: 'less', order: (/** @type {VMStatus} */ machine) => machine.backedUpAt ?? '',
       cell: (/** @type {VMStatus} */ machine) => machine.backedUpAt && moment(machine.backedUpAt),
     }] : [],
@@ -73,4 +78,5 @@ export function machineColumns(cluster, hasTags) {
       },
     },
   ]
+  return columns.filter(({ title }) => !isCompact || !['vCPUs', 'Disks'].includes(title))
 }

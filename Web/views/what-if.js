@@ -28,11 +28,11 @@ export function WhatIf() {
     title, shell: `apus cluster what-if ${nodes.join(' ') || 'NODE'}`, actions: [[{ label: 'Back to overview', to: pageOf() }]],
   },
     h(Heading, { title, note: 'The prediction applies the failover rules to the current state. It changes nothing.' }),
-    h('div.toolbar', { role: 'group', 'aria-label': 'Nodes that fail' }, [...cluster.nodes.keys()].map(node => h('label.button', { key: node },
+    h('div.row', { role: 'group', 'aria-label': 'Nodes that fail' }, [...cluster.nodes.keys()].map(node => h('label.button', { key: node },
       h('input', { type: 'checkbox', checked: nodes.includes(node), onChange: () => select([...toggled(new Set(nodes), node)].join()) }), ' ', node))),
-    nodes.length === 0 ? h('p.quiet', 'Select the nodes that fail at the same time.')
-      : problem || !answer ? h('p.quiet', problem ?? 'Calculating…') : together(
-        h('p', { role: 'status', className: !answer.hasQuorum && 'bad' }, h('b', answer.summary)),
+    nodes.length === 0 ? h('p.quiet.after', 'Select the nodes that fail at the same time.')
+      : problem || !answer ? h('p.quiet.after', problem ?? 'Calculating…') : together(
+        h('p.after', { role: 'status', className: !answer.hasQuorum && 'bad' }, h('b', answer.summary)),
         answer.machines.length > 0 && h('table.after',
           heads({ VM: '', Node: 'less', Result: '', Reason: '' }),
           h('tbody', [...answer.machines].sort((a, b) => rank(a) - rank(b) || byName(a.name, b.name)).map(vm => h('tr', { key: vm.name },
