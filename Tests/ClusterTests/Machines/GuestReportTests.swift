@@ -42,18 +42,18 @@ extension MachineTests {
         #expect(try await machine.journal().good)
     }
 
-    @Test("A guest that reboots after a migration keeps its QEMU, and its uptime restarts", .timeLimit(.minutes(5)))
+    @Test("A VM that is reset after a migration keeps its QEMU, and its uptime restarts", .timeLimit(.minutes(5)))
     func rebootAfterMigration() async throws {
         let machine = try MachinesTrait.get()
         for node in ClusterStage.nodes { try await machine.bring(to: node) }
         let node = try await machine.settle().node
         let processes = try machine.processes(on: node)
-        let rebootedAt = Date()
-        _ = try await machine.run("(sleep 2; reboot -f) >/dev/null &", on: node)
+        let startedAt = try #require(await machine.seen(from: node)?.guest?.startedAt)
+        _ = try await machine.client(node).call(Endpoints.resetMachine, machine.name)
         try #require(try await eventually(within: 120, every: 500) { try machine.bootCount(on: node) > 0 })
         #expect(try machine.processes(on: node) == processes)
         let report = try await machine.guestReport(after: Date())
-        #expect(try #require(report.startedAt) > rebootedAt)
+        #expect(try #require(report.startedAt) > startedAt)
     }
 }
 
