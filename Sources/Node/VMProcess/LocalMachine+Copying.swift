@@ -1,4 +1,5 @@
 import ClusterModel
+import DiskImages
 import Executors
 import Foundation
 import NodeContext
@@ -269,6 +270,17 @@ extension LocalMachine {
     }
 
     private static func path(of device: String) -> String { devices + "/" + device }
+
+    /// Lets its QEMU write files for as long as `body` runs: through sockets, because it has no way to any file itself.
+    ///
+    /// - Parameter files: By the names of disks; `body` gets where each is found.
+    package nonisolated func serving<Result: Sendable>(
+        _ files: [String: any ImageBytes], _ body: @escaping @Sendable ([String: DiskAttachment]) async throws -> Result
+    ) async throws -> Result {
+        try await ImageSocket.serve(files, at: process.folder.file("copy"), for: process.user.userID) { sockets in
+            try await body(sockets.mapValues { .nbd(socket: $0, export: "") })
+        }
+    }
 }
 
 /// A copy of a disk that was not made.

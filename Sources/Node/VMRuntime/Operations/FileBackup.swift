@@ -177,16 +177,3 @@ enum FileBackup {
         }
     }
 }
-
-extension LocalMachine {
-    /// Lets its QEMU write files for as long as `body` runs: through sockets, because it has no way to any file itself.
-    ///
-    /// - Parameter files: By the names of disks; `body` gets where each is found.
-    nonisolated func serving<Result: Sendable>(
-        _ files: [String: any ImageBytes], _ body: @escaping @Sendable ([String: DiskAttachment]) async throws -> Result
-    ) async throws -> Result {
-        try await ImageSocket.serve(files, at: process.folder.file("copy"), for: process.user.userID) { sockets in
-            try await body(sockets.mapValues { .nbd(socket: $0, export: "") })
-        }
-    }
-}

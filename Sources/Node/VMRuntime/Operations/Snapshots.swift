@@ -292,7 +292,7 @@ enum Snapshots {
 
 extension LocalMachine {
     /// Of each thin disk, by its name.
-    func snapshots() async throws -> [String: [ThinImage.Snapshot]] {
+    fileprivate func snapshots() async throws -> [String: [ThinImage.Snapshot]] {
         let nodes = try await monitor.execute(.queryNamedBlockNodes)
         let found = thinDisks.map { thin in
             let snapshots = nodes.first { $0.nodeName == thin.node }?.image.snapshots ?? []
@@ -305,21 +305,21 @@ extension LocalMachine {
     }
 
     /// Whether QEMU has disks open that are not the machine's: its guest did not let go of them.
-    func hasStrangeDisks() async throws -> Bool {
+    fileprivate func hasStrangeDisks() async throws -> Bool {
         let known = machine.definition.diskPorts.map(MachineDevice.diskID)
         let nodes = try await monitor.execute(.queryNamedBlockNodes).compactMap(\.nodeName)
         return nodes.contains { $0.wholeMatch(of: /disk[0-9]+/) != nil && !known.contains($0) }
     }
 
     /// Of all disks at one moment.
-    func takeSnapshot(_ name: String) async throws {
+    fileprivate func takeSnapshot(_ name: String) async throws {
         try await monitor.execute(.takeSnapshot(name, of: thinDisks.map(\.node)))
         // From now on a disk may need more than it holds.
         note(.room, isMet: false)
     }
 
     /// Deletes all of that name. Safe to repeat.
-    func deleteSnapshot(_ name: String) async throws {
+    fileprivate func deleteSnapshot(_ name: String) async throws {
         let known = try await snapshots()
         for thin in thinDisks {
             for _ in known[thin.disk.name]?.filter({ $0.name == name }) ?? [] {

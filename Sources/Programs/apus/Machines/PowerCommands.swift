@@ -110,12 +110,3 @@ extension VMStatus {
     /// The state for display. The API reports a saved VM as stopped, which older clients understand.
     var displayState: String { state == .stopped && savedAt != nil ? "saved" : state.rawValue }
 }
-
-extension OrderProgress {
-    /// Shows the progress of a long operation on a VM.
-    static func showing<Result>(_ name: VMName, on client: NodeClient, _ request: () async throws -> Result) async throws -> Result {
-        let note = { @Sendable in try await client.waiting(.seconds(5)).machine(name).note }
-        let farewell = "The operation continues in the background. To see its progress, run: apus vm show \(name)"
-        return try await showing(note, farewell: farewell, request)
-    }
-}

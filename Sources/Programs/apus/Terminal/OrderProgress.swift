@@ -1,6 +1,8 @@
 import ClusterAPI
+import ClusterModel
 import Executors
 import Foundation
+import NodeClient
 
 /// How far a long order is, for whoever watches. The order itself tells what goes wrong.
 enum OrderProgress {
@@ -81,5 +83,12 @@ enum OrderProgress {
     private static func leave(saying farewell: String) -> Never {
         say(farewell)
         Foundation.exit(130)
+    }
+
+    /// Shows the progress of a long operation on a VM.
+    static func showing<Result>(_ name: VMName, on client: NodeClient, _ request: () async throws -> Result) async throws -> Result {
+        let note = { @Sendable in try await client.waiting(.seconds(5)).machine(name).note }
+        let farewell = "The operation continues in the background. To see its progress, run: apus vm show \(name)"
+        return try await showing(note, farewell: farewell, request)
     }
 }
