@@ -225,7 +225,8 @@ let package = Package(
         library(
             "Node/VMProcess",
             [
-                "ByteStreams", "ClusterAPI", "ClusterModel", "DiskImages", "Executors", "MachineRules", "MigrationRules", "NodeContext", "NodeHost",
+                "ByteStreams", "ClusterAPI", "ClusterModel", "DiskImages", "Executors", "MachineRules", "MigrationRules", "NodeContext",
+                "NodeHost",
                 "QEMU", "QMP", "SwitchoverFrames", logging,
             ]),
         library(

@@ -49,6 +49,7 @@ final class ServiceStorm {
         let result = storm.site.current
         for node in storm.nodes { try await node.inject(.powerLoss) }
         for guest in storm.site.current.guests { try await guest.qemu.destroy() }
+        storm.site.update { $0.guests = [] }
         try FileManager.default.removeItem(atPath: storm.directory)
         return result
     }

@@ -84,6 +84,8 @@ final class StormService {
         coordinator.cancel()
         await executor.runUntilIdle()
         _ = await tools.roster.askAll { await $0.close() }
+        // The controllers and the roster refer to each other, which would keep their file descriptors open.
+        for (name, controller) in tools.roster.all { tools.roster.remove(controller, named: name) }
     }
 }
 
