@@ -1,6 +1,7 @@
 import ClusterModel
 import Foundation
 import Lab
+import LabTesting
 import Testing
 
 /// Something that goes wrong at one end of a migration, or between them.
@@ -17,10 +18,10 @@ enum Fault: String, CaseIterable, Sendable, CustomTestStringConvertible {
     func inject(_ stage: Stage, _ machine: MovingMachine, source: NodeName) async throws {
         let destination = other(source)
         switch self {
-        case .killSourceQEMU: try signalQEMU(SIGKILL, machine, source)
-        case .killDestinationQEMU: try signalQEMU(SIGKILL, machine, destination)
-        case .stopSourceQEMU: try signalQEMU(SIGSTOP, machine, source)
-        case .stopDestinationQEMU: try signalQEMU(SIGSTOP, machine, destination)
+        case .killSourceQEMU: try await signalQEMU(SIGKILL, machine, source)
+        case .killDestinationQEMU: try await signalQEMU(SIGKILL, machine, destination)
+        case .stopSourceQEMU: try await signalQEMU(SIGSTOP, machine, source)
+        case .stopDestinationQEMU: try await signalQEMU(SIGSTOP, machine, destination)
         case .killSourceService: try killService(stage, source)
         case .killDestinationService: try killService(stage, destination)
         case .cutMigrationLink: try await stage.node(destination).cut(.migration, isSilent: true)
@@ -61,10 +62,15 @@ enum Fault: String, CaseIterable, Sendable, CustomTestStringConvertible {
         }
     }
 
-    private func signalQEMU(_ signal: Int32, _ machine: MovingMachine, _ node: NodeName) throws {
+    private func signalQEMU(_ signal: Int32, _ machine: MovingMachine, _ node: NodeName) async throws {
         let processes = try machine.processes(on: node)
         try #require(processes.count == 1, "\(node) has QEMU \(processes)")
         try #require(kill(processes[0], signal) == 0)
+        guard signal == SIGKILL else { return }
+        // The monitor socket stays open until the last thread has exited, which is when the process leaves its cgroup.
+        // A node that sends a command before then cannot know whether QEMU executed it.
+        let member = try machine.lab.node(node.rawValue).member
+        try #require(try await eventually(within: 30, every: 5) { !member.processes.contains(processes[0]) }, "QEMU does not exit.")
     }
 
     private func killService(_ stage: Stage, _ node: NodeName) throws {
