@@ -5,7 +5,7 @@
 #   ALL=1 Lab/test.sh                             all tests, with all their cases
 #   Lab/test.sh NAME...                           only these targets, suites or tests: Migration, ClusterTests.FailoverTests/frozen
 #   SLOWEST=30 Lab/test.sh                        also prints the slowest tests and what they waited for
-#   JOBS=2 Lab/test.sh                            runs at most 2 CPU-intensive processes (default: number of CPUs + 1)
+#   JOBS=1 Lab/test.sh                            limits the CPU-intensive processes (default: number of CPUs)
 #   APUS_PROGRAMS=.build/release Lab/test.sh      the labs start the programs of `swift build -c release`
 #
 # Continues after a failure. The last line is "N passed, N failed, N skipped". Exits 1 if a test failed or none passed.
@@ -17,7 +17,7 @@ export APUS_LAB=${APUS_LAB:-$PWD/Lab}
 
 # Each expression is one process. It runs its tests one at a time, except those that an earlier expression matches.
 # Two queues run at the same time. In each, keep the tests without a lab first, because they fail fast, and then the longest.
-# These mostly wait for timeouts, and each uses about a fifth of a CPU.
+# These mostly wait for timeouts.
 waiting=(
   'NodeServerTests\.'
   'ClusterTests\.(TwoNode|Quorum|Forced|Witness)'
@@ -26,6 +26,8 @@ waiting=(
   'SharedDisksTests\.'
   'ClusterTests\.Fencing'
   'ClusterTests\.Eviction'
+  'ClusterTests\.IsolationTests'
+  'ClusterTests\.FirstCluster'
 )
 # These compute, or run guests, restic or a browser.
 busy=(
@@ -43,9 +45,7 @@ busy=(
   'MigrationTests\.MixedRelease'
   'ClusterTests\.ChangeTests'
   'ClusterTests\.(ThinDisk|DiskMove)Tests'
-  'ClusterTests\.IsolationTests'
   'ClusterTests\.FailoverTests'
-  'ClusterTests\.FirstCluster'
   'ClusterTests\.(Windows|Restore|DisasterRecovery)Tests'
   'ClusterTests\.FailureStorm'
   'ClusterTests\.'
@@ -54,7 +54,7 @@ busy=(
 # These run alone: they count lost packets during a migration, and a Corosync that waits for a CPU loses its token.
 alone=('(Migration|Corosync)Tests\.')
 # More processes would starve each other on a host that emulates its guests.
-jobs=${JOBS:-$(($(nproc) + 1))}
+jobs=${JOBS:-$(nproc)}
 [[ $jobs =~ ^[1-9][0-9]*$ ]] || die "JOBS must be a positive number, not \"$jobs\""
 
 # `swift test` would lock the build directory and check the whole package for each process, so the script runs the bundle itself.

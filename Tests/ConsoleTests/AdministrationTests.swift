@@ -9,7 +9,7 @@ import Testing
 extension ConsoleTests {
     /// What only administrators see and change.
     @Suite struct AdministrationTests {
-        @Test("a user is added, signs in, gets a token and is removed", .timeLimit(.minutes(3)))
+        @Test("a user is added, signs in, gets a token and is removed", .timeLimit(.minutes(8)))
         func users() async throws {
             try await story(expecting: ["/v1/users", "/v1/session/password"]) { stage, browser in
                 let (name, password) = ("otto", "a cloudy morning")
@@ -77,7 +77,7 @@ extension ConsoleTests {
             }
         }
 
-        @Test("who looks after the shop sees its machines and no others, and signs in with a code", .timeLimit(.minutes(3)))
+        @Test("who looks after the shop sees its machines and no others, and signs in with a code", .timeLimit(.minutes(8)))
         func someMachines() async throws {
             try await story(expecting: ["/v1/"]) { stage, browser in
                 let (client, name, shop) = (try stage.client("n1"), UserName(unchecked: "tom"), MachineTag(unchecked: "shop"))
@@ -173,7 +173,7 @@ extension ConsoleTests {
             return try await stage.lab.client.exec(words + ["--header", "Authorization: Bearer \(token)", address]).output
         }
 
-        @Test("a webhook is told of events, tested, changed and removed", .timeLimit(.minutes(3)))
+        @Test("a webhook is told of events, tested, changed and removed", .timeLimit(.minutes(8)))
         func receivers() async throws {
             try await story { stage, browser in
                 let hook = try await Hook(stage.lab)

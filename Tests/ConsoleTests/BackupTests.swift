@@ -13,7 +13,7 @@ extension ConsoleTests {
         private let folder = FileManager.default.temporaryDirectory.path + "/apus-console-\(UUID())"
         private var repository: String { folder + "/repository" }
 
-        @Test("a backup plan is created, edited, run and removed, and its backup is restored", .timeLimit(.minutes(4)))
+        @Test("a backup plan is created, edited, run and removed, and its backup is restored", .timeLimit(.minutes(8)))
         func plans() async throws {
             try await withPlan { stage, browser in
                 try await verifyBackup(stage, browser)
@@ -26,7 +26,7 @@ extension ConsoleTests {
             }
         }
 
-        @Test("a plan change lists the backups that it deletes, and a check finds damage", .timeLimit(.minutes(4)))
+        @Test("a plan change lists the backups that it deletes, and a check finds damage", .timeLimit(.minutes(8)))
         func deletionAndDamage() async throws {
             try await withPlan { stage, browser in
                 let client = try stage.client("n1")

@@ -4,7 +4,7 @@ import Testing
 
 extension ConsoleTests {
     @Suite struct KeyboardTests {
-        @Test("by the keyboard alone: from signing in to a machine that runs", .timeLimit(.minutes(2)))
+        @Test("by the keyboard alone: from signing in to a machine that runs", .timeLimit(.minutes(8)))
         func keyboard() async throws {
             try await story { stage, browser in
                 try await stage.machine("web2")

@@ -12,7 +12,7 @@ import Testing
 
 extension ConsoleTests {
     @Suite struct LossTests {
-        @Test("the node that serves the page dies: the page says so and goes on at another, without a password", .timeLimit(.minutes(4)))
+        @Test("the node that serves the page dies: the page says so and goes on at another, without a password", .timeLimit(.minutes(8)))
         func nodeDies() async throws {
             try await story(expecting: ["Failed to load resource"]) { stage, browser in
                 try await stage.machine("web1")

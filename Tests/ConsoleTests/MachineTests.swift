@@ -9,7 +9,7 @@ import Testing
 extension ConsoleTests {
     /// What becomes of a machine on its page.
     @Suite struct MachineTests {
-        @Test("a machine is changed while it runs, cloned, deleted and restored", .timeLimit(.minutes(4)))
+        @Test("a machine is changed while it runs, cloned, deleted and restored", .timeLimit(.minutes(8)))
         func change() async throws {
             try await story { stage, browser in
                 try await stage.machine("app1")

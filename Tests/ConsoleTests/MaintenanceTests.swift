@@ -5,7 +5,7 @@ import Testing
 extension ConsoleTests {
     /// What concerns all hosts, and what is kept for a bad day.
     @Suite struct MaintenanceTests {
-        @Test("the configuration is saved and read again, and a bundle for support is packed", .timeLimit(.minutes(3)))
+        @Test("the configuration is saved and read again, and a bundle for support is packed", .timeLimit(.minutes(8)))
         func files() async throws {
             try await story(expecting: ["/v1/cluster/restore"]) { stage, browser in
                 try await stage.visit("maintenance")

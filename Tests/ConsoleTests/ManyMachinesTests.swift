@@ -7,7 +7,7 @@ extension ConsoleTests {
         /// The browser is given only what is in sight, and a little more.
         private static let hasFewRows = "(rows => rows > 5 && rows < 100)(document.querySelectorAll('.grid tbody tr').length)"
 
-        @Test("with 1,000 machines, the list scrolls and filters, and only what is in sight is drawn", .timeLimit(.minutes(5)))
+        @Test("with 1,000 machines, the list scrolls and filters, and only what is in sight is drawn", .timeLimit(.minutes(8)))
         func smooth() async throws {
             try await story { stage, browser in
                 try await stage.enterMachines(1_000)

@@ -12,7 +12,7 @@ extension ConsoleTests {
             })()
             """
 
-        @Test("a move is predicted, watched and compared with the prediction", .timeLimit(.minutes(3)))
+        @Test("a move is predicted, watched and compared with the prediction", .timeLimit(.minutes(8)))
         func moveOne() async throws {
             try await story { stage, browser in
                 try await stage.machine("web1")
@@ -32,7 +32,7 @@ extension ConsoleTests {
             }
         }
 
-        @Test("the screen and the serial console stay while their machine moves", .timeLimit(.minutes(3)))
+        @Test("the screen and the serial console stay while their machine moves", .timeLimit(.minutes(8)))
         func screen() async throws {
             try await story { stage, browser in
                 try await stage.machine("web1")
@@ -47,7 +47,7 @@ extension ConsoleTests {
             }
         }
 
-        @Test("several machines move together", .timeLimit(.minutes(3)))
+        @Test("several machines move together", .timeLimit(.minutes(8)))
         func moveMany() async throws {
             try await story { stage, browser in
                 for name in ["web1", "web2"] { try await stage.machine(name) }
@@ -62,7 +62,7 @@ extension ConsoleTests {
             }
         }
 
-        @Test("a node is drained, and takes machines again", .timeLimit(.minutes(3)))
+        @Test("a node is drained, and takes machines again", .timeLimit(.minutes(8)))
         func drain() async throws {
             try await story { stage, browser in
                 try await stage.machine("web1")

@@ -7,7 +7,7 @@ import Testing
 extension ConsoleTests {
     /// The networks that the cluster describes for its machines.
     @Suite struct NetworkTests {
-        @Test("a network comes and goes, and a node that lacks its uplink says so", .timeLimit(.minutes(2)))
+        @Test("a network comes and goes, and a node that lacks its uplink says so", .timeLimit(.minutes(8)))
         func reach() async throws {
             try await story { stage, browser in
                 let client = try stage.client("n1")

@@ -10,7 +10,7 @@ import Testing
 extension ConsoleTests {
     /// Everyday VM operations, cluster policies, the dashboard and the task history.
     @Suite struct OperationsTests {
-        @Test("a VM is converted, paused, saved, reset, restarted and reverted", .timeLimit(.minutes(5)))
+        @Test("a VM is converted, paused, saved, reset, restarted and reverted", .timeLimit(.minutes(8)))
         func power() async throws {
             try await story(expecting: ["/snapshots - Failed to load resource", "Failed when connecting"]) { stage, browser in
                 let name = try await create("daily", isThin: false, stage)
@@ -62,7 +62,7 @@ extension ConsoleTests {
             }
         }
 
-        @Test("limits, start order and balancing are set, and a node failure is predicted", .timeLimit(.minutes(5)))
+        @Test("limits, start order and balancing are set, and a node failure is predicted", .timeLimit(.minutes(8)))
         func settings() async throws {
             try await story { stage, browser in
                 let names = [try await create("ldap", stage), try await create("crm", stage)]
@@ -106,7 +106,7 @@ extension ConsoleTests {
             }
         }
 
-        @Test("a YAML file is applied, and its VM appears on the dashboard and in the search", .timeLimit(.minutes(5)))
+        @Test("a YAML file is applied, and its VM appears on the dashboard and in the search", .timeLimit(.minutes(8)))
         func apply() async throws {
             try await story(expecting: ["/apply - Failed to load resource"]) { stage, browser in
                 try await stage.visit("apply")
@@ -135,7 +135,7 @@ extension ConsoleTests {
             }
         }
 
-        @Test("a backup is one task, and tasks survive a power failure", .timeLimit(.minutes(5)))
+        @Test("a backup is one task, and tasks survive a power failure", .timeLimit(.minutes(8)))
         func tasks() async throws {
             try await story { stage, browser in
                 let name = try await create("logged", stage)

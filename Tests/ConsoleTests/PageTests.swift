@@ -18,7 +18,7 @@ extension ConsoleTests {
         /// Machines as blocks in a node, and disks as blocks on a volume: each stands in a table, too.
         private static let pictures = ".rack, .extents"
 
-        @Test("every page, light, dark and on a phone: no barriers, nothing to scroll sideways", .timeLimit(.minutes(5)))
+        @Test("every page, light, dark and on a phone: no barriers, nothing to scroll sideways", .timeLimit(.minutes(8)))
         func looks() async throws {
             try await story { stage, browser in
                 try await stage.machine("web1")

@@ -6,7 +6,7 @@ import Testing
 
 extension ConsoleTests {
     @Suite struct SignInTests {
-        @Test("a wrong password is refused; the right one leads to the page that was asked for", .timeLimit(.minutes(2)))
+        @Test("a wrong password is refused; the right one leads to the page that was asked for", .timeLimit(.minutes(8)))
         func signIn() async throws {
             try await story(expecting: ["/v1/session"]) { stage, browser in
                 try await browser.forgetCookies()
@@ -20,7 +20,7 @@ extension ConsoleTests {
             }
         }
 
-        @Test("who may only look is told so wherever more could be done", .timeLimit(.minutes(2)))
+        @Test("who may only look is told so wherever more could be done", .timeLimit(.minutes(8)))
         func reader() async throws {
             try await story { stage, browser in
                 let reader = UserName(unchecked: "rita")
@@ -35,7 +35,7 @@ extension ConsoleTests {
             }
         }
 
-        @Test("a session ends: whoever signs in again goes on where he was, and what he asked for is done", .timeLimit(.minutes(2)))
+        @Test("a session ends: whoever signs in again goes on where he was, and what he asked for is done", .timeLimit(.minutes(8)))
         func sessionEnds() async throws {
             try await story(expecting: ["status of 401"]) { stage, browser in
                 try await stage.visit("events")

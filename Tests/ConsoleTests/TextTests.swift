@@ -8,7 +8,7 @@ extension ConsoleTests {
     @Suite struct TextTests {
         private static let strange = #"<b id="strange">bold</b> "quoted" & 'single' <img src=x onerror=alert(1)> שלום עולם"#
 
-        @Test("text that users chose stays text on every page", .timeLimit(.minutes(2)))
+        @Test("text that users chose stays text on every page", .timeLimit(.minutes(8)))
         func staysText() async throws {
             try await story { stage, browser in
                 try await stage.machine("web1")

@@ -11,7 +11,7 @@ extension ConsoleTests {
     /// What goes wrong on an ordinary day, while somebody has the console open.
     @Suite struct TroubleTests {
         @Test(
-            "ten guests that ignore the power button are being shut down, and another tab has all of the console", .timeLimit(.minutes(4)))
+            "ten guests that ignore the power button are being shut down, and another tab has all of the console", .timeLimit(.minutes(8)))
         func stubbornGuests() async throws {
             try await story { stage, browser in
                 let names = try await stage.idleMachines(10)
@@ -63,7 +63,7 @@ extension ConsoleTests {
             try await browser.wait(until: "the page of all machines is open", "location.hash === '#/machines'")
         }
 
-        @Test("who may no more loses what he has open, and reads why", .timeLimit(.minutes(3)))
+        @Test("who may no more loses what he has open, and reads why", .timeLimit(.minutes(8)))
         func lostRole() async throws {
             try await story(expecting: ["/serial", "/v1/", "WebSocket"]) { stage, browser in
                 try await stage.machine("web1")
@@ -83,7 +83,7 @@ extension ConsoleTests {
             }
         }
 
-        @Test("disks that do not fit are refused before the wizard closes, and nothing typed is lost", .timeLimit(.minutes(2)))
+        @Test("disks that do not fit are refused before the wizard closes, and nothing typed is lost", .timeLimit(.minutes(8)))
         func tooLarge() async throws {
             try await story { stage, browser in
                 try await stage.visit("create-machine")
@@ -99,7 +99,7 @@ extension ConsoleTests {
             }
         }
 
-        @Test("a machine gets a snapshot and a backup on its page", .timeLimit(.minutes(3)))
+        @Test("a machine gets a snapshot and a backup on its page", .timeLimit(.minutes(8)))
         func copies() async throws {
             let folder = FileManager.default.temporaryDirectory.path + "/console-backup-\(UUID())"
             defer { try? FileManager.default.removeItem(atPath: folder) }

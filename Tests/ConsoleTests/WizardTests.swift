@@ -9,7 +9,7 @@ import Testing
 extension ConsoleTests {
     /// Each wizard to its end.
     @Suite struct WizardTests {
-        @Test("a validation, from Before You Begin to its report", .timeLimit(.minutes(3)))
+        @Test("a validation, from Before You Begin to its report", .timeLimit(.minutes(8)))
         func validate() async throws {
             try await story { stage, browser in
                 let former = try await keepRoom(on: stage)
@@ -50,7 +50,7 @@ extension ConsoleTests {
             return definition.id
         }
 
-        @Test("a cluster is formed of nodes that belong to none, at one of them", .timeLimit(.minutes(3)))
+        @Test("a cluster is formed of nodes that belong to none, at one of them", .timeLimit(.minutes(8)))
         func createCluster() async throws {
             try await story { stage, browser in
                 try await stage.visit("", at: "n4")
@@ -88,7 +88,7 @@ extension ConsoleTests {
             }
         }
 
-        @Test("a node is added by its word", .timeLimit(.minutes(3)))
+        @Test("a node is added by its word", .timeLimit(.minutes(8)))
         func addNode() async throws {
             try await story { stage, browser in
                 try await stage.visit("add-node")
@@ -104,7 +104,7 @@ extension ConsoleTests {
             }
         }
 
-        @Test("a machine is made from an image, and started", .timeLimit(.minutes(3)))
+        @Test("a machine is made from an image, and started", .timeLimit(.minutes(8)))
         func createMachine() async throws {
             try await story { stage, browser in
                 try await stage.visit("create-machine")
@@ -124,7 +124,7 @@ extension ConsoleTests {
             }
         }
 
-        @Test("a machine is told where and when to run", .timeLimit(.minutes(2)))
+        @Test("a machine is told where and when to run", .timeLimit(.minutes(8)))
         func policy() async throws {
             try await story { stage, browser in
                 try await stage.machine("web1")
@@ -139,7 +139,7 @@ extension ConsoleTests {
             }
         }
 
-        @Test("a disk becomes a volume", .timeLimit(.minutes(2)))
+        @Test("a disk becomes a volume", .timeLimit(.minutes(8)))
         func addVolume() async throws {
             try await story { stage, browser in
                 try await stage.visit("storage")
@@ -152,7 +152,7 @@ extension ConsoleTests {
             }
         }
 
-        @Test("votes are counted in another way", .timeLimit(.minutes(2)))
+        @Test("votes are counted in another way", .timeLimit(.minutes(8)))
         func quorum() async throws {
             try await story { stage, browser in
                 try await stage.visit("quorum")

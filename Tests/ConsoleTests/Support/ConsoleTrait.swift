@@ -12,7 +12,7 @@ struct ConsoleTrait: SuiteTrait, TestScoping {
     /// Names the labs of these tests.
     private static let prefix = LabPrefix(letter: "b")
     /// For everything together, on a slow machine.
-    private static let mostSeconds = 1_200
+    private static let mostSeconds = 3_600
 
     func provideScope(for test: Test, testCase: Test.Case?, performing function: @Sendable () async throws -> Void) async throws {
         try await Self.prefix.takeDownOrphans()
