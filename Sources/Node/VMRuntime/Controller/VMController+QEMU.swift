@@ -83,7 +83,14 @@ extension VMController {
     ///
     /// A process that is being launched is skipped. Its monitor accepts one client, so connecting here would block the launch.
     func adopt() async {
+        // For the same reason, a second caller waits for the attempt in progress, which has a timeout.
+        if let attempt = adoption {
+            while adoption == attempt, local == nil, await pause(for: .milliseconds(10)) {}
+            return
+        }
         guard local == nil, !isLaunching, let process = unreachableProcess else { return }
+        adoption = UUID()
+        defer { adoption = nil }
         do {
             let found = try await LocalMachine.attach(to: process, machine: stored.machine, state: .unknown, logger: logger)
             // Somebody else was quicker.

@@ -22,6 +22,8 @@ actor VMController: ManagedVM {
     var local: LocalMachine?
     /// Whether a new QEMU process is being started and is not in ``local`` yet.
     var isLaunching = false
+    /// Identifies the running attempt to connect to a QEMU of an earlier node service.
+    var adoption: UUID?
     var rest = Rest()
     var attempts = StartAttempts()
     /// Set from the first attempt of an automatic start until the VM is launched or stopped.

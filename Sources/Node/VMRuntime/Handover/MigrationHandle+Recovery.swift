@@ -134,6 +134,7 @@ extension MigrationHandle {
             )
         }
         try await endQEMU()
+        if stored.outgoing == nil { recordEvent(name, "\(name) was powered off on \(node). \(record.owner) owns the VM.", .warning) }
         try await forget()
     }
 
