@@ -113,6 +113,16 @@ struct VMControllerTests {
         }
     }
 
+    @Test("a guest resumes although QEMU hangs in the cancellation of its migration")
+    func stuckCancellation() async throws {
+        try await withController { rig in
+            let qemu = try await rig.boot()
+            qemu.runState = "finish-migrate"
+            await rig.reconcile()
+            #expect(qemu.isRunning)
+        }
+    }
+
     @Test("a VM that keeps crashing stays stopped, but one that crashes rarely is always restarted", arguments: [(10, 3), (100, 7)])
     func crashes(secondsApart: Int, launches: Int) async throws {
         try await withController { rig in

@@ -194,11 +194,25 @@ package struct QEMUTransfer: Sendable {
     @discardableResult
     package func settle(within limit: Duration? = nil) async throws -> QMPMigrationStatus {
         let end = ContinuousClock.now + (limit ?? timeouts.command)
+        var nextWake = ContinuousClock.now + .milliseconds(200)
         while true {
             let status = try await monitor.execute(.queryMigrate, within: timeouts.command).status
             if status.isFinal || status == .notStarted { return status }
+            if status == .cancelling, ContinuousClock.now >= nextWake {
+                nextWake = .now + .seconds(1)
+                try await wakeCancelledTransfer()
+            }
             guard ContinuousClock.now < end else { throw GoesOn(status: status) }
             try await Task.sleep(for: .milliseconds(5))
+        }
+    }
+
+    /// If a cancellation arrives just as QEMU pauses for the switchover, its migration thread waits forever with the guest stopped
+    /// (migration.c, `migration_maybe_pause`). `migrate-continue` wakes the thread, which then completes the cancellation.
+    private func wakeCancelledTransfer() async throws(QMPError) {
+        // QEMU rejects the command if the cancellation has completed in the meantime.
+        do throws(QMPError) { try await monitor.execute(.migrateContinue(from: .cancelling)) } catch {
+            guard error.isRefusal else { throw error }
         }
     }
 

@@ -83,7 +83,10 @@ extension ClusterStage {
             for node in lab.nodes {
                 let count = node.processes(of: machine.machine.definition.id).count
                 let expected = machine.owner == node.name && machine.state == .running ? 1 : 0
-                if count != expected { found.append("\(machine.machine.name), \(machine.state), has \(count) QEMUs on \(node.name)") }
+                if count != expected {
+                    found.append(
+                        "\(machine.machine.name), \(machine.state), has \(count) QEMUs on \(node.name): \(machine.note ?? "no note")")
+                }
             }
         }
         if records.count != machines.count + deleted.count {

@@ -88,11 +88,14 @@ final class MemoryQEMU: Sendable {
     private func reply(to command: String) -> String {
         switch command {
         case "cont": state.withLock { ($0.runState, $0.resumeCount) = ("running", $0.resumeCount + 1) }
+        // A migration that was canceled at the switchover, and that only `migrate-continue` ends.
+        case "query-migrate" where runState == "finish-migrate": return #""return": {"status": "cancelling"}"#
+        case "migrate-continue": runState = "paused"
         case "stop": runState = "paused"
         case "system_powerdown": runState = "shutdown"
         case "query-status": return #""return": {"status": "\#(runState)", "running": \#(runState == "running")}"#
         case "query-chardev", "query-jobs", "query-named-block-nodes", "query-block": return #""return": []"#
-        case "qmp_capabilities", "query-migrate", "quit": break
+        case "qmp_capabilities", "query-migrate", "migrate_cancel", "quit": break
         default: return #""error": {"class": "CommandNotFound", "desc": "\#(command) is not simulated"}"#
         }
         return #""return": {}"#

@@ -17,6 +17,7 @@ extension MigrationHandle {
         let transfer = transfer(of: local)
         try await transfer.cancel(isSwitchingOver: false)
         try await transfer.settle()
+        show(nil, note: nil)
         if stored.shouldRun { try await local.run() }
         await closeOutgoing()
     }
