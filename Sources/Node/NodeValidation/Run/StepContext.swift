@@ -24,6 +24,7 @@ struct StepContext: Sendable {
     func isMember(_ node: NodeName) -> Bool { targets[node]?.isMember ?? false }
     /// Those that answered when they were asked what they are made of; the others have their findings.
     var answering: [NodeName] { subject.nodes.filter { facts.silent[$0] == nil } }
+    var observers: StorageObservers { StorageObservers(pairing: subject.pairing ?? .all) }
     func inventory(of node: NodeName) -> NodeInventory? { facts.inventories[node] }
 
     /// - Parameter deadline: For the whole answer.

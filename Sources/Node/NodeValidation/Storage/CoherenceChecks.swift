@@ -24,7 +24,7 @@ enum CoherenceTests: TestFamily {
             for _ in 0..<Self.coherenceRounds {
                 for writer in nodes {
                     sequence += 1
-                    let readers = nodes.filter { $0 != writer }
+                    let readers = context.observers.of(writer, among: nodes)
                     // They have it in whatever cache there is when it changes.
                     _ = await context.askAll(DiskLookQuestion(area: area), of: readers)
                     _ = try await context.ask(DiskStampQuestion(area: area, sequence: sequence), of: writer)

@@ -190,7 +190,7 @@ private struct ShareWork {
         var looks: [ShareTests.Look] = []
         for round in 1...3 {
             for writer in nodes {
-                let readers = nodes.filter { $0 != writer }
+                let readers = context.observers.of(writer, among: nodes)
                 let file = file("seen-by-others")
                 // They know what is there, or that nothing is, when it changes.
                 _ = await context.askAll(ShareReadQuestion(file: file), of: readers)

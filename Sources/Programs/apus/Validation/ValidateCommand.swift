@@ -57,7 +57,7 @@ struct ValidateCommand: AsyncParsableCommand {
     @Option(
         name: .customLong("share"), help: ArgumentHelp("Test the file share that is mounted at this path on all nodes.", valueName: "path"))
     var shares: [String] = []
-    @Flag(help: "Run the network and migration tests between all pairs of nodes, not only between neighbors in a ring.")
+    @Flag(help: "Run the network, storage and migration tests between all pairs of nodes, not only between neighbors in a ring.")
     var allPairs = false
     @Flag(help: "Run without prompts.") var yes = false
     @Flag(help: "List the tests and exit.") var list = false

@@ -8,12 +8,12 @@ import Validation
 struct ScriptJudgeTests {
     struct Case: Sendable, CustomTestStringConvertible {
         var name: String
-        var script: @Sendable ([ReservationParty]) -> ReservationScript
+        var script: @Sendable ([ReservationParty], StorageObservers) -> ReservationScript
         var wording: ScriptJudge.Wording
         var testDescription: String { name }
     }
     static let cases = [
-        Case(name: "register", script: ReservationScript.register, wording: .register),
+        Case(name: "register", script: { parties, _ in .register(parties) }, wording: .register),
         Case(name: "reserve", script: ReservationScript.reserve, wording: .reserve),
         Case(name: "conflict", script: ReservationScript.conflict, wording: .conflict),
         Case(name: "preempt", script: ReservationScript.preempt, wording: .preempt),
@@ -22,11 +22,12 @@ struct ScriptJudgeTests {
         Case(name: "arbitration", script: ReservationScript.arbitration, wording: .arbitration),
         Case(name: "failover", script: ReservationScript.failover, wording: .failover),
     ]
+    static let ring = StorageObservers(pairing: .ring)
     static let disk = DiskID("t10.X")
 
     static func judge(_ one: Case, nodes: Int, _ fault: ModelDisk.Fault?) -> TestOutcome {
         var model = ModelDisk(fault)
-        return ScriptJudge.judge(model.perform(one.script(ModelDisk.parties(nodes))), on: [disk], one.wording)
+        return ScriptJudge.judge(model.perform(one.script(ModelDisk.parties(nodes), ring)), on: [disk], one.wording)
     }
 
     @Test("A disk that keeps to the standard passes, with a finding for each node", arguments: cases, [2, 3, 8])
@@ -35,6 +36,31 @@ struct ScriptJudgeTests {
         #expect(outcome.findings.map(\.verdict) == Array(repeating: .pass, count: nodes), "\(outcome.findings.map(\.reason))")
         #expect(outcome.findings.map(\.subject) == ModelDisk.parties(nodes).map { .disk(Self.disk, node: $0.node) })
         #expect(outcome.headline == nil)
+    }
+
+    @Test("In a ring, each additional node adds the same number of requests", arguments: cases)
+    func linear(one: Case) {
+        let counts = (3...32).map { one.script(ModelDisk.parties($0), Self.ring).phases.joined().count }
+        #expect(Set(zip(counts, counts.dropFirst()).map { $1 - $0 }).count == 1, "\(counts)")
+    }
+
+    @Test("A correct disk passes with all pairs, and a ring of three nodes is exhaustive", arguments: cases)
+    func allPairs(one: Case) {
+        let all = StorageObservers(pairing: .all)
+        #expect(all.of(3, among: [1, 2, 3, 4, 5]) == [1, 2, 4, 5])
+        #expect(one.script(ModelDisk.parties(3), all) == one.script(ModelDisk.parties(3), Self.ring))
+        var model = ModelDisk()
+        let unexpected = model.perform(one.script(ModelDisk.parties(8), all)).filter { !$0.isAsExpected }
+        #expect(unexpected.isEmpty)
+    }
+
+    @Test("Every group of nodes has an observer outside the group", arguments: 2...8)
+    func groups(count: Int) {
+        let nodes = Array(0..<count)
+        for mask in 1..<(1 << count) - 1 {
+            let group = nodes.filter { (mask >> $0) & 1 == 1 }
+            #expect(!Set(group.flatMap { Self.ring.of($0, among: nodes) }).isSubset(of: group))
+        }
     }
 
     static let failing: [ModelDisk.Fault: Set<String>] = [
@@ -88,7 +114,7 @@ struct ScriptJudgeTests {
         var wording = ScriptJudge.Wording.failover
         wording.tooSlow = 1_500
         var model = ModelDisk(.isSlow)
-        let failed = ScriptJudge.judge(model.perform(.failover(ModelDisk.parties(2))), on: [Self.disk], wording)
+        let failed = ScriptJudge.judge(model.perform(.failover(ModelDisk.parties(2), Self.ring)), on: [Self.disk], wording)
         #expect(failed.findings.map(\.verdict) == [.failure, .failure])
         #expect(failed.headline == "disk t10.X does not fail over")
     }
@@ -97,7 +123,7 @@ struct ScriptJudgeTests {
     func silence() {
         var parties = ModelDisk.parties(2)
         for index in parties.indices { parties[index].hasOwnSession = false }
-        let script = ReservationScript.failover(parties)
+        let script = ReservationScript.failover(parties, Self.ring)
         #expect(!script.phases.joined().contains { $0.act == .drop || $0.act == .login })
         var model = ModelDisk()
         let outcome = ScriptJudge.judge(model.perform(script), on: [Self.disk], .failover(of: parties))

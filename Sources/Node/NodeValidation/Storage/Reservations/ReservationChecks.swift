@@ -8,7 +8,7 @@ enum ReservationTests: TestFamily {
         ReservationLeaveQuestion.self,
     ]
     static let tests = [
-        test(StorageCatalogue.register, ReservationScript.register, .register),
+        test(StorageCatalogue.register, { parties, _ in .register(parties) }, .register),
         test(StorageCatalogue.reserve, ReservationScript.reserve, .reserve),
         test(StorageCatalogue.conflict, ReservationScript.conflict, .conflict),
         test(StorageCatalogue.preempt, ReservationScript.preempt, .preempt),
@@ -22,20 +22,22 @@ enum ReservationTests: TestFamily {
     ]
 
     private static func test(
-        _ test: ValidationTest, _ script: @escaping @Sendable ([ReservationParty]) -> ReservationScript, _ wording: ScriptJudge.Wording
+        _ test: ValidationTest, _ script: @escaping @Sendable ([ReservationParty], StorageObservers) -> ReservationScript,
+        _ wording: ScriptJudge.Wording
     ) -> NodeTest {
         NodeTest(
             test,
             .eachDisk { disk, context in
                 try await ReservationStage.with([disk], context) { stage in
-                    ScriptJudge.judge(try await stage.perform(script(stage.parties)), on: stage.disks, wording)
+                    ScriptJudge.judge(try await stage.perform(script(stage.parties, context.observers)), on: stage.disks, wording)
                 }
             })
     }
 
     private static func failover(_ disks: [DiskID], _ context: StepContext) async throws -> TestOutcome {
         try await ReservationStage.with(disks, context) { stage in
-            ScriptJudge.judge(try await stage.perform(.failover(stage.parties)), on: stage.disks, .failover(of: stage.parties))
+            let entries = try await stage.perform(.failover(stage.parties, context.observers))
+            return ScriptJudge.judge(entries, on: stage.disks, .failover(of: stage.parties))
         }
     }
 }
@@ -48,12 +50,12 @@ extension ReservationScript {
     }
 
     /// `storage/reserve`
-    static func reserve(_ parties: [ReservationParty]) -> Self {
+    static func reserve(_ parties: [ReservationParty], _ observers: StorageObservers) -> Self {
         var phases = [parties.map { Line($0, .register) }]
         for party in parties {
             phases.append([Line(party, .reserve, figure: "Reserve")])
-            phases.append(looks(parties, keys: parties, holder: party))
-            phases.append(others(party, parties).map { Line($0, .reserve, .refused(because: "\(party.name) holds it")) })
+            phases.append(looks(observers.including(party, among: parties), keys: parties, holder: party))
+            phases.append(observers.of(party, among: parties).map { Line($0, .reserve, .refused(because: "\(party.name) holds it")) })
             phases.append([Line(party, .release)])
         }
         phases.append(looks(parties, keys: parties, holder: nil))
@@ -61,10 +63,10 @@ extension ReservationScript {
     }
 
     /// `storage/conflict`
-    static func conflict(_ parties: [ReservationParty]) -> Self {
+    static func conflict(_ parties: [ReservationParty], _ observers: StorageObservers) -> Self {
         var phases: [[Line]] = []
         for party in parties {
-            let strangers = others(party, parties)
+            let strangers = observers.of(party, among: parties)
             phases.append([Line(party, .register)])
             phases.append([Line(party, .reserve)])
             phases.append(strangers.map { Line($0, .write, .refused(because: "it is not registered and \(party.name) holds the disk")) })
@@ -80,42 +82,43 @@ extension ReservationScript {
     }
 
     /// `storage/preempt`
-    static func preempt(_ parties: [ReservationParty]) -> Self {
-        changingHands(parties, figure: "Preempt") { .preempt(victim: $0.key) }
+    static func preempt(_ parties: [ReservationParty], _ observers: StorageObservers) -> Self {
+        changingHands(parties, observers, figure: "Preempt") { .preempt(victim: $0.key) }
     }
 
     /// `storage/preempt-and-abort`
-    static func preemptAndAbort(_ parties: [ReservationParty]) -> Self {
-        changingHands(parties, figure: "Fence") { .fence(victim: $0.key) }
+    static func preemptAndAbort(_ parties: [ReservationParty], _ observers: StorageObservers) -> Self {
+        changingHands(parties, observers, figure: "Fence") { .fence(victim: $0.key) }
     }
 
     /// `storage/clear`
-    static func clear(_ parties: [ReservationParty]) -> Self {
+    static func clear(_ parties: [ReservationParty], _ observers: StorageObservers) -> Self {
         var phases: [[Line]] = []
         for (index, party) in parties.enumerated() {
-            phases.append(parties.map { Line($0, .register) })
+            let group = observers.including(party, among: parties)
+            phases.append(group.map { Line($0, .register) })
             phases.append([Line(party, .reserve)])
             phases.append([Line(parties[(index + 1) % parties.count], .clear, figure: "Clear")])
-            phases.append(looks(parties, keys: [], holder: nil))
-            phases.append(parties.map { Line($0, .write) })
+            phases.append(looks(group, keys: [], holder: nil))
+            phases.append(group.map { Line($0, .write) })
         }
         return Self(phases)
     }
 
     /// `storage/arbitration`: from a disk that nobody holds, and then each from the one before it.
-    static func arbitration(_ parties: [ReservationParty]) -> Self {
+    static func arbitration(_ parties: [ReservationParty], _ observers: StorageObservers) -> Self {
         var script = Self([parties.map { Line($0, .register) }])
         for party in parties {
             script.phases.append([Line(party, .reserve)])
-            script.phases.append(looks(parties, keys: parties, holder: party))
+            script.phases.append(looks(observers.including(party, among: parties), keys: parties, holder: party))
             script.phases.append([Line(party, .release)])
         }
-        script.phases += changingHands(parties, figure: "Takeover") { .fence(victim: $0.key) }.phases.dropFirst()
+        script.phases += changingHands(parties, observers, figure: "Takeover") { .fence(victim: $0.key) }.phases.dropFirst()
         return script
     }
 
     /// `storage/failover`, and with all disks at once `storage/simultaneous-failover`.
-    static func failover(_ parties: [ReservationParty]) -> Self {
+    static func failover(_ parties: [ReservationParty], _ observers: StorageObservers) -> Self {
         guard let first = parties.first else { return Self([]) }
         var phases = [parties.map { Line($0, .register) }, [Line(first, .reserve)]]
         for (index, owner) in parties.enumerated() {
@@ -125,7 +128,7 @@ extension ReservationScript {
             // An owner without a session of its own only falls silent.
             if owner.hasOwnSession { phases.append([Line(owner, .drop)]) }
             phases.append([Line(taker, .fence(victim: owner.key), figure: "Takeover")])
-            phases.append([Line(taker, .write)] + looks(rest.filter { $0 != taker }, keys: rest, holder: taker))
+            phases.append([Line(taker, .write)] + looks(observers.of(owner, among: parties).filter { $0 != taker }, keys: rest, holder: taker))
             if owner.hasOwnSession { phases.append([Line(owner, .login)]) }
             phases.append([Line(owner, .write, .refused(because: "\(taker.name) has taken over the disk"))])
             phases.append([Line(owner, .register)])
@@ -135,7 +138,7 @@ extension ReservationScript {
 
     /// Each takes the disk from the one before it; the first one in the end from the last.
     private static func changingHands(
-        _ parties: [ReservationParty], figure: String, taking act: (ReservationParty) -> ReservationAct
+        _ parties: [ReservationParty], _ observers: StorageObservers, figure: String, taking act: (ReservationParty) -> ReservationAct
     ) -> Self {
         guard let first = parties.first else { return Self([]) }
         var phases = [parties.map { Line($0, .register) }, [Line(first, .reserve)]]
@@ -143,7 +146,7 @@ extension ReservationScript {
             let taker = parties[(index + 1) % parties.count]
             phases.append([Line(taker, act(owner), figure: figure)])
             phases.append([Line(owner, .write, .refused(because: "\(taker.name) has removed its registration")), Line(taker, .write)])
-            phases.append(looks(parties, keys: others(owner, parties), holder: taker))
+            phases.append(looks(observers.including(owner, among: parties), keys: others(owner, parties), holder: taker))
             phases.append([Line(owner, .register)])
         }
         return Self(phases)
@@ -162,7 +165,7 @@ extension ScriptJudge.Wording {
     static let register = Self(
         passes: { "\($0) registered its key and can read the keys of all nodes." }, clause: "does not accept registrations")
     static let reserve = Self(
-        passes: { "\($0) reserved the disk, locked out the other nodes, and released it. Every node read the correct holder." },
+        passes: { "\($0) reserved the disk, locked out other nodes, and released it. It always read the correct holder." },
         clause: "cannot be reserved correctly")
     static let conflict = Self(
         passes: {
