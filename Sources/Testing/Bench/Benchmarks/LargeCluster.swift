@@ -12,26 +12,58 @@ struct LargeClusterBench: Sendable {
 
     /// Compares a cluster with one of a quarter of its size, so linear growth gives a ratio of 4.
     func manyNodes(_ benchmark: Benchmark, count: Int = LabDescription.maximumNodes) async throws -> [Row] {
-        let small = try await nodeTimes(count: count / 4)
-        let large = try await nodeTimes(count: count)
+        let small = try await measure(nodes: count / 4)
+        let large = try await measure(nodes: count)
         let (name, peer) = (benchmark.rawValue, "\(count / 4) nodes")
         return [
             try Row(name + "-validate", unit: "s", ours: large.validation, peer: peer, peers: small.validation, goal: .ratioAtMost(5)),
+            try Row(name + "-storage", unit: "s", ours: large.storage, peer: peer, peers: small.storage, goal: .ratioAtMost(5)),
+            try Row(name + "-failed", unit: "tests", ours: large.failures, peer: peer, peers: small.failures, goal: .everyRunZero),
             try Row(name + "-list", unit: "s", ours: large.list, peer: peer, peers: small.list, goal: .medianAtMost(1)),
         ]
     }
 
-    private func nodeTimes(count: Int) async throws -> (validation: [Double], list: [Double]) {
-        let client = try await cluster(nodes: count).client("n1")
+    private struct NodeSamples {
+        var list: [Double]
+        var validation: [Double]
+        var storage: [Double]
+        var failures: [Double]
+    }
+
+    private func measure(nodes count: Int) async throws -> NodeSamples {
+        let cluster = try await cluster(nodes: count)
+        let client = try cluster.client("n1")
+        let storageRequest = StartValidationRequest(tests: ["storage"], disks: [try await cluster.lab.diskID(lun: 2)])
         let list = try await seconds("listing \(count) nodes") {
-            guard try await client.nodes().count(where: { $0.facts != nil }) == count else { throw BenchError("A node does not respond.") }
+            try await requireList(count, "nodes") { try await client.nodes().count(where: { $0.facts != nil }) }
         }
+        var failures: [Double] = []
         let validation = try await seconds("validating \(count) nodes") {
-            var last = try await client.call(Endpoints.startValidation, body: StartValidationRequest())
-            for try await status in try await client.follow(Endpoints.followValidation, last.id) { last = status }
-            guard last.isEnded, last.verdict != .failure else { throw BenchError("The validation failed: \(last.sentence ?? "no result")") }
+            failures.append(try await validate(StartValidationRequest(), client))
         }
-        return (validation, list)
+        let storage = try await seconds("validating a disk on \(count) nodes") {
+            failures.append(try await validate(storageRequest, client))
+        }
+        return NodeSamples(list: list, validation: validation, storage: storage, failures: failures)
+    }
+
+    /// Runs a validation and returns the number of failed tests.
+    private func validate(_ request: StartValidationRequest, _ client: NodeClient) async throws -> Double {
+        var last = try await client.call(Endpoints.startValidation, body: request)
+        for try await status in try await client.follow(Endpoints.followValidation, last.id) { last = status }
+        guard last.isEnded else { throw BenchError("The node stopped reporting the progress of the validation.") }
+        let failed = last.tests.filter { $0.verdict == .failure }
+        for test in failed { settings.progress("\(test.id) failed: \(test.remark ?? "see the report")") }
+        return Double(failed.count)
+    }
+
+    /// Repeats a list request until the reply is complete. A node omits peers that respond late.
+    private func requireList(_ expected: Int, _ noun: String, count: () async throws -> Int) async throws {
+        let deadline = ContinuousClock.now + .seconds(60)
+        while try await count() != expected {
+            guard ContinuousClock.now < deadline else { throw BenchError("The list does not contain \(expected) \(noun) after 60 s.") }
+            try await Task.sleep(for: .milliseconds(200))
+        }
     }
 
     /// Measures a node that owns many stopped VMs.
@@ -49,8 +81,10 @@ struct LargeClusterBench: Sendable {
             if number.isMultiple(of: 50) { settings.progress("created \(number) of \(count) VMs") }
         }
         let list = try await seconds("listing \(count) VMs") {
-            guard try await other.machines().count == count else { throw BenchError("Node n2 does not list all VMs.") }
+            try await requireList(count, "VMs") { try await other.machines().count(where: { $0.state == .stopped }) }
         }
+        // The node still copies the new configuration to the witness and stores its tasks.
+        try await Task.sleep(for: .seconds(15))
         let idle = try await service.cpuPercentages(samples: settings.runs)
         let name = benchmark.rawValue
         return [

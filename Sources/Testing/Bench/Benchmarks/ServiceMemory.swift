@@ -59,15 +59,15 @@ struct ServiceUsage: Sendable {
 
     private func services() -> [Int32] { node.member.processes(named: "apusd") }
 
-    /// What all threads of the node service have taken of the processors (schedstat of proc(5)).
+    /// The CPU time of the node service, including threads that have exited.
     private func processorTime() throws -> Duration {
         try services().reduce(.zero) { sum, process in
-            let threads = try FileManager.default.contentsOfDirectory(atPath: "/proc/\(process)/task")
-            return threads.reduce(sum) { sum, thread in
-                // A thread that has just ended took nothing worth counting.
-                let taken = text("/proc/\(process)/task/\(thread)/schedstat")?.split(separator: " ").first.flatMap { Int64($0) }
-                return sum + .nanoseconds(taken ?? 0)
+            var clock = clockid_t()
+            var time = timespec()
+            guard clock_getcpuclockid(process, &clock) == 0, clock_gettime(clock, &time) == 0 else {
+                throw BenchError("apusd on node \(node.name) exited during the measurement.")
             }
+            return sum + .seconds(time.tv_sec) + .nanoseconds(time.tv_nsec)
         }
     }
 

@@ -15,7 +15,7 @@ struct ClusterSide: Sendable {
         try await lab.formCluster()
         let side = ClusterSide(lab: lab)
         do {
-            try await side.waitUntilWhole()
+            try await side.waitUntilWhole(seconds: max(60, 6 * nodes))
         } catch let error as APIError { throw BenchError("The cluster of lab \(prefix) was not formed: \(error.message)") }
         return side
     }
