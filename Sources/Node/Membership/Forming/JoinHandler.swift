@@ -92,6 +92,8 @@ public actor JoinHandler {
             let pending = try? folder.pendingMember(), pending.isFounding
         else { return }
         let (host, record) = (host, pending.record)
+        // The founder delivers to one node after another. In a large cluster, early queries between all waiting nodes would slow it down.
+        guard ContinuousClock.now - waiting.lastHeard > doubt * record.nodes.count / 6 else { return }
         let others = record.nodes.filter { $0.name != node }
         let isFollowed = await withTaskGroup(of: Bool.self) { group in
             for other in others { group.addTask { await host.isMember(other, of: record.clusterID, identity: pending.identity) } }
