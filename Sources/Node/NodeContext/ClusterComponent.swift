@@ -48,11 +48,12 @@ extension ClusterComponent {
     }
 
     package nonisolated func begin(
-        _ kind: ClusterChange.Kind, of subject: String,
+        _ kind: ClusterChange.Kind, of subject: String, title: String? = nil,
         work: @escaping @Sendable (_ report: @escaping @Sendable (String) async -> Void) async throws -> String
     ) async throws(APIError) -> ClusterChange {
         let first = ClusterChange(id: UUID(), kind: kind, subject: subject)
-        let begun = await context.changes.begin(first) { change in
+        let begun = await context.changes.begin(first) { [context] change in
+            if let title { await context.changeTitles.set(title, for: first.id, known: context.changes.entries.map(\.status.id)) }
             do {
                 let message = try await work { text in await change { $0.steps.append(ClusterChange.Step(at: Date(), text: text)) } }
                 await change { ($0.outcome, $0.message) = (.done, message) }

@@ -67,7 +67,8 @@ extension MonitoringService {
     /// Requests, validations, repository checks and cluster operations.
     private func nodeTasks() async -> [ClusterTask] {
         let changes = await context?.changes.entries ?? []
-        return await otherWork.tasks() + changes.map { ClusterTask($0, on: node) }
+        let titles = await context?.changeTitles.byID ?? [:]
+        return await otherWork.tasks() + changes.map { ClusterTask($0, title: titles[$0.status.id], on: node) }
     }
 
     /// How far drains are is known to the configuration, whoever ordered them, and whether or not that node is still there.
@@ -85,11 +86,12 @@ extension MonitoringService {
 }
 
 extension ClusterTask {
-    fileprivate init(_ entry: WorkEntry<ClusterChange>, on node: NodeName) {
+    fileprivate init(_ entry: WorkEntry<ClusterChange>, title: String?, on node: NodeName) {
         let change = entry.status
         self.init(
             id: change.id, kind: change.kind == .drainNode ? .drain : .change, subject: change.subject, node: node,
-            title: change.kind.title(of: change.subject), step: change.outcome == nil ? change.steps.last?.text : change.message,
+            title: title ?? change.kind.title(of: change.subject),
+            step: change.outcome == nil ? change.steps.last?.text : change.message,
             startedAt: entry.beganAt, endedAt: entry.endedAt, outcome: change.outcome.map { $0 == .done ? .done : .failed },
             problem: change.outcome == .failed ? change.message : nil, requestedBy: entry.requestedBy,
             canCancel: change.kind == .drainNode && change.outcome == nil)

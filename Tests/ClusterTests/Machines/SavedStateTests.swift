@@ -155,8 +155,10 @@ struct SavedStateTests {
         #expect(try await guest.bootID() == boot)
 
         _ = try await guest.client.setPolicy(of: guest.name, MachinePolicy())
-        _ = try await guest.client.call(Endpoints.saveCluster)
+        let saving = try await guest.client.call(Endpoints.saveCluster)
         _ = try await guest.vm.stage.wait(next, until: "shut down") { $0.nodes.allSatisfy { $0.state == .paused } }
+        let task = try await guest.client.tasks().first { $0.id == saving.id }
+        #expect(task?.title == "Saving all VMs of \(saving.subject)")
         try await guest.vm.stage.powerOff(ClusterStage.nodes)
         try await guest.vm.stage.powerOn(ClusterStage.nodes)
         #expect(try await guest.bootID() == boot)

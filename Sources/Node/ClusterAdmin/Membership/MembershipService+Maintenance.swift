@@ -16,7 +16,7 @@ extension MembershipService {
             throw error(.refused, "VMs cannot be saved until all nodes are updated. Shut down the cluster without saving.")
         }
         let (engine, by) = (context.engine, requester)
-        return try await begin(.shutDownCluster, of: cluster.rawValue) { report in
+        return try await begin(.shutDownCluster, of: cluster.rawValue, title: savesVMs ? "Saving all VMs of \(cluster)" : nil) { report in
             // First nobody takes machines any more, then all let go of theirs: none moves from node to node.
             for drain in [false, true] {
                 guard let now = await engine.configuration() else { continue }

@@ -27,6 +27,7 @@ public final class ClusterContext: Sendable {
     private let admission: Admission
     private let membership = Mutex<MemberRecord?>(nil)
     package let changes = RunningChanges<ClusterChange, Never>(keeping: 32)
+    package let changeTitles = ChangeTitles()
     private struct Opened {
         var joinHandler: JoinHandler
         var free: FreeNodeIdentity

@@ -128,7 +128,8 @@ extension ReservationScript {
             // An owner without a session of its own only falls silent.
             if owner.hasOwnSession { phases.append([Line(owner, .drop)]) }
             phases.append([Line(taker, .fence(victim: owner.key), figure: "Takeover")])
-            phases.append([Line(taker, .write)] + looks(observers.of(owner, among: parties).filter { $0 != taker }, keys: rest, holder: taker))
+            phases.append(
+                [Line(taker, .write)] + looks(observers.of(owner, among: parties).filter { $0 != taker }, keys: rest, holder: taker))
             if owner.hasOwnSession { phases.append([Line(owner, .login)]) }
             phases.append([Line(owner, .write, .refused(because: "\(taker.name) has taken over the disk"))])
             phases.append([Line(owner, .register)])
