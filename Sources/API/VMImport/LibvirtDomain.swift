@@ -46,7 +46,7 @@ enum LibvirtDomain {
             draft.onCrash = .stop
             draft.leftOut.append(
                 """
-                The VM stays off after a crash, as in the source (on_crash). To restart it automatically: \
+                The VM stays off after a crash, as in the source (on_crash), and also after a node failure. To restart it automatically: \
                 apus vm set NAME onCrash=restart
                 """)
         }

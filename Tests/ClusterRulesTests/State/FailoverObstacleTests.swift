@@ -29,4 +29,14 @@ struct FailoverObstacleTests {
         #expect(try causes(Self.facts(memoryMiB: 1)) == [.capacity])
         #expect(try causes(Self.facts(machineType: "other")) == [.incompatible])
     }
+
+    @Test("onCrash=stop is the only obstacle of a VM, with or without free memory", arguments: [1, 4_096])
+    func crashPolicy(memoryMiB: Int) throws {
+        var (state, web) = (try StateFixture.cluster(nodes: 2), StateFixture.machine("web"))
+        web.definition.onCrash = .stop
+        state.machines[web.name] = ClusterMachine(machine: web, owner: StateFixture.id(1), epoch: 1, desired: .running)
+        let obstacles = state.failoverObstacles(on: [StateFixture.id(2): Self.facts(memoryMiB: memoryMiB)], at: WallTime(milliseconds: 0))
+        #expect(obstacles.map(\.cause) == [.policy])
+        #expect(obstacles.first?.reason.contains("onCrash=stop") == true)
+    }
 }

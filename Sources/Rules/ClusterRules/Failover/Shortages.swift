@@ -17,11 +17,12 @@ extension ClusterState {
     public func failoverObstacles(on nodes: [NodeID: NodeFacts], at now: WallTime) -> [FailoverObstacle] {
         let running = machines.values.filter { $0.desired == .running }
         var obstacles = running.compactMap { vm in
-            vm.reasonToStayOff(at: now).map { FailoverObstacle(machine: vm.name, cause: .policy, reason: $0) }
+            (vm.reasonToStayOff(at: now) ?? vm.crashPolicyObstacle).map { FailoverObstacle(machine: vm.name, cause: .policy, reason: $0) }
         }
         for (node, stranded, reasons) in strandedByNode(running.filter { $0.reasonToStayOff(at: now) == nil }, on: nodes) {
             let others = nodes.filter { $0.key != node.id }
-            for vm in stranded {
+            // A failover also places VMs with onCrash=stop. They already have an obstacle.
+            for vm in stranded where vm.crashPolicyObstacle == nil {
                 let cause: FailoverObstacle.Cause =
                     Self.pinning(of: vm, among: others) != nil
                     ? .possibleOwners : Self.incompatibility(of: vm, with: others) != nil ? .incompatible : .capacity
@@ -65,5 +66,13 @@ extension ClusterState {
             reasons.append("\(facts.node) \(lack)")
         }
         return reasons.isEmpty ? nil : reasons.prefix(3).joined(separator: "; ") + "."
+    }
+}
+
+extension ClusterMachine {
+    /// Why the new owner does not start the VM after a failover; nil if it does. A saved VM has not crashed, so it continues.
+    var crashPolicyObstacle: String? {
+        guard machine.definition.onCrash == .stop, savedState == nil else { return nil }
+        return "The VM has the setting onCrash=stop, which also applies to a node failure."
     }
 }

@@ -42,8 +42,8 @@ extension ClusterState {
         }
         var placement = place(duties.orphans + stopped, on: facts, beside: machines.values)
         placement.left.merge(duties.toLeaveOff) { $1 }
-        for machine in duties.orphans where machine.machine.definition.onCrash != .restart {
-            placement.left[machine.name] = "The VM has the setting onCrash=stop, which also applies to a node failure."
+        for machine in duties.orphans {
+            if let reason = machine.crashPolicyObstacle { placement.left[machine.name] = reason }
         }
         return placement
     }
