@@ -19,6 +19,7 @@ struct PlacementLabTests {
             let dc = GuestMachine(stage, number: 1)
             try await dc.create(on: n1)
             for name in ["sql", "app"] { try await create(name, on: 1, in: shell) }
+            try await create("urgent", on: 1, "after=web1", in: shell)
             try await shell.run(
                 "apus vm set web1 ready=port:389 readyTimeout=30min; apus vm set sql after=web1 ready=agent readyTimeout=5s")
             try await shell.refuse("apus vm set app after=sql; apus vm set web1 after=app", with: "web1 after app after sql after web1")
@@ -31,6 +32,9 @@ struct PlacementLabTests {
             try await wait(for: "sql", at: client) { $0.note?.contains("Port 389 of web1 is closed.") == true }
             for name in ["sql", "app"] { #expect(try await client.machine(VMName(name)).processID == nil) }
             #expect(try await client.facts().memoryPromisedMiB ?? 0 > 0)
+            try await wait(for: "urgent", at: client) { $0.note?.contains("Port 389 of web1") == true }
+            try await shell.run("apus vm start urgent")
+            #expect(try await eventually(within: 60, every: 500) { try await shell.run("apus events").contains("urgent was started by") })
             _ = try await dc.run("/apus/echo 389 >/dev/null 2>&1 &", on: n1)
             try await wait(for: "sql", at: client) { $0.state == .running && $0.owner == n2 }
             #expect(try await client.machine(dc.name).owner == n1)

@@ -19,7 +19,9 @@ extension VMController {
                 try await startElsewhere(because: exclusion)
                 return false
             } else {
+                let skipsWait = awaitsDependencies
                 try await boot()
+                if skipsWait { recordEvent(name, "\(name) was started by \(requester) without waiting for its dependencies.") }
             }
             return true
         }
