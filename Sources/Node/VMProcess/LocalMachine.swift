@@ -244,7 +244,14 @@ package actor LocalMachine {
     }
 
     /// By its agent where there is one, because many guests ignore the power button.
-    package func askToShutDown() async throws { if try await !askAgentToShutDown() { try await monitor.execute(.systemPowerdown) } }
+    ///
+    /// - Returns: Whether the agent accepted the request. A guest does not confirm the power button.
+    @discardableResult
+    package func askToShutDown() async throws -> Bool {
+        if try await askAgentToShutDown() { return true }
+        try await monitor.execute(.systemPowerdown)
+        return false
+    }
 
     /// - Returns: Whether an agent in the guest took the order.
     private func askAgentToShutDown() async throws -> Bool {
@@ -253,12 +260,20 @@ package actor LocalMachine {
     }
 
     /// Whether QEMU ended, or the guest shut down, in time.
-    package func waitForShutdown(within deadline: Duration) async -> Bool {
+    ///
+    /// - Parameter repeatsRequest: Repeats the request until the agent accepts it, because a guest that is booting misses the power button.
+    package func waitForShutdown(within deadline: Duration, repeatsRequest: Bool) async -> Bool {
         let end = ContinuousClock.now + deadline
+        var (isRepeating, requestedAt) = (repeatsRequest, ContinuousClock.now)
         while ContinuousClock.now < end {
             if await process.hasEnded(within: .milliseconds(50)) { return true }
             if (try? await condition()) == .shutdown { return true }
             if Task.isCancelled { return false }
+            guard isRepeating, requestedAt.duration(to: .now) >= .seconds(10) else { continue }
+            do { isRepeating = try await !askToShutDown() } catch {
+                logger.info("failed to repeat a shutdown request", metadata: ["vm": "\(machine.name)", "error": "\(error)"])
+            }
+            requestedAt = .now
         }
         return false
     }

@@ -126,6 +126,7 @@ extension VMController {
     ///
     /// - Returns: false when somebody ended it by force meanwhile, which is done then.
     func shutDown(_ local: LocalMachine) async throws(APIError) -> Bool {
+        let isAccepted: Bool
         do {
             if await logEntry?.isPaused == true {
                 throw error(.refused, "\(name) is paused and cannot shut down. Use --force, or first run: apus vm resume \(name)")
@@ -138,10 +139,10 @@ extension VMController {
                     "The guest of \(name) is paused and cannot shut down. \(await local.note ?? "") Power it off with: "
                         + "apus vm stop \(name) --force"
                 )
-            default: try await local.askToShutDown()
+            default: isAccepted = try await local.askToShutDown()
             }
         } catch { throw translate(error, while: "Stopping \(name)") }
-        switch await yielding({ await local.waitForShutdown(within: .seconds(60)) }) {
+        switch await yielding({ await local.waitForShutdown(within: .seconds(60), repeatsRequest: !isAccepted) }) {
         case true?: return true
         case false?:
             if Task.isCancelled { throw translate(CancellationError(), while: "Stopping \(name)") }
