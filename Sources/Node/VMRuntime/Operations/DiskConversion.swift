@@ -4,6 +4,7 @@ import DiskImages
 import MachineRules
 import NodeContext
 import NodeStorage
+import VMMigration
 
 /// Converts the disks of a stopped VM between thick and thin provisioning.
 ///
@@ -22,7 +23,7 @@ enum DiskConversion {
             for disk in disks {
                 do { try await convert(vm, disk, progress) } catch {
                     await DiskMove.clearAwayMoves(vm)
-                    throw error
+                    throw vm.translate(error, while: "Converting disk \(disk.name) of \(vm.name)")
                 }
                 try await DiskMove.endMoves(vm)
             }
@@ -78,6 +79,8 @@ enum DiskConversion {
         for index in converted.definition.disks.indices where converted.definition.disks[index].name == disk.name {
             converted.definition.disks[index].isThin = wasThin ? nil : true
         }
+        await vm.tools.departures.pausePoint.wait(at: "disk-copied")
         try await vm.commit(converted)
+        await vm.tools.departures.pausePoint.wait(at: "disk-converted")
     }
 }

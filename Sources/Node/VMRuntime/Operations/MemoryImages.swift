@@ -25,9 +25,7 @@ enum MemoryImages {
     ) async throws -> MemoryImage {
         let extent = try await vm.entryForPowerChange().nextMemoryExtent
         let capacity = MemoryImage.capacity(memoryMiB: local.machine.definition.memoryMiB)
-        guard let machine = try await vm.allocator.change(.extend(machine: vm.name, disks: [extent: capacity])).machine else {
-            throw vm.error(.failed, "Failed to allocate space for the memory of \(vm.name).")
-        }
+        let machine = try await allocate(vm, extent, byteCount: capacity)
         try vm.update { $0.machine = machine }
         try await vm.followDefinition()
         await TPMTransfer.settleTPM(vm, local)
@@ -84,6 +82,14 @@ enum MemoryImages {
         do {
             if let machine = try await vm.allocator.change(.tidy(machine: vm.name)).machine { try vm.update { $0.machine = machine } }
         } catch { vm.log("failed to free a memory image, will retry later", error, .info) }
+    }
+
+    private static func allocate(_ vm: isolated some VMHandle, _ extent: String, byteCount: UInt64) async throws -> VirtualMachine {
+        let failure = "Failed to allocate space for the memory of \(vm.name). The guest is not affected."
+        do throws(APIError) {
+            if let machine = try await vm.allocator.change(.extend(machine: vm.name, disks: [extent: byteCount])).machine { return machine }
+        } catch { throw vm.error(error.code, "\(failure) \(error.message) See: apus disk list") }
+        throw vm.error(.failed, failure)
     }
 
     private static func transferring<Value>(
