@@ -110,7 +110,6 @@ struct SavedStateTests {
         try await guest.call(Endpoints.resumeMachine)
         #expect(try await guest.bootID() == boot)
 
-        // The reset must follow a migration, which once made it crash QEMU.
         let before = try await guest.status
         #expect(try await guest.call(Endpoints.resetMachine).processID == before.processID)
         #expect(try await guest.bootID() != boot)
@@ -120,6 +119,10 @@ struct SavedStateTests {
         let restarted = try await guest.client.call(Endpoints.restartMachine, guest.name, body: RestartMachineRequest(force: false))
         #expect(restarted.state == .running && restarted.machine.definition.memoryMiB == larger.memoryMiB)
         #expect(try await guest.client.call(Endpoints.snapshots, guest.name).first?.changedHardware == ["memory"])
+        try await guest.call(Endpoints.pauseMachine)
+        let forced = try await guest.client.call(Endpoints.restartMachine, guest.name, body: RestartMachineRequest(force: true))
+        #expect(forced.state == .running && forced.processID != restarted.processID)
+        #expect(try await guest.bootID() != boot)
         try await guest.finish()
         try await guest.convert(toThin: false)
         #expect(try await guest.vm.journal().good)
@@ -165,6 +168,15 @@ struct SavedStateTests {
         try await guest.finish()
     }
 
+    @Test("A guest that is saved, resumed and asked to shut down during its boot shuts down", .timeLimit(.minutes(5)))
+    func shutdownDuringBoot() async throws {
+        let guest = try await Guest()
+        _ = try await guest.client.call(Endpoints.restartMachine, guest.name, body: RestartMachineRequest(force: true))
+        try await guest.call(Endpoints.saveMachine)
+        try await guest.call(Endpoints.resumeMachine)
+        #expect(try await guest.client.stopMachine(guest.name, force: false).state == .stopped)
+    }
+
     @Test("A crash of the node service at any step loses nothing", .timeLimit(.minutes(10)))
     func serviceCrash() async throws { try await interruptEveryStep(cutsPower: false) }
 
@@ -198,5 +210,14 @@ struct SavedStateTests {
         try await check(keepsMemory: !cutsPower, "uncommitted snapshot")
         #expect(try await guest.client.call(Endpoints.snapshots, guest.name).map(\.name.rawValue) == ["first"])
         try await guest.finish()
+
+        for (point, isThin) in [("disk-copied", true), ("disk-converted", false)] {
+            try await guest.interrupt(at: point, cutsPower: cutsPower) { try await guest.convert(toThin: false) }
+            try await guest.wait(until: "stopped with one \(isThin ? "thin" : "thick") copy of its disk") { status in
+                guard status.state == .stopped, status.owner != nil, status.machine.moves == nil else { return false }
+                return (status.machine.definition.disks[0].isThin == true) == isThin
+            }
+        }
+        #expect(try await guest.vm.journal().good)
     }
 }
