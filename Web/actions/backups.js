@@ -36,7 +36,7 @@ export function backupActions({ plan: { name, repository }, run }, session, orde
     }, {
       label: 'Edit plan…', key: 'e', to: pageOf('backups', name, 'edit'), reason: refusal(session, 'administrator'),
     }, {
-      label: 'Check repository…', run: () => check(repository).then(reload),
+      label: 'Check repository…', run: () => check(repository, reload),
       reason: refusal(session, 'administrator') ?? (isChecking ? 'A check is in progress.' : undefined),
     }],
     [{
@@ -56,16 +56,17 @@ async function restoreByName() {
 /** @param {string} location */
 const checkTitle = location => `Checking the repository ${location}`
 
-/** @param {string} location */
-async function check(location) {
-  let readsAllData = false
-  const yes = await ask({
-    title: 'Check the repository?', yes: 'Start check',
-    text: `The check looks for damaged backups in ${location}. It can take hours; keep this browser tab open. The result appears on this page.`,
-    choice: { label: 'Read all data instead of the next part', set: isOn => { readsAllData = isOn } },
-  })
-  if (yes !== undefined) await order(checkTitle(location), 'POST', route('cluster', 'repositories', 'check'), { location, readsAllData })
-}
+/** @param {string} location @param {() => void} reload */
+const check = (location, reload) => ask({
+  title: 'Check the repository?', yes: 'Start check',
+  text: `The check looks for damaged backups in ${location}. It can take hours; keep this browser tab open. The result appears on this page.`,
+  choice: { label: 'Read all data instead of the next part' },
+  submit: ({ isChecked: readsAllData }, { accepted, again }) => {
+    // The node responds only after the check.
+    accepted?.()
+    return order(checkTitle(location), 'POST', route('cluster', 'repositories', 'check'), { location, readsAllData }, { again }).then(reload)
+  },
+})
 
 /** @param {string} name @param {string} repository */
 async function remove(name, repository) {

@@ -102,10 +102,9 @@ const forceQuorum = () => ask({
 })
 
 /** @param {string} name */
-async function destroy(name) {
-  const yes = await ask({
-    title: `Destroy the cluster ${name}?`, text: 'All nodes become standalone nodes. The data on the volumes is kept.',
-    yes: 'Destroy cluster', isDangerous: true, field: { label: `Type "${name}" to confirm.`, mustBe: name },
-  })
-  if (yes !== undefined) order(`Destroying cluster ${name}`, 'POST', route('cluster', 'destroy'), { name, force: false, localOnly: false })
-}
+const destroy = name => ask({
+  title: `Destroy the cluster ${name}?`, text: 'All nodes become standalone nodes. The data on the volumes is kept.',
+  yes: 'Destroy cluster', isDangerous: true, field: { label: `Type "${name}" to confirm.`, mustBe: name },
+  submit: (_, callbacks) =>
+    order(`Destroying cluster ${name}`, 'POST', route('cluster', 'destroy'), { name, force: false, localOnly: false }, callbacks),
+})

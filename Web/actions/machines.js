@@ -1,4 +1,4 @@
-import { ask } from '../parts/question.js'
+import { ask, submitEach } from '../parts/question.js'
 import { go, pageOf } from '../state/address.js'
 import { route } from '../state/calls.js'
 import { isOn, nameOf } from '../state/machines.js'
@@ -88,25 +88,29 @@ async function turnOff(machines) {
 }
 
 /** @param {VMStatus[]} machines */
-async function remove(machines) {
+function remove(machines) {
   const what = machines.length === 1 ? nameOf(machines[0]) : counted(machines.length, 'VM')
-  let isForGood = false
-  const yes = await ask({
+  ask({
     title: `Delete ${some(machines.map(nameOf))}?`, yes: 'Delete', isDangerous: true,
     text: 'The disks are kept until their space is needed. '
       + `Until then, you can undelete ${machines.length === 1 ? 'the VM' : 'the VMs'} on the "Deleted VMs" page.`,
     field: { label: `Type "${what}" to confirm.`, mustBe: what },
-    choice: { label: 'Delete permanently and free the disk space now', set: isOn => { isForGood = isOn } },
+    choice: { label: 'Delete permanently and free the disk space now' },
+    submit: ({ isChecked }, callbacks) => submitEach(machines, callbacks, (machine, callbacks) => removeOne(machine, isChecked, callbacks)),
   })
-  if (yes !== undefined) for (const machine of machines) removeOne(machine, isForGood)
 }
 
-/** @param {VMStatus} machine @param {boolean} isForGood */
-async function removeOne(machine, isForGood) {
-  const title = `Deleting ${nameOf(machine)}`
-  const accepted = () => { if (location.hash.startsWith(pageOf('machines', nameOf(machine)))) go(pageOf('machines')) }
-  await order(title, 'DELETE', route('machines', nameOf(machine)), undefined, { accepted })
+/** @param {VMStatus} machine @param {boolean} isForGood @param {import('../state/orders.js').Hearing} callbacks */
+async function removeOne(machine, isForGood, callbacks) {
+  const name = nameOf(machine)
+  const accepted = () => {
+    callbacks.accepted?.()
+    if (location.hash.startsWith(pageOf('machines', name))) go(pageOf('machines'))
+  }
+  await order(`Deleting ${name}`, 'DELETE', route('machines', name), undefined, { ...callbacks, accepted })
   if (!isForGood) return
+  // A request with the same title would dismiss the error of a failed deletion.
+  const title = `Freeing the disk space of ${name}`
   const { id } = machine.machine.definition
   /** @type {DeletedMachineStatus[]} */
   const kept = await order(title, 'GET', route('deleted-machines')) ?? []

@@ -39,15 +39,14 @@ export function maintenanceActions(cluster, session, update) {
 }
 
 /** @param {string} cluster @param {number} machines */
-async function shutDown(cluster, machines) {
-  const yes = await ask({
-    title: 'Shut down all VMs?', yes: 'Shut down all', isDangerous: true,
-    field: { label: `Type "${cluster}" to confirm.`, mustBe: cluster },
-    text: `This shuts down ${counted(machines, 'VM')} in ${cluster} so that you can power off the hosts. VMs that are still running after `
-      + 'four minutes are powered off. The VMs start again when their nodes restart or are resumed.',
-  })
-  if (yes !== undefined) order(`Shutting down all VMs of ${cluster}`, 'POST', route('cluster', 'shutdown'))
-}
+const shutDown = (cluster, machines) => ask({
+  title: 'Shut down all VMs?', yes: 'Shut down all', isDangerous: true,
+  field: { label: `Type "${cluster}" to confirm.`, mustBe: cluster },
+  text: `This shuts down ${counted(machines, 'VM')} in ${cluster} so that you can power off the hosts. VMs that are still running after `
+    + 'four minutes are powered off. The VMs start again when their nodes restart or are resumed.',
+  submit: (_, callbacks) =>
+    order(`Shutting down all VMs of ${cluster}`, 'POST', route('cluster', 'shutdown'), undefined, callbacks),
+})
 
 /** @param {string} cluster */
 const saveAll = cluster => ask({

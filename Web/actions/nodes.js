@@ -87,20 +87,18 @@ async function fence(name) {
 }
 
 /** @param {string} name */
-async function confirmOff(name) {
-  const yes = await ask({
-    title: `Confirm that ${name} is powered off?`, yes: `Confirm ${name} is off`, isDangerous: true, field: { label: `Type "${name}" to confirm.`, mustBe: name },
-    text: 'The VMs of this node restart on other nodes immediately. If the node is still running, two nodes write to the same disks '
-      + 'and corrupt the data. Check the host yourself, or disconnect its power.',
-  })
-  if (yes !== undefined) order(`Confirming that ${name} is off`, 'POST', route('nodes', name, 'confirm-off'))
-}
+const confirmOff = name => ask({
+  title: `Confirm that ${name} is powered off?`, yes: `Confirm ${name} is off`, isDangerous: true, field: { label: `Type "${name}" to confirm.`, mustBe: name },
+  text: 'The VMs of this node restart on other nodes immediately. If the node is still running, two nodes write to the same disks '
+    + 'and corrupt the data. Check the host yourself, or disconnect its power.',
+  submit: (_, callbacks) =>
+    order(`Confirming that ${name} is off`, 'POST', route('nodes', name, 'confirm-off'), undefined, callbacks),
+})
 
 /** @param {string} name @param {boolean} isAway */
-async function evict(name, isAway) {
-  const yes = await ask({
-    title: `Evict ${name}?`, yes: 'Evict', isDangerous: true, field: { label: `Type "${name}" to confirm.`, mustBe: name },
-    text: `The node is removed from the cluster and loses its vote and certificate.${isAway ? ' Keep it powered off until you have erased it.' : ''}`,
-  })
-  if (yes !== undefined) order(`Evicting ${name}`, 'POST', route('nodes', name, 'evict'), { force: isAway })
-}
+const evict = (name, isAway) => ask({
+  title: `Evict ${name}?`, yes: 'Evict', isDangerous: true, field: { label: `Type "${name}" to confirm.`, mustBe: name },
+  text: `The node is removed from the cluster and loses its vote and certificate.${isAway ? ' Keep it powered off until you have erased it.' : ''}`,
+  submit: (_, callbacks) =>
+    order(`Evicting ${name}`, 'POST', route('nodes', name, 'evict'), { force: isAway }, callbacks),
+})

@@ -1,4 +1,4 @@
-import { ask } from '../parts/question.js'
+import { ask, submitEach } from '../parts/question.js'
 import { route } from '../state/calls.js'
 import { nameOf } from '../state/machines.js'
 import { order } from '../state/orders.js'
@@ -26,18 +26,16 @@ export function powerActions(machines, reason) {
   ]
 }
 
-/** @param {string} title @param {string} path @param {string[]} names @param {unknown} [body] */
-const send = (title, path, names, body) => names.forEach(name => order(`${title} ${name}`, 'POST', route('machines', name, path), body))
+/** @param {string} title @param {string} path @param {string[]} names */
+const send = (title, path, names) => names.forEach(name => order(`${title} ${name}`, 'POST', route('machines', name, path)))
 
 /** @param {string[]} names */
-async function restart(names) {
-  let force = false
-  const yes = await ask({
-    title: `Restart ${some(names)}?`, yes: 'Restart', text: 'The guest shuts down and starts again. Pending changes are applied.',
-    choice: { label: 'Power off instead of shutting down (unsaved data is lost)', set: isOn => { force = isOn } },
-  })
-  if (yes !== undefined) send('Restarting', 'restart', names, { force })
-}
+const restart = names => ask({
+  title: `Restart ${some(names)}?`, yes: 'Restart', text: 'The guest shuts down and starts again. Pending changes are applied.',
+  choice: { label: 'Power off instead of shutting down (unsaved data is lost)' },
+  submit: ({ isChecked: force }, callbacks) => submitEach(names, callbacks, (name, callbacks) =>
+    order(`Restarting ${name}`, 'POST', route('machines', name, 'restart'), { force }, callbacks)),
+})
 
 /** @param {string[]} names */
 async function save(names) {

@@ -74,7 +74,7 @@ export function Palette({ close }) {
 const pages = [
   { label: 'Overview', icon: 'cluster', to: pageOf() },
   { label: 'VMs', icon: 'machine', to: pageOf('machines'), isForSome: true },
-  { label: 'Deleted VMs', icon: 'machine', to: pageOf('deleted-machines') },
+  { label: 'Deleted VMs', icon: 'machine', to: pageOf('deleted-machines'), isForSome: true },
   { label: 'Nodes', icon: 'node', to: pageOf('nodes') },
   { label: 'Storage', icon: 'storage', to: pageOf('storage') },
   { label: 'Networks', icon: 'network', to: pageOf('networks') },
@@ -94,7 +94,7 @@ function find(text, cluster, session, images = []) {
   const machines = wanted ? sortedMachines(cluster).filter(machine => fits(nameOf(machine))).slice(0, shownOfEach) : []
   const seesCluster = Boolean(wanted && session?.cluster && !session.seesSomeMachines)
   // Other pages offer only the cluster actions that open a page. Otherwise "start" and Enter would start witness maintenance.
-  const commands = [...offered(), ...seesCluster ? clusterActions(cluster, session).flat().filter(action => action.to) : []]
+  const commands = [...offered(), ...wanted && session?.cluster ? clusterActions(cluster, session).flat().filter(action => action.to) : []]
     .filter((action, index, all) => !action.reason && fits(action.label) && all.findIndex(({ label }) => label === action.label) === index)
   /** @param {string} group @param {string} icon @param {string[]} names @param {(name: string) => string} page @returns {Hit[]} */
   const links = (group, icon, names, page) => names.filter(name => wanted && fits(name)).slice(0, shownOfEach)

@@ -34,6 +34,7 @@ export function Tree() {
   ]
   if (session.seesSomeMachines) return h('nav.tree', { 'aria-label': 'Cluster' }, h('ul',
     h(Branch, { icon: 'machine', label: 'Your VMs' }, ofMachines),
+    leaf(pageOf('what-if'), 'node', 'What if nodes fail'),
     leaf(pageOf('tasks'), 'tasks', 'Tasks'),
     leaf(pageOf('events'), 'events', 'Events')))
   return h('nav.tree', { 'aria-label': 'Cluster' }, h('ul',

@@ -17,6 +17,20 @@ export const ask = question => new Promise(resolve => {
   change({ question: asked })
 })
 
+/**
+ * Submits a dialog with one request per item. With several items, the dialog closes and the task list shows each error, because a retry
+ * would repeat the successful requests.
+ * @template Item
+ * @param {Item[]} items
+ * @param {import('../state/orders.js').Hearing} callbacks
+ * @param {(item: Item, callbacks: import('../state/orders.js').Hearing) => Promise<unknown>} send
+ */
+export function submitEach(items, callbacks, send) {
+  if (items.length === 1) return send(items[0], callbacks)
+  callbacks.accepted?.()
+  return Promise.all(items.map(item => send(item, {})))
+}
+
 export function QuestionDialog() {
   const question = useStore(state => state.question)
   return question && h(OpenQuestion, { key: question.title, question })
@@ -32,7 +46,6 @@ function OpenQuestion({ question }) {
   const dialog = useDialog()
   const reopen = (/** @type {string} */ problem) => { ask({ ...question, draft: input, problem }) }
   const confirm = async () => {
-    choice?.set?.(input.isChecked)
     if (!submit) return answer(input.text)
     setProblem('')
     setBusy(true)

@@ -1,6 +1,8 @@
 import { pageOf } from '../state/address.js'
 import { route } from '../state/calls.js'
 import { order } from '../state/orders.js'
+import { machineRefusal, refusal } from '../state/session.js'
+import { useStore } from '../state/store.js'
 import { taskCondition } from '../words/conditions.js'
 import { clock, dateOf, duration, moment } from '../words/times.js'
 import { Bar } from './bar.js'
@@ -17,8 +19,10 @@ export const userOf = ({ requestedBy }) => requestedBy === '' ? '(cluster)' : re
 /** @param {{ task: ClusterTask }} props */
 export function TaskRow({ task }) {
   const { title, startedAt, endedAt } = task
-  const cancel = cancelling(task)
-  const page = pageOfTask(task)
+  const mayControl = useStore(({ session }) =>
+    !(task.kind === 'migration' ? machineRefusal : refusal)(session, task.kind === 'drain' ? 'administrator' : 'operator'))
+  const cancel = mayControl && cancelling(task)
+  const page = pageOfTask(task, mayControl)
   const details = task.problem ?? task.step
   return h('tr',
     h('td', page ? h('a', { href: page }, title) : title, details && h('p.small.quiet', h('bdi', details))),
@@ -42,10 +46,11 @@ export const TaskBar = ({ task }) => task.fraction === undefined ? null : h(Bar,
 /**
  * Where it can be watched.
  * @param {ClusterTask} task
+ * @param {boolean} mayControl whether the user can open the wizard of the task
  */
-function pageOfTask({ kind, subject, id, outcome }) {
-  if (outcome && kind === 'validation') return pageOf('reports')
-  if (outcome && kind === 'migration') return pageOf('machines', subject)
+function pageOfTask({ kind, subject, id, outcome }, mayControl) {
+  if ((outcome || !mayControl) && kind === 'validation') return pageOf('reports')
+  if ((outcome || !mayControl) && kind === 'migration') return pageOf('machines', subject)
   if (kind === 'migration') return `${pageOf('move')}?machines=${encodeURIComponent(subject)}&step=2&work=${id}`
   if (kind === 'validation') return `${pageOf('validate')}?step=5&work=${id}`
   if (kind === 'creation') return pageOf('machines', subject)

@@ -64,7 +64,7 @@ interface Question {
   isDangerous?: boolean
   field?: { label: string, first?: string, mustBe?: string }
   extraField?: string  // the label of an optional second field
-  choice?: { label: string, first?: boolean, set?: (isOn: boolean) => void }  // a check box
+  choice?: { label: string, first?: boolean }  // a check box
   /** Sends the request. The dialog stays open until the node accepts it, and shows the error if the node rejects it. */
   submit?: (input: DialogInput, callbacks: import('../state/orders.js').Hearing) => Promise<unknown>
   draft?: DialogInput  // the input of a reopened dialog

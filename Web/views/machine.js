@@ -12,7 +12,7 @@ import { volumesOf } from '../state/disks.js'
 import { limitsLabel } from '../state/limits.js'
 import { hadName, isOn, machineLoads, movesUnderWay, ordersUnderWay } from '../state/machines.js'
 import { failoverOf } from '../state/outlook.js'
-import { machineRefusal } from '../state/session.js'
+import { machineRefusal, refusal } from '../state/session.js'
 import { useCluster, useStore } from '../state/store.js'
 import { machineCondition } from '../words/conditions.js'
 import { afterCrash, firmwareOf, sendersOf } from '../words/machine-fields.js'
@@ -55,7 +55,7 @@ export function Machine({ name }) {
     h('div.columns',
       isOn(machine) && h(Guest, { guest: machine.guest }),
       h('section',
-        h('h2.subhead', 'Disks', h('a', { href: pageOf('machines', name, 'change') }, 'Edit')),
+        h('h2.subhead', 'Disks', !machineRefusal(session, 'operator') && h('a', { href: pageOf('machines', name, 'change') }, 'Edit')),
         h(Disks, { machine: machine.machine, volumes: volumesOf(cluster) }),
         definition.cdroms && h(Drives, { drives: definition.cdroms })),
       h('section', h('h2.subhead', 'Snapshots'), h(Snapshots, { machine })),
@@ -66,7 +66,7 @@ export function Machine({ name }) {
             h('th', { scope: 'row' }, adapter.name, h('p.small.quiet', limitsLabel(adapter))),
             h('td', placeOf(adapter)), h('td', adapter.mac), h('td', sendersOf(adapter))))))),
       h('section',
-        h('h2.subhead', 'Settings', h('a', { href: pageOf('machines', name, 'policy') }, 'High availability')),
+        h('h2.subhead', 'Settings', !refusal(session, 'operator') && h('a', { href: pageOf('machines', name, 'policy') }, 'High availability')),
         h(Settings, { machine, failover: failoverOf(machine, cluster.status) })),
       h('section', h('h2.subhead', 'Events', h('a', { href: eventsAbout(name) }, `All events for ${name}`)), h(EventList, { events }))),
     !session?.seesSomeMachines && h(RecentBackups, { name }),

@@ -95,7 +95,7 @@ const guarded = {
 /** All that there is for users whose role holds for some machines only; the first page is that of the machines then. */
 const forSomeMachines = [
   'machines', 'machines/change', 'machines/screen', 'machines/serial', 'deleted-machines', 'move', 'events', 'password', 'second-factor',
-  'tasks', 'apply',
+  'tasks', 'apply', 'what-if',
 ]
 
 /**

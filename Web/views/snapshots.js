@@ -2,7 +2,7 @@ import { snapshotActions } from '../actions/copies.js'
 import { h } from '../parts/element.js'
 import { heads } from '../parts/heading.js'
 import { route, useAnswer } from '../state/calls.js'
-import { machineRefusal } from '../state/session.js'
+import { machineRefusal, refusal } from '../state/session.js'
 import { useStore } from '../state/store.js'
 import { finishedTasksKey } from '../state/tasks.js'
 import { bytes } from '../words/numbers.js'
@@ -19,7 +19,8 @@ export function Snapshots({ machine }) {
   const isThin = disks.length > 0 && disks.every(disk => disk.isThin)
   /** @type {Answer<MachineSnapshot[]>} */
   const { answer, problem } = useAnswer(isThin ? route('machines', name, 'snapshots') : undefined, changes)
-  if (!isThin) return h('p.quiet', 'Snapshots require that all disks of the VM are thin-provisioned. Use "Convert disks" to change them.')
+  if (!isThin) return h('p.quiet', 'Snapshots require that all disks of the VM are thin-provisioned. ',
+    refusal(session, 'operator') ? 'Ask an administrator to convert them.' : 'Use "Convert disks" to change them.')
   if (!answer) return h('p.quiet', problem ?? 'Loading…')
   return answer.length === 0 ? h('p.quiet', 'None') : h('table', heads({ Name: '', Created: '', Memory: '', '': '' }),
     h('tbody', [...answer].reverse().map(snapshot => h('tr', { key: snapshot.name },
