@@ -67,6 +67,7 @@ const roofs = /^#\/(machines|nodes\/[^/]+|reports|receivers|users)$/
 
 /** @param {string} to @param {string} here */
 const isCurrent = (to, here) => to === here || roofs.test(to) && here.startsWith(`${to}/`)
+  || to !== pageOf('machines') && here.startsWith(`${to}?`)
 
 /** @param {{ icon: string, label: string, children?: ReactNode }} props */
 const Branch = ({ icon, label, children }) =>

@@ -2,8 +2,16 @@ import { h } from '../parts/element.js'
 import { heads } from '../parts/heading.js'
 import { pageOf } from '../state/address.js'
 import { limitsLabel } from '../state/limits.js'
+import { current } from '../state/store.js'
 import { differences, driveName } from '../words/machine-fields.js'
 import { bytes } from '../words/numbers.js'
+
+/**
+ * Plain text for tag-limited users, who cannot open the storage pages.
+ * @param {string} text
+ * @param {string} href
+ */
+const storageLink = (text, href) => current().session?.seesSomeMachines ? text : h('a', { href }, text)
 
 /** @param {{ machine: VirtualMachine, volumes: import('../state/disks.js').Volume[] }} props */
 export function Disks({ machine: { definition: { disks }, detached = [], extents }, volumes }) {
@@ -12,7 +20,7 @@ export function Disks({ machine: { definition: { disks }, detached = [], extents
     const label = volumes.find(volume => volume.id === extents[name]?.disk)?.label
     return h('tr', { key: name },
       h('th', { scope: 'row' }, name, isOut && h('span.quiet', ', detached'), h('p.small.quiet', limitsLabel(disk))),
-      h('td', label ? h('a', { href: pageOf('storage', label) }, label) : '-'),
+      h('td', label ? storageLink(label, pageOf('storage', label)) : '-'),
       h('td.number', bytes(byteCount), isThin && h('span.quiet', ', thin')))
   }
   return disks.length + detached.length === 0 ? h('p.quiet', 'None') : h('table',
@@ -24,7 +32,7 @@ export const Drives = ({ drives }) => h('table.after',
   heads({ Drive: '', 'Image': '' }),
   h('tbody', drives.map(({ image }, index) => h('tr', { key: index },
     h('th', { scope: 'row' }, driveName(index)),
-    h('td', image ? h('a', { href: pageOf('storage') }, image) : h('span.quiet', 'Empty'))))))
+    h('td', image ? storageLink(image, pageOf('storage')) : h('span.quiet', 'Empty'))))))
 
 /**
  * What waits until a machine is started the next time.

@@ -2,6 +2,7 @@ import { Page } from '../frame/page.js'
 import { h } from '../parts/element.js'
 import { Icon } from '../parts/sign.js'
 import { eventsAbout, pageOf } from '../state/address.js'
+import { current } from '../state/store.js'
 
 /**
  * In the place of something that is not there.
@@ -30,7 +31,7 @@ export const Forbidden = ({ reason, what, role }) => h(Page, { title: 'Permissio
   h('div.message',
     h(Icon, { name: 'lock' }),
     h('h1', `You do not have permission to ${what}`),
-    h('p', `${reason} Your role is ${role}. ${rights[role]}`),
+    h('p', `${reason} Your role is ${role}. ${current().session?.seesSomeMachines ? 'It is limited to specific VMs.' : rights[role]}`),
     h('p', 'Contact an administrator, or sign in as a different user.'),
     h('p.row.after', h('a.button', { href: pageOf() }, 'Overview'))))
 
