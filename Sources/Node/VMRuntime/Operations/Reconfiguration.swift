@@ -88,7 +88,7 @@ enum Reconfiguration {
         }
         var renamed = wanted
         renamed.name = new
-        try DefinitionRules.check(renamed)
+        do { try DefinitionRules.check(renamed) } catch { throw vm.error(.invalid, "\(error)") }
         try await vm.checkTrunks(of: wanted, current: current)
         for disk in wanted.disks {
             guard let old = machine.writtenDisk(disk.name) else { continue }
