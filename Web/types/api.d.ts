@@ -587,7 +587,7 @@ interface VMDisk {
   byteCount: number  // A multiple of 1 MiB. For a new disk with a source image, 0 selects the size of the image.
   bytesPerSecondLimit?: number  // Maximum bandwidth of reads and writes together, a multiple of 1 MiB/s. Absent for no limit.
   iopsLimit?: number  // Maximum reads and writes per second. Absent for no limit.
-  isThin?: boolean  // If true, the disk is thin-provisioned: it uses volume space only as the guest writes. To change it, convert the disk.
+  isThin?: boolean  // If true, the disk is thin-provisioned: it uses volume space only as the guest writes. You can convert it later.
   name: string
   port?: number  // Device slot of the disk, if it differs from the position in the list.
 }

@@ -77,7 +77,7 @@ extension VMDisk: Described {
             "bytesPerSecondLimit": "Maximum bandwidth of reads and writes together, a multiple of 1 MiB/s. Absent for no limit.",
             "byteCount": "A multiple of 1 MiB. For a new disk with a source image, 0 selects the size of the image.",
             "port": "Device slot of the disk, if it differs from the position in the list.",
-            "isThin": "If true, the disk is thin-provisioned: it uses volume space only as the guest writes. To change it, convert the disk.",
+            "isThin": "If true, the disk is thin-provisioned: it uses volume space only as the guest writes. You can convert it later.",
         ]
     }
 }
