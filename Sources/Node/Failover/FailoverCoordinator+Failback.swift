@@ -19,10 +19,11 @@ extension FailoverCoordinator {
         wellSince = Dictionary(uniqueKeysWithValues: up.map { ($0, wellSince[$0] ?? now) })
         let well = Set(wellSince.filter { now - $0.value >= Self.probation }.keys)
         let hour = Calendar.current.component(.hour, from: clock.wallTime.date)
-        let due = state.machines.values.sorted { ($0.rank, $0.name) < ($1.rank, $1.name) }.compactMap { machine in
+        let due = state.machines.values.compactMap { machine in
             failback(of: machine, in: state, well: well, hour: hour).map { (machine, $0) }
         }
-        for (machine, destination) in due.prefix(Self.atOnce) { await send(machine, to: destination, state) }
+        let first = due.sorted { ($0.0.rank, $0.0.name) < ($1.0.rank, $1.0.name) }.prefix(Self.atOnce)
+        for (machine, destination) in first { await send(machine, to: destination, state) }
     }
 
     /// Machines that left a node when it was drained, and were ordered back when it was resumed.

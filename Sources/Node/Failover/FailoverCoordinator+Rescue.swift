@@ -4,6 +4,7 @@ import ClusterRules
 import Logging
 import Membership
 import NodeContext
+import NodeStorage
 
 /// A node that alone has lost its way to a volume: its machines leave it with their memory. QEMU keeps what the disk refused and sends it again at
 /// the destination, so a guest sees a slow disk and nothing else.
@@ -14,7 +15,7 @@ extension FailoverCoordinator {
         await leaveNodesWithoutNetwork(facts, state)
         let seen = facts.mapValues { Set($0.disks) }
         for (node, disks) in seen.sorted(by: { $0.key < $1.key }) {
-            let machines = state.machines(ownedBy: node).filter { $0.desired == .running }
+            let machines = runningVMs.machines(on: node, in: state)
             let missing = Set(machines.flatMap { $0.machine.namedExtents.map(\.extent.disk) }).subtracting(disks)
             // Where nobody sees it there is nowhere to go.
             let elsewhere = missing.filter { disk in seen.contains { $0.key != node && $0.value.contains(disk) } }

@@ -1,14 +1,14 @@
 import ClusterModel
 import ClusterRules
+import NodeStorage
 
 /// A node whose bridge has lost its uplink: its machines go, live, to where the network is.
 extension FailoverCoordinator {
     func leaveNodesWithoutNetwork(_ facts: [NodeID: NodeFacts], _ state: ClusterState) async {
         for (node, here) in facts.sorted(by: { $0.key < $1.key }) {
-            let cutOff = state.machines(ownedBy: node).filter { machine in
+            let cutOff = runningVMs.machines(on: node, in: state).filter { machine in
                 // Where the network is nowhere there is nowhere to go.
-                machine.desired == .running && !here.hasNetwork(for: machine)
-                    && facts.contains { $0.key != node && $0.value.hasNetwork(for: machine) }
+                !here.hasNetwork(for: machine) && facts.contains { $0.key != node && $0.value.hasNetwork(for: machine) }
             }
             guard misses.persist(!cutOff.isEmpty, of: .network, at: node) else { continue }
             for machine in cutOff {

@@ -31,6 +31,7 @@ package actor FailoverCoordinator {
     /// The VMs that cannot fail back, with the reason that was last reported.
     var returnProblems: [VMName: String] = [:]
     var misses = Misses()
+    var runningVMs = RunningVMIndex()
     /// The current step of the rolling update, and when it started.
     var updating: (step: UpdateStep, since: Duration)?
     /// Since when each node has accepted VMs, as far as this leader has seen.

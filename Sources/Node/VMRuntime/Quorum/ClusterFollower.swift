@@ -37,6 +37,7 @@ actor ClusterFollower: MachinePart {
     /// Since when this node is drained.
     var drainedSince: ContinuousClock.Instant?
     private var seen = SeenMachines()
+    private var runningVMs = RunningVMIndex()
 
     /// The VMs in the log at the last comparison, and what was derived from them.
     private struct SeenMachines {
@@ -211,10 +212,10 @@ actor ClusterFollower: MachinePart {
     func startAssignedVMs() async {
         guard gate.mayStart, let id = registry.nodeID, let state = await registry.state else { return }
         var due: [VMName] = []
-        for inLog in state.machines(ownedBy: id) {
-            if inLog.desired == .running { await takeUp(inLog) }
+        for inLog in runningVMs.machines(on: id, in: state) {
+            await takeUp(inLog)
             guard let controller = roster[inLog.name] else { continue }
-            if inLog.desired == .running, await controller.isDue(by: inLog) { due.append(inLog.name) }
+            if await controller.isDue(by: inLog) { due.append(inLog.name) }
         }
         let areAllDue = startsAll
         startsAll = false

@@ -17,6 +17,7 @@ actor HeartbeatSupervisor: MachinePart {
     private let context: ClusterContext
     private let volumes: VolumeAccess
     private var plan = HeartbeatPlan()
+    private var runningVMs = RunningVMIndex()
     private var condition = StorageHeartbeat.Condition.running
     private var problem: String?
     /// Whether a guest that must be paused was still running in the previous round.
@@ -78,7 +79,7 @@ actor HeartbeatSupervisor: MachinePart {
             return previous
         }
         guard let disks = plan.volumes(in: state)[own.id] else { return nil }
-        let isInUse = state.machines.values.contains { $0.owner == own.id && $0.desired == .running }
+        let isInUse = !runningVMs.machines(on: own.id, in: state).isEmpty
         var entries: [HeartbeatAssignment.Volume] = []
         for disk in disks.sorted() {
             guard case .clusterSharedVolume(let id, _)? = state.disks[disk]?.use else { continue }
