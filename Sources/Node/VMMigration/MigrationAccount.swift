@@ -12,6 +12,8 @@ struct MigrationAccount {
     private let followers = Followers<MigrationStatus>()
     /// A sentence for the operator about what goes on now.
     var note: String?
+    /// Whether the node has canceled the migration because it lost quorum.
+    var hasLostQuorum = false
     private(set) var record: MigrationRecord?
 
     /// Since the order.
@@ -45,11 +47,12 @@ struct MigrationAccount {
     ) {
         // QEMU counts how often it looked for changed pages, which is more than once for a guest that stands still.
         let passes = min(last?.pass ?? 0, rules.order.kind == .quick ? 1 : .max)
+        let cause = hasLostQuorum && ending.outcome == .cancelled ? "\(rules.source) lost quorum. " : ""
         record = MigrationRecord(
             id: id, order: rules.order, source: rules.source, outcome: ending.outcome, owner: ending.owner, isRunning: ending.isRunning,
             startedAt: startedAt, totalMilliseconds: elapsed.milliseconds, blackoutMilliseconds: blackout?.milliseconds,
             visibleGapMilliseconds: visibleGap?.milliseconds, transferredBytes: last?.transferredBytes ?? 0, passes: passes,
-            forwardedFrames: forwardedFrames, message: ending.message)
+            forwardedFrames: forwardedFrames, message: cause + ending.message)
         let user = requestedBy
         record?.requestedBy = user
     }

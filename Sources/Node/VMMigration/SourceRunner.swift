@@ -9,6 +9,7 @@ import NodeContext
 import NodeHost
 import QEMU
 import QMP
+import Synchronization
 import VMProcess
 
 /// Carries out one migration on its source: facts go into ``SourceMigration``, its effects become calls.
@@ -19,6 +20,8 @@ package actor SourceRunner {
     package let tools: SourceTools
     private var rules: SourceMigration
     private nonisolated let facts = Inbox<SourceFact>()
+    /// Atomic, because pausing the guest must not wait for this actor.
+    private nonisolated let hasLostQuorum = Atomic(false)
     private(set) var transfer: QEMUTransfer
     private var switchover: Switchover
     private var machine = StayingMachine()
@@ -40,6 +43,12 @@ package actor SourceRunner {
     }
 
     package nonisolated func tell(_ fact: SourceFact) { facts.put(fact) }
+
+    /// Cancels the migration, and names the loss of quorum as the cause in its record.
+    package nonisolated func cancelForLostQuorum() {
+        hasLostQuorum.store(true, ordering: .sequentiallyConsistent)
+        tell(.cancelAsked)
+    }
 
     package var canBeCancelled: Bool { rules.canBeCancelled }
     package var isCancelled: Bool { rules.isCancelled }
@@ -507,6 +516,7 @@ package actor SourceRunner {
         let made = EndingReport(
             ending: ending, order: order, source: tools.node, before: machine.before, standstill: machine.standstill,
             hasShutDown: await local.hasShutDown, hasCrashed: await local.breakdown != nil)
+        account.hasLostQuorum = hasLostQuorum.load(ordering: .sequentiallyConsistent)
         account.close(
             id, rules, made, last: last, blackout: switchover.blackout, visibleGap: visibleGap,
             forwardedFrames: await switchover.frames.delivered)

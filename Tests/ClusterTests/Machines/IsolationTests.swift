@@ -76,7 +76,9 @@ struct IsolationTests {
             let migration = try await machine.start(to: scene.survivor, bandwidth: 8_000_000)
             try await scene.isolate()
             try await scene.stage.wait(untilIsolated: victim.name, seenFrom: victim.name)
-            #expect(try await machine.record(of: migration, on: victim.name).outcome != .completed)
+            let record = try await machine.record(of: migration, on: victim.name)
+            // The transfer can time out before the node notices its isolation.
+            #expect(record.outcome == .failed || record.message.hasPrefix("\(victim.name) lost quorum."), "\(record)")
             try scene.stage.signal(victim.name, SIGKILL, "apusd")
             try await machine.awaitRecords(beyond: machine.lastRecord())
             try await scene.stage.wait(untilIsolated: victim.name, seenFrom: victim.name)

@@ -54,7 +54,7 @@ extension VMController {
             return
         }
         // A migration cannot complete without quorum.
-        if standing == .isolated { departure?.tell(.cancelAsked) }
+        if standing == .isolated { departure?.cancelForLostQuorum() }
         if standing == .open || standing == .isolated, !quorum.isHeld { return }
         let view = await registry.view
         guard standing != .open || view?.standing.isCurrent == true else { return }
@@ -74,7 +74,7 @@ extension VMController {
         switch step {
         case .pause:
             // A migration cannot end well without quorum; one that has gone too far to be cancelled waits for it.
-            departure?.tell(.cancelAsked)
+            departure?.cancelForLostQuorum()
             quorum.isHeld = true
             try await local.pause()
             rest.note = Self.withoutQuorum
