@@ -142,12 +142,14 @@ step_quick() { migrate linux 1 quick 7; }
 
 # has_process HOST PID - whether apusd reports that the VM runs as this process.
 has_process() { [ "$(vm_field linux processID "$1")" = "$2" ] && [ "$(vm_field linux state "$1")" = running ]; }
+is_owned_by() { [ "$(vm_field linux owner "$1")" = "$1" ]; }
 step_restart() {
   local host pid
   host=$(owner linux)
   pid=$(vm_field linux processID "$host") || die "$host does not report the process of linux"
   on "$host" 120 "systemctl restart apusd" || die "cannot restart apusd on $host"
   eventually 180 "apusd finds QEMU $pid again" has_process "$host" "$pid"
+  eventually 180 "$host has read the cluster configuration" is_owned_by "$host"
   eventually 180 "$host uses KVM" uses_kvm "$host"
   expect_accelerated linux 1
   expect_writing "$host" linux
@@ -188,7 +190,6 @@ step_no_kvm() {
   echo "$host uses KVM again"
 }
 
-is_owned_by() { [ "$(vm_field linux owner "$1")" = "$1" ]; }
 is_member() { uses_kvm "$1" && on "$(other "$1")" 120 "apus node list" | grep -E "^$1 +[^ ]+ +up "; }
 step_failover() {
   local host survivor position
