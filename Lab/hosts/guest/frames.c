@@ -6,7 +6,7 @@
 typedef unsigned char u8;
 typedef unsigned short u16;
 typedef unsigned u32;
-enum { guests = 4, slots = 256, header = 10, room = 2048, ticks_a_second = 20 };
+enum { guests = 4, max_slots = 1024, header = 10, room = 2048, ticks_a_second = 20 };
 
 __asm__(".section .text.head, \"ax\"\n .long 0x1badb002, 0, -0x1badb002\n"
         ".globl _start\n _start: lgdt segments\n ljmp $8, $1f\n 1: mov $16, %ax\n mov %ax, %ds\n mov %ax, %es\n mov %ax, %ss\n"
@@ -23,6 +23,11 @@ static u8 in8(u16 port) {
     __asm__ volatile("inb %1, %0" : "=a"(value) : "Nd"(port));
     return value;
 }
+static u16 in16(u16 port) {
+    u16 value;
+    __asm__ volatile("inw %1, %0" : "=a"(value) : "Nd"(port));
+    return value;
+}
 static u32 in32(u16 port) {
     u32 value;
     __asm__ volatile("inl %1, %0" : "=a"(value) : "Nd"(port));
@@ -35,28 +40,40 @@ static void say_number(u32 number) {
     out8(0x3f8, '0' + number % 10);
 }
 
-/* Virtio 1.2, 2.7.2: the layout of legacy devices. */
-static volatile struct queue {
-    struct { u32 address, high, length; u16 flags, next; } buffers[slots];
-    u16 offer_flags, offered, offers[slots];
-    u16 use_flags __attribute__((aligned(4096))), used;
-    struct { u32 slot, length; } uses[slots];
-} queues[2] __attribute__((aligned(4096)));
-static u8 frames[2][slots][room];
+/* Virtio 1.2, 2.7.2: the layout of legacy devices. The device determines the size of each queue. */
+static struct queue {
+    int slots;
+    volatile struct { u32 address, high, length; u16 flags, next; } *buffers;
+    volatile struct { u16 flags, index, ring[]; } *available;
+    volatile struct { u16 flags, index; struct { u32 slot, length; } ring[]; } *used;
+} queues[2];
+static u8 queue_memory[2][32 * max_slots] __attribute__((aligned(4096)));
+static u8 frames[2][max_slots][room];
 static u16 ports;
 
 static void offer(int queue, int slot, u32 length) {
     queues[queue].buffers[slot].address = (u32)frames[queue][slot];
     queues[queue].buffers[slot].length = length;
     queues[queue].buffers[slot].flags = queue == 0 ? 2 : 0;
-    queues[queue].offers[queues[queue].offered % slots] = slot;
+    queues[queue].available->ring[queues[queue].available->index % queues[queue].slots] = slot;
     __asm__ volatile("" ::: "memory");
-    queues[queue].offered++;
+    queues[queue].available->index++;
 }
 
 static u32 pci(int device, int place) {
     out32(0xcf8, 0x80000000 | device << 11 | place);
     return in32(0xcfc);
+}
+
+static void open_queue(int number) {
+    struct queue *queue = &queues[number];
+    out16(ports + 14, number);
+    queue->slots = in16(ports + 12);
+    queue->buffers = (void *)queue_memory[number];
+    queue->available = (void *)&queue->buffers[queue->slots];
+    queue->used = (void *)(((u32)&queue->available->ring[queue->slots + 1] + 4095) & ~4095);
+    queue->available->flags = 1;
+    out32(ports + 8, (u32)queue->buffers >> 12);
 }
 
 /* Returns the last byte of its address. */
@@ -67,12 +84,8 @@ static int open_adapter(void) {
     u32 command = pci(device, 4);
     out32(0xcfc, command | 5);
     out8(ports + 18, 3);
-    for (int queue = 0; queue < 2; queue++) {
-        queues[queue].offer_flags = 1;
-        out16(ports + 14, queue);
-        out32(ports + 8, (u32)&queues[queue] >> 12);
-    }
-    for (int slot = 0; slot < slots; slot++) offer(0, slot, room);
+    open_queue(0), open_queue(1);
+    for (int slot = 0; slot < queues[0].slots; slot++) offer(0, slot, room);
     out8(ports + 18, 7);
     return in8(ports + 25);
 }
@@ -89,7 +102,7 @@ static void start_ticking(void) {
 
 /* The type of the lab's frames, then whether it is an answer, and its number. */
 static void send(int to, int from, int tag, int is_answer, u32 number) {
-    int slot = queues[1].offered % slots;
+    int slot = queues[1].available->index % queues[1].slots;
     u8 *at = frames[1][slot] + header;
     for (int end = 0; end < 2; end++, at += 6) at[0] = 0x52, at[1] = 0x54, at[2] = at[3] = at[4] = 0, at[5] = end ? from : to;
     if (tag) *at++ = 0x81, *at++ = 0, *at++ = tag >> 8, *at++ = tag;
@@ -104,7 +117,7 @@ static void swap(u8 *one, int length) {
 
 /* Of IPv4 without options. The sums over addresses and ports stay what they are. */
 static void echo(const u8 *frame, u32 length) {
-    int slot = queues[1].offered % slots;
+    int slot = queues[1].available->index % queues[1].slots;
     u8 *answer = frames[1][slot] + header;
     for (u32 i = 0; i < length - header; i++) answer[i] = frame[i];
     swap(answer, 6), swap(answer + 26, 4), swap(answer + 34, 2);
@@ -121,8 +134,8 @@ void run(u32 *boot) {
     say("BOOTED\n");
     u16 seen = 0;
     for (u32 number = 1;; number++) {
-        for (; seen != queues[0].used; seen++) {
-            int slot = queues[0].uses[seen % slots].slot;
+        for (; seen != queues[0].used->index; seen++) {
+            int slot = queues[0].used->ring[seen % queues[0].slots].slot;
             u8 *frame = frames[0][slot] + header, *rest = frame + (frame[12] == 0x81 ? 16 : 12);
             int from = frame[11];
             u32 theirs = *(u32 *)(rest + 3);
@@ -134,7 +147,7 @@ void run(u32 *boot) {
                 }
             }
             if (frame[0] == 0x52 && frame[5] == own && frame[12] == 8 && frame[13] == 0 && frame[14] == 0x45 && frame[23] == 17)
-                echo(frame, queues[0].uses[seen % slots].length);
+                echo(frame, queues[0].used->ring[seen % queues[0].slots].length);
             offer(0, slot, room);
         }
         for (int peer = 1; peer <= guests && own <= guests; peer++) {
