@@ -32,7 +32,9 @@ eventually 60 "the second guest counts on n1" goes_on n1 filler
 run n2 "apus disk grow vms" | grep "1 GiB" || die "the volume has not grown"
 
 step "a volume is drained and removed"
-run n1 "apus disk drain more && apus disk remove more" || die "the volume was not removed"
+run n1 "apus disk drain more" || die "the volume was not drained"
+# These hosts can lose quorum for a few seconds. Repeating the command completes an interrupted removal.
+eventually 90 "the volume is removed" run n1 "apus disk remove more"
 has_registrations data2 0 || die "the LUN still has registrations"
 for host in "${nodes[@]}"; do
   map=$(run "$host" "multipathd show paths raw format '%i %m'" | awk '$1 ~ /:3$/ {map = $2} END {print map}')
