@@ -139,6 +139,8 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
     case setNetwork(network: ClusterNetwork)
     /// Only while no machine has it. From level 8 on.
     case removeNetwork(network: NetworkName)
+    /// From level 15 on.
+    case changeReplication(vm: UUID, change: ReplicationChange)
     /// Every member understands commands up to this level.
     case raiseLevel(level: Int)
 
@@ -169,6 +171,7 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
         case .confirmUser: 12
         case .setNetwork, .removeNetwork: 8
         case .changeVolume: ClusterState.volumeLevel
+        case .changeReplication: ClusterState.siteLevel
         case .changeBackups(let change): change.level
         case .nodeLate, .setIsolated, .requestFence, .setResilience: ClusterState.isolationLevel
         default: 1

@@ -19,6 +19,7 @@
 /// - 12: draining volumes, more than 1,023 extents on a volume, the time since which a VM has its name, OpenID Connect scopes and sign-in times
 /// - 13: events are stored as a code with fields, not as text
 /// - 14: paused and saved VMs, snapshots with memory, disk and network limits, start dependencies, automatic balancing
+/// - 15: paired sites and replicated VMs
 extension ClusterState {
     /// From here on what is written to the witness is encrypted.
     public static let sealingLevel = 7
@@ -32,6 +33,8 @@ extension ClusterState {
     public static let eventCodeLevel = 13
     /// From here on VMs can be paused, saved, limited, started in order and balanced automatically.
     public static let operationsLevel = 14
+    /// From here on clusters can be paired, and VMs replicated.
+    public static let siteLevel = 15
     /// How many extents a volume of this cluster can hold.
     public var extentLimit: Int { hasLevel(Self.volumeLevel) ? VolumeLimits.extentCount : VolumeLimits.legacyExtentCount }
     /// How long, in milliseconds, a new cluster writes nothing in clear to the witness although not all nodes have said what they understand.

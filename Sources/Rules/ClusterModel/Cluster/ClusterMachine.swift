@@ -34,6 +34,8 @@ public struct ClusterMachine: Hashable, Sendable, Codable {
     public var backups: [BackupPlanName: BackupRecord]?
     /// When it was created, renamed or undeleted; nil if that was before level 12.
     public var naming: Naming?
+    /// nil if the VM has no counterpart at another site. From level 15 on.
+    public var replication: ReplicationState?
 
     /// The point from which a name refers to a VM. Earlier events and tasks with that name are about another VM.
     public struct Naming: Hashable, Sendable, Codable {

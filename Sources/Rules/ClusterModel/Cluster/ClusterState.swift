@@ -39,6 +39,8 @@ public struct ClusterState: Hashable, Sendable, Codable {
 
     /// nil while there has never been one.
     public var machineNetworks: [NetworkName: ClusterNetwork]?
+    /// nil until the first pairing. From level 15 on.
+    public var sites: SiteSettings?
 
     public var disks: [DiskID: ClusterDisk] = [:]
     public var machines: [VMName: ClusterMachine] = [:]

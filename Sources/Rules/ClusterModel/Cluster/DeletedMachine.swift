@@ -8,6 +8,8 @@ public struct DeletedMachine: Hashable, Sendable, Codable {
     public var savedState: MemoryImage?
     /// See ``ClusterMachine/snapshots``.
     public var snapshots: [String: SnapshotDetails]?
+    /// See ``ClusterMachine/replication``. An undeleted replica must not become a VM that can start.
+    public var replication: ReplicationState?
     public var deletedAt: WallTime
     /// Who asked for it; nil where that is not known.
     public var deletedBy: String?

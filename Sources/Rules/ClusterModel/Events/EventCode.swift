@@ -57,6 +57,14 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
     case vmDependencyRemoved = "vm-dependency-removed"
     case vmBalancing = "vm-balancing"
     case balancingSet = "balancing-set"
+    case replicationConfigured = "replication-configured"
+    case replicationDisabled = "replication-disabled"
+    case replicaCreated = "replica-created"
+    case replicaFailedOver = "replica-failed-over"
+    case replicaFailedBack = "replica-failed-back"
+    case vmSuperseded = "vm-superseded"
+    case vmLeftSite = "vm-left-site"
+    case vmArrivedAtSite = "vm-arrived-at-site"
     case vmPolicyNodeRemoved = "vm-policy-node-removed"
     case vmPolicyUnrestricted = "vm-policy-unrestricted"
     case vmStarted = "vm-started"
@@ -130,6 +138,8 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
             .noted
         case .memoryOvercommitSet: .memoryChanged
         case .balancingSet, .vmBalancing: .noted
+        case .replicationConfigured, .replicationDisabled, .replicaCreated, .replicaFailedBack: .machineChanged
+        case .replicaFailedOver, .vmSuperseded, .vmLeftSite, .vmArrivedAtSite: .machineMoved
         case .vmDependencyRemoved: .machineChanged
         case .nodeAdded: .nodeAdded
         case .nodeEvicted: .nodeEvicted

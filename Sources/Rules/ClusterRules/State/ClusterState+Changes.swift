@@ -38,10 +38,12 @@ extension ClusterState {
         guard machine.epoch == epoch else { throw .staleEpoch(name, proposed: epoch, current: machine.epoch) }
         guard machine.desired == .stopped else { throw .machineNotStopped(name) }
         guard machine.machine.isIncomplete != true else { throw .machineIncomplete(name) }
+        try machine.requireNoSiteMove()
         machines[name] = nil
         var deleted = DeletedMachine(
             machine: machine.machine, epoch: epoch, policy: machine.policy, deletedAt: place.time, deletedBy: place.requestedBy)
         (deleted.savedState, deleted.snapshots) = (machine.savedState, machine.snapshots)
+        deleted.replication = machine.replication
         deletedMachines = (deletedMachines ?? []) + [deleted]
         recordEvent(.vmDeleted, node: machine.owner, vm: name, at: place)
         replaceDependency(name, with: nil, at: place)
@@ -71,6 +73,7 @@ extension ClusterState {
         machines[name] = ClusterMachine(machine: machine, owner: owner, epoch: deleted.epoch + 1, desired: .stopped, policy: deleted.policy)
         recordNaming(of: name, at: place)
         machines[name]?.snapshots = deleted.snapshots
+        machines[name]?.replication = deleted.replication
         if deleted.savedState?.changedHardware(in: machine.definition).isEmpty == true { machines[name]?.savedState = deleted.savedState }
         dropDeletedMachines { $0.machine.definition.id == id }
         recordEvent(.vmUndeleted, node: owner, vm: name, with: ["macAddresses": replaced.isEmpty ? nil : replaced.eventField], at: place)

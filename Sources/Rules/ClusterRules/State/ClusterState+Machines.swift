@@ -79,6 +79,7 @@ extension ClusterState {
     mutating func startMachine(_ name: VMName, at place: CommandPlace) throws(CommandRejection) {
         let machine = try machine(name)
         guard machine.machine.isIncomplete != true else { throw .machineIncomplete(name) }
+        if let obstacle = replicationObstacle(toStarting: machine) { throw .invalidSetting(obstacle) }
         // Wanting twice what is wanted already is no mistake; the effect is safe to repeat.
         if machine.desired != .running {
             if let rival = rival(of: name) { throw .sharesRoom(name, with: rival) }

@@ -99,7 +99,9 @@ struct LegacyEventText {
         case .vmRenamed: "\(f.previousName) is called \(f.vm) now."
         case .vmPolicyChanged: "Where and when \(f.vm) runs was changed."
         // These events do not occur below level 14.
-        case .vmDependencyRemoved, .vmBalancing, .balancingSet: code.rawValue
+        case .vmDependencyRemoved, .vmBalancing, .balancingSet, .replicationConfigured, .replicationDisabled, .replicaCreated,
+            .replicaFailedOver, .replicaFailedBack, .vmSuperseded, .vmLeftSite, .vmArrivedAtSite:
+            code.rawValue
         case .vmPolicyNodeRemoved: "\(f.evictedNode) is no owner of \(f.vm) any more."
         case .vmPolicyUnrestricted: "\(f.vm) may run on every node now: \(f.evictedNode) was its only possible owner."
         case .vmStarted: "\(f.vm) is to run on \(f.node)."

@@ -1,0 +1,58 @@
+import Foundation
+
+/// The local name of a paired cluster.
+public struct SiteName: OperatorName, CodingKeyRepresentable {
+    public let rawValue: String
+    public init(unchecked rawValue: String) { self.rawValue = rawValue }
+    public static var noun: String { "site name" }
+}
+
+/// A cluster that is paired with this one.
+public struct PeerSite: Hashable, Sendable, Codable {
+    /// The peer's cluster ID.
+    public var id: UUID
+    public var name: SiteName
+    public var grant: SiteGrant
+    public var ifUnreachable = UnreachableSitePolicy.auto
+
+    public init(id: UUID, name: SiteName, grant: SiteGrant) { (self.id, self.name, self.grant) = (id, name, grant) }
+}
+
+/// The resources that a peer's replicas may use in this cluster.
+public struct SiteGrant: Hashable, Sendable, Codable {
+    /// The volume space for the peer's replicas and their recovery points.
+    public var quotaBytes: UInt64
+    /// Local network or bridge names, by their names at the peer.
+    public var networks: [String: String]
+    /// Local volume labels, by their labels at the peer.
+    public var volumes: [String: String]
+
+    public init(quotaBytes: UInt64, networks: [String: String] = [:], volumes: [String: String] = [:]) {
+        (self.quotaBytes, self.networks, self.volumes) = (quotaBytes, networks, volumes)
+    }
+}
+
+/// Whether a replicated VM may start while the peer cannot confirm that it has not taken the VM over.
+public enum UnreachableSitePolicy: String, Hashable, Sendable, Codable, CaseIterable {
+    /// Start it, unless this cluster has had a complete outage since its last contact with the peer.
+    case auto
+    /// Always start it.
+    case start
+    /// Wait for the peer or for an administrator.
+    case wait
+}
+
+/// The pairings of a cluster.
+public struct SiteSettings: Hashable, Sendable, Codable {
+    public var peers: [SiteName: PeerSite] = [:]
+
+    public init() {}
+}
+
+extension ClusterState {
+    /// The paired cluster with an ID.
+    public func site(_ id: UUID) -> PeerSite? { sites?.peers.values.first { $0.id == id } }
+
+    /// The name of a paired cluster, or its ID if the pairing was revoked. Events store the result.
+    public func siteName(_ id: UUID) -> String { site(id)?.name.rawValue ?? id.uuidString.lowercased() }
+}

@@ -1,0 +1,29 @@
+import Foundation
+
+/// A change of the ``ReplicationState`` of a VM. Cases and labels are stored in the log: add, never rename.
+public enum ReplicationChange: Hashable, Sendable, Codable {
+    /// Starts to replicate a VM, or changes the settings of a primary or a replica.
+    case configure(site: UUID, settings: ReplicationSettings)
+    /// Makes a primary or superseded VM an ordinary VM.
+    case disable
+    /// Makes a VM that is still being created a replica.
+    case createReplica(site: UUID, generation: UInt64, settings: ReplicationSettings)
+    /// Makes a VM that is still being created a test copy of a replica.
+    case createTest(original: UUID)
+    /// The source starts a planned move.
+    case beginMove(id: UUID)
+    /// The source keeps the VM. Rejected after the release.
+    case cancelMove(id: UUID)
+    /// The source gives the VM up and becomes its replica. Rejected after the cancellation.
+    case release(handover: SiteHandover)
+    /// The destination takes a VM that the source has released with this generation.
+    case acquire(generation: UInt64, starts: Bool)
+    /// An administrator makes the replica with this generation a stopped primary.
+    case failOver(generation: UInt64)
+    /// The other site has a primary with this higher generation.
+    case supersede(generation: UInt64)
+    /// An administrator makes a superseded VM a replica.
+    case failBack
+    /// Adopts the other site's generation, unless the local role has changed. This also confirms a handover.
+    case follow(generation: UInt64, role: ReplicationRole)
+}

@@ -1,0 +1,89 @@
+import Foundation
+
+/// The relation of a VM to its counterpart at another site. Both have the same UUID.
+public struct ReplicationState: Hashable, Sendable, Codable {
+    /// The ID of the other cluster.
+    public var site: UUID
+    public var role: ReplicationRole
+    /// Counts the changes of ownership between the sites. Of two primaries, the one with the higher generation wins.
+    public var generation: UInt64
+    public var settings: ReplicationSettings
+    /// The planned move that this primary has begun. A guest that was stopped for it must not resume while this is set.
+    public var move: UUID?
+    /// Set on a replica from its release until the other site is known to own the VM.
+    public var handover: SiteHandover?
+    /// For a test copy, the UUID of its replica.
+    public var original: UUID?
+
+    public init(site: UUID, role: ReplicationRole, generation: UInt64, settings: ReplicationSettings) {
+        (self.site, self.role, self.generation, self.settings) = (site, role, generation, settings)
+    }
+}
+
+/// The part of a VM in replication.
+public enum ReplicationRole: String, Hashable, Sendable, Codable, CaseIterable {
+    /// This site owns the VM and sends its changes.
+    case primary
+    /// This site receives recovery points.
+    case replica
+    /// The other site took the VM over in a failover. The disks stay unchanged until a failback.
+    case superseded
+    /// A copy of a recovery point for a test failover.
+    case test
+
+    /// Whether the guest may run at this site.
+    public var mayRun: Bool { self == .primary || self == .test }
+}
+
+/// How a VM is replicated.
+public struct ReplicationSettings: Hashable, Sendable, Codable {
+    /// The time between the starts of two cycles.
+    public var intervalSeconds: Int
+    /// How long hourly recovery points are kept.
+    public var keepHours: Int
+    /// The bandwidth limit; nil for none.
+    public var bytesPerSecond: UInt64?
+    /// True if the replica exists only for one planned move; otherwise nil.
+    public var isTemporary: Bool?
+
+    public init(intervalSeconds: Int = 30, keepHours: Int = 24, bytesPerSecond: UInt64? = nil, isTemporary: Bool? = nil) {
+        (self.intervalSeconds, self.keepHours) = (intervalSeconds, keepHours)
+        (self.bytesPerSecond, self.isTemporary) = (bytesPerSecond, isTemporary)
+    }
+
+    /// Why the settings are invalid; nil if they are valid.
+    public var problem: String? {
+        if !(1...86_400).contains(intervalSeconds) { return "The replication interval must be between 1 second and 24 hours." }
+        if !(0...168).contains(keepHours) { return "Hourly recovery points can be kept for 0 to 168 hours." }
+        if let bytesPerSecond, bytesPerSecond < 100_000 { return "The bandwidth limit must be at least 100 kB/s." }
+        return nil
+    }
+}
+
+/// The irreversible transfer of a VM to the other site at the end of a planned move.
+public struct SiteHandover: Hashable, Sendable, Codable {
+    public var move: UUID
+    /// The recovery point with the guest's last write.
+    public var point: UUID
+    /// Whether the VM is to run at the other site.
+    public var starts: Bool
+
+    public init(move: UUID, point: UUID, starts: Bool) { (self.move, self.point, self.starts) = (move, point, starts) }
+}
+
+/// What a site reports to its peer about one VM. A claim comes from committed configuration, but can be outdated.
+public struct SiteClaim: Hashable, Sendable, Codable {
+    public var vm: UUID
+    public var role: ReplicationRole
+    public var generation: UInt64
+    public var handover: SiteHandover?
+
+    public init(vm: UUID, _ state: ReplicationState) {
+        (self.vm, role, generation, handover) = (vm, state.role, state.generation, state.handover)
+    }
+}
+
+extension ClusterState {
+    /// The VM with a UUID.
+    public func machine(withID id: UUID) -> ClusterMachine? { machines.values.first { $0.machine.definition.id == id } }
+}

@@ -1,0 +1,125 @@
+import ClusterModel
+import Foundation
+
+/// The roles of replicated VMs, and the transfer of their ownership between sites (decision 0057).
+extension ClusterState {
+    mutating func changeReplication(_ change: ReplicationChange, of id: UUID, at place: CommandPlace) throws(CommandRejection) {
+        guard let old = machine(withID: id) else { throw .invalidSetting("The VM \(id.uuidString.lowercased()) does not exist.") }
+        var vm = old
+        let code = try apply(change, to: &vm)
+        if vm.replication?.role.mayRun == false { (vm.desired, vm.isPaused, vm.savedState) = (.stopped, nil, nil) }
+        machines[vm.name] = vm
+        guard let code, vm != old, let site = (vm.replication ?? old.replication)?.site else { return }
+        let isWarning = code == .replicaFailedOver || code == .vmSuperseded
+        recordEvent(code, isWarning ? .warning : .information, node: vm.owner, vm: vm.name, with: ["site": siteName(site)], at: place)
+    }
+
+    /// Why the role of a VM forbids a start; nil if it does not.
+    public func replicationObstacle(toStarting vm: ClusterMachine) -> String? {
+        guard let replication = vm.replication, !replication.role.mayRun else { return nil }
+        let site = siteName(replication.site)
+        return replication.role == .replica
+            ? "\(vm.name) is a replica of a VM at site \(site). Use `apus replica test` or `apus replica failover` to start it."
+            : "Site \(site) took over \(vm.name) in a failover. To replicate it back to this site, run: apus replica failback \(vm.name)"
+    }
+
+    /// - Returns: The event to record, if any.
+    private func apply(_ change: ReplicationChange, to vm: inout ClusterMachine) throws(CommandRejection) -> EventCode? {
+        switch change {
+        case .configure(let site, let settings):
+            try check(settings, for: site)
+            var state = vm.replication ?? ReplicationState(site: site, role: .primary, generation: 1, settings: settings)
+            guard state.role != .test else { throw .invalidSetting("\(vm.name) is a test copy and cannot be replicated.") }
+            guard state.site == site else {
+                throw .invalidSetting(
+                    "\(vm.name) is already replicated with site \(siteName(state.site)). First run: apus replica remove \(vm.name)")
+            }
+            guard vm.replication != nil || vm.machine.isIncomplete != true else { throw .machineIncomplete(vm.name) }
+            state.settings = settings
+            vm.replication = state
+            return .replicationConfigured
+        case .disable:
+            _ = try vm.replication(in: .primary, .superseded)
+            try vm.requireNoSiteMove()
+            vm.replication = nil
+            return .replicationDisabled
+        case .createReplica(let site, let generation, let settings):
+            try check(settings, for: site)
+            try vm.require(vm.machine.isIncomplete == true && vm.replication == nil && generation < SiteOwnership.generationLimit)
+            vm.replication = ReplicationState(site: site, role: .replica, generation: generation, settings: settings)
+            return .replicaCreated
+        case .createTest(let original):
+            guard let replica = try machine(withID: original)?.replication(in: .replica) else {
+                throw .invalidSetting("The replica for \(vm.name) was deleted.")
+            }
+            try vm.require(vm.machine.isIncomplete == true && vm.replication == nil)
+            vm.replication = ReplicationState(site: replica.site, role: .test, generation: 0, settings: replica.settings)
+            vm.replication?.original = original
+            return nil
+        case .beginMove(let id):
+            if try vm.replication(in: .primary).move != id { try vm.requireNoSiteMove() }
+            vm.replication?.move = id
+            return nil
+        case .cancelMove(let id):
+            if try vm.replication(in: .primary).move == id { vm.replication?.move = nil }
+            return nil
+        case .release(let handover):
+            let state = try vm.replication(in: .primary)
+            guard state.move == handover.move else { throw .invalidSetting("The move of \(vm.name) was canceled.") }
+            vm.become(.replica, generation: state.generation + 1)
+            vm.replication?.handover = handover
+            return .vmLeftSite
+        case .acquire(let generation, let starts):
+            try vm.require(vm.replication(in: .replica).generation < generation && generation < SiteOwnership.generationLimit)
+            vm.become(.primary, generation: generation)
+            if starts { vm.desired = .running }
+            return .vmArrivedAtSite
+        case .failOver(let generation):
+            try vm.require(vm.replication(in: .replica).generation == generation)
+            vm.become(.primary, generation: generation + 1)
+            return .replicaFailedOver
+        case .supersede(let generation):
+            try vm.require(vm.replication(in: .primary).generation < generation && generation < SiteOwnership.generationLimit)
+            vm.become(.superseded, generation: generation)
+            return .vmSuperseded
+        case .failBack:
+            vm.become(.replica, generation: try vm.replication(in: .superseded).generation)
+            return .replicaFailedBack
+        case .follow(let generation, let role):
+            try vm.require(vm.replication(in: role).generation <= generation && generation < SiteOwnership.generationLimit)
+            vm.become(role, generation: generation)
+            return nil
+        }
+    }
+
+    private func check(_ settings: ReplicationSettings, for id: UUID) throws(CommandRejection) {
+        if let problem = settings.problem { throw .invalidSetting(problem) }
+        guard site(id) != nil else { throw .invalidSetting("The site is not paired with this cluster. See: apus site list") }
+    }
+}
+
+extension ClusterMachine {
+    fileprivate func replication(in roles: ReplicationRole...) throws(CommandRejection) -> ReplicationState {
+        guard let replication else { throw .invalidSetting("\(name) is not replicated. See: apus replica list") }
+        guard roles.contains(replication.role) else {
+            let needed = roles.map(\.rawValue).joined(separator: " or ")
+            throw .invalidSetting("\(name) has the role \(replication.role.rawValue), but this operation needs the role \(needed).")
+        }
+        return replication
+    }
+
+    fileprivate func require(_ isCurrent: Bool) throws(CommandRejection) {
+        guard isCurrent else { throw .invalidSetting("The replication state of \(name) has changed. See: apus replica list") }
+    }
+
+    fileprivate mutating func become(_ role: ReplicationRole, generation: UInt64) {
+        replication = replication.map { ReplicationState(site: $0.site, role: role, generation: generation, settings: $0.settings) }
+    }
+
+    /// The other site learns of a release only from this entry, so the entry must stay until the handover is confirmed.
+    func requireNoSiteMove() throws(CommandRejection) {
+        guard replication?.move == nil, replication?.handover == nil else {
+            throw .invalidSetting("\(name) is being moved to another site. Try again after the move.")
+        }
+    }
+}
