@@ -133,8 +133,16 @@ extension MachineService: MachineOperations {
         try await requireQuorum(to: "delete a VM")
         // Nobody wants it any more.
         if await maker.cancel(name), roster[name] == nil { return }
-        if let owner = try await remoteOwner(of: name) { return try await owner.deleteMachine(name) }
-        try await Deletion.delete(controller(of: name))
+        guard let owner = try await remoteOwner(of: name) else { return try await Deletion.delete(controller(of: name)) }
+        let id = await registry.state?.machines[name]?.machine.definition.id
+        try await owner.deleteMachine(name)
+        // The owner can apply the deletion before this node does. `vm delete --purge` looks for it here next.
+        let deadline = ContinuousClock.now + .seconds(10)
+        while let id, await registry.state?.machine(withID: id) != nil {
+            guard ContinuousClock.now < deadline, await pause(for: .milliseconds(10)) else {
+                throw error(.timeout, "\(name) was deleted, but \(node) has not received the change yet. See: apus cluster status")
+            }
+        }
     }
 
     public func startMachine(_ name: VMName) async throws(APIError) -> VMStatus {
