@@ -100,6 +100,15 @@ public struct ClusterState: Hashable, Sendable, Codable {
     public func node(named name: NodeName) -> ClusterNode? { nodes.values.first { $0.name == name } }
     /// The name of a node, also of one that is no member any more. Events store the result, so do not reword the fallback.
     public func name(of node: NodeID) -> String { nodes[node]?.name.rawValue ?? evicted[node]?.name.rawValue ?? "node \(node)" }
+    /// The paired cluster with an ID.
+    public func site(_ id: UUID) -> PeerSite? { sites?.peers.values.first { $0.id == id } }
+
+    /// The name of a paired cluster, or its ID if the pairing was revoked. Events store the result.
+    public func siteName(_ id: UUID) -> String { site(id)?.name.rawValue ?? id.uuidString.lowercased() }
+
+    /// The VM with a UUID.
+    public func machine(withID id: UUID) -> ClusterMachine? { machines.values.first { $0.machine.definition.id == id } }
+
     /// The labels of the cluster's volumes.
     public var volumes: [DiskID: String] {
         disks.compactMapValues { if case .clusterSharedVolume(_, let label) = $0.use { label } else { nil } }

@@ -48,11 +48,3 @@ public struct SiteSettings: Hashable, Sendable, Codable {
 
     public init() {}
 }
-
-extension ClusterState {
-    /// The paired cluster with an ID.
-    public func site(_ id: UUID) -> PeerSite? { sites?.peers.values.first { $0.id == id } }
-
-    /// The name of a paired cluster, or its ID if the pairing was revoked. Events store the result.
-    public func siteName(_ id: UUID) -> String { site(id)?.name.rawValue ?? id.uuidString.lowercased() }
-}

@@ -82,8 +82,3 @@ public struct SiteClaim: Hashable, Sendable, Codable {
         (self.vm, role, generation, handover) = (vm, state.role, state.generation, state.handover)
     }
 }
-
-extension ClusterState {
-    /// The VM with a UUID.
-    public func machine(withID id: UUID) -> ClusterMachine? { machines.values.first { $0.machine.definition.id == id } }
-}
