@@ -238,7 +238,8 @@ let package = Package(
         library(
             "Node/VMRuntime",
             [
-                "Checksums", "CloudInitSeed", "ClusterAPI", "ClusterModel", "ClusterRules", "DataPath", "DiskImages", "DurableFiles",
+                "Checksums", "CloudInitSeed", "ClusterAPI", "ClusterModel", "ClusterRules", "CZlib", "DataPath", "DiskImages",
+                "DurableFiles",
                 "Executors", "Heartbeat", "MachineRules", "Membership", "MigrationRules", "NBDClient", "NodeClient", "NodeContext",
                 "NodeHost", "NodeStorage", "Processes", "QEMU", "QMP", "Restic", "SCSI", "SharedDisks", "SwitchoverFrames", "VMDefinitions",
                 "VMMigration", "VMProcess", "Validation", "Watchdog", crypto, logging, systemPackage,

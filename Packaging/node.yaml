@@ -82,3 +82,6 @@ addresses:
 #  state: /var/lib/apus
 #  runtime: /run/apus
 #  identity: /etc/apus/identity
+#  # Optional. A VM from another site can boot a kernel file of this host
+#  # only if the file is in this directory.
+#  kernels: /var/lib/apus/kernels

@@ -184,7 +184,7 @@ extension ClusterState {
                     beganAt: $0.beganAt.date, endedAt: $0.endedAt?.date, doneCount: $0.doneCount, leftCount: $0.left.count,
                     problem: $0.problem)
             },
-            machines: machines.values.filter { $0.machine.isIncomplete != true && plan.includes($0.machine.definition) }
+            machines: machines.values.filter { $0.isBackedUpByPlans && plan.includes($0.machine.definition) }
                 .sorted { $0.name < $1.name }.map { machine in
                     let own = machine.backups?[plan.name]
                     var status = BackupPlanStatus.Machine(

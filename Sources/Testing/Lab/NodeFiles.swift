@@ -77,6 +77,7 @@ struct NodeFiles: Sendable {
         if lab.description.owner == nil {
             settings.console.urls = Dictionary(uniqueKeysWithValues: lab.nodes.map { ($0.name.rawValue, $0.forwardedConsoleURL) })
         }
+        settings.directories.kernels = "/var/cache/apus-lab"
         return settings
     }
 

@@ -113,6 +113,7 @@ extension VirtualMachine: Described {
             "isIncomplete": "True while the VM is being created or deleted. Otherwise absent.",
             "reverting": "Snapshot that the disks are being reverted to.",
             "partialSnapshot": "Snapshot that is being created or deleted and cannot be used.",
+            "hasJournal": "Whether the VM has a journal with recovery points of replication.",
             "origin": "Backup that supplies the data that has not been restored to the disks yet.",
             "moves": "Disks that are being moved to another volume, by disk name.",
         ]

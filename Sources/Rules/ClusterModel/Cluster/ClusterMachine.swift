@@ -36,6 +36,9 @@ public struct ClusterMachine: Hashable, Sendable, Codable {
     public var naming: Naming?
     /// nil if the VM has no counterpart at another site. From level 15 on.
     public var replication: ReplicationState?
+    /// How often the VM has stopped being the primary at this site; nil for never. A recovery point records the count, and matches the
+    /// disks only while the count is unchanged. From level 15 on.
+    public var demotions: UInt64?
 
     /// The point from which a name refers to a VM. Earlier events and tasks with that name are about another VM.
     public struct Naming: Hashable, Sendable, Codable {
@@ -58,6 +61,12 @@ public struct ClusterMachine: Hashable, Sendable, Codable {
         self.problem = problem
     }
     public var name: VMName { machine.name }
+
+    /// Whether another site owns the VM, so that only replication may change its disks and definition here.
+    public var isStandby: Bool { replication?.role.mayRun == false }
+
+    /// Whether backup plans apply to the VM. Replicas and their test copies are backed up at the site of the primary.
+    public var isBackedUpByPlans: Bool { machine.isIncomplete != true && (replication?.role ?? .primary) == .primary }
 
     /// The change of owner that gave a machine to another node; a node that renews its claim changes nothing about it.
     public struct Arrival: Hashable, Sendable, Codable {

@@ -10,6 +10,8 @@ public struct DeletedMachine: Hashable, Sendable, Codable {
     public var snapshots: [String: SnapshotDetails]?
     /// See ``ClusterMachine/replication``. An undeleted replica must not become a VM that can start.
     public var replication: ReplicationState?
+    /// See ``ClusterMachine/demotions``.
+    public var demotions: UInt64?
     public var deletedAt: WallTime
     /// Who asked for it; nil where that is not known.
     public var deletedBy: String?

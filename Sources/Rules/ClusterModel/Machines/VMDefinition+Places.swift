@@ -70,6 +70,7 @@ extension VMDefinition {
 extension VirtualMachine {
     /// The least ``ClusterCommand/level`` at which every node keeps all of it.
     public var level: Int {
+        if hasJournal != nil { return max(ClusterState.siteLevel, definition.level) }
         if moves?[Self.firmwareVariablesName] != nil { return max(ClusterState.volumeLevel, definition.level) }
         let own = partialSnapshot != nil ? 6 : moreExtents != nil || detached != nil || reverting != nil || moves != nil ? 4 : 1
         return max(origin == nil ? own : 8, definition.level)

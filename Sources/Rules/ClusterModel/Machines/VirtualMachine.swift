@@ -25,6 +25,8 @@ public struct VirtualMachine: Hashable, Sendable, Codable {
     public var moves: [String: DiskMove]?
     /// What was never written on its disks, which are thin, is read from this backup until all of that is here. nil for none. From level 8 on.
     public var origin: BackupOrigin?
+    /// True once the extents named ``journalName`` hold a formatted journal of recovery points; otherwise nil. From level 15 on.
+    public var hasJournal: Bool?
 
     public init(
         definition: VMDefinition, extents: [String: Extent], moreExtents: [String: [Extent]]? = nil, detached: [VMDisk]? = nil,
@@ -78,10 +80,21 @@ public struct VirtualMachine: Hashable, Sendable, Codable {
     /// What a disk is called on its volume.
     public static func extentName(_ machine: VMName, _ disk: String) -> String {
         // A partition name has at most 36 characters. The definition rules ensure that only for disks.
-        disk.hasPrefix(MemoryImage.extentPrefix) ? "\(machine.rawValue.prefix(max(35 - disk.count, 1)))/\(disk)" : "\(machine)/\(disk)"
+        disk.hasPrefix(MemoryImage.extentPrefix) || disk == journalName
+            ? "\(machine.rawValue.prefix(max(35 - disk.count, 1)))/\(disk)" : "\(machine)/\(disk)"
     }
     /// The disk part of the extent that holds UEFI variables; no disk may be called so.
     public static let firmwareVariablesName = "uefi-variables"
+
+    /// The key of the extents with the recovery points of a replica. Disk names cannot contain a period.
+    public static let journalName = "replica.journal"
+
+    /// The sizes of the disks that replication transfers, by name. The UEFI variables and the TPM state count as one disk.
+    public var replicatedDisks: [String: UInt64] {
+        var sizes = Dictionary(definition.disks.map { ($0.name, $0.byteCount) }) { first, _ in first }
+        if definition.firmware == .uefi { sizes[Self.firmwareVariablesName] = firmwareVariables?.byteCount }
+        return sizes
+    }
 }
 
 /// A disk on its way from one volume to another: besides its own room it has this.

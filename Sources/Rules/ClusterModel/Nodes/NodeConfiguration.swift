@@ -85,6 +85,8 @@ public struct NodeDirectories: Hashable, Sendable, Codable {
     public var runtime = "/run/apus"
     /// Certificate authority's certificate, this node's certificate and key.
     public var identity = "/etc/apus/identity"
+    /// The kernels and initrds that VMs from another site may boot directly; nil for `kernels` in the state directory.
+    public var kernels: String?
     public init() {}
     /// The API socket for root.
     public var apiSocket: String { runtime + "/apusd.sock" }

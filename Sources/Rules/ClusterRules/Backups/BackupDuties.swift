@@ -105,7 +105,7 @@ extension ClusterState {
     /// What is wrong with backups, each a sentence. As long as there is no plan nobody counts on any.
     public func backupWarnings(at now: WallTime) -> [String] {
         guard let plans = backups?.plans.values.map(\.plan), !plans.isEmpty else { return [] }
-        let whole = machines.values.filter { $0.machine.isIncomplete != true }.sorted { $0.name < $1.name }
+        let whole = machines.values.filter { $0.isBackedUpByPlans }.sorted { $0.name < $1.name }
         func sentence(_ machines: [ClusterMachine], _ text: String) -> [String] {
             guard let first = machines.first else { return [] }
             let others =
@@ -144,7 +144,9 @@ extension ClusterState {
     /// When machines that belong to a plan were as their newest backup has them: 1970 for those that have none.
     public var lastBackups: [VMName: WallTime] {
         let plans = (backups?.plans ?? [:]).values.map(\.plan)
-        let planned = machines.filter { machine in plans.contains { $0.includes(machine.value.machine.definition) } }
+        let planned = machines.filter { machine in
+            machine.value.isBackedUpByPlans && plans.contains { $0.includes(machine.value.machine.definition) }
+        }
         return planned.mapValues { $0.backups?.values.compactMap(\.madeAt).max() ?? WallTime(milliseconds: 0) }
     }
 

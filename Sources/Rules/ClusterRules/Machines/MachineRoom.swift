@@ -4,7 +4,8 @@ extension ClusterMachine {
     /// The size up to which each disk needs its room: as it is, as it is to be, and as it was when it was taken out. A thin one needs all of it.
     private var neededByteCounts: [String: UInt64] {
         let disks = machine.definition.disks + (planned?.disks ?? []) + (machine.detached ?? [])
-        let sizes: [(String, UInt64)] = disks.map { ($0.name, $0.isThin == true ? .max : $0.byteCount) }
+        var sizes: [(String, UInt64)] = disks.map { ($0.name, $0.isThin == true ? .max : $0.byteCount) }
+        if machine.hasJournal == true || isStandby { sizes.append((VirtualMachine.journalName, .max)) }
         return Dictionary(sizes + memoryImages.map { ($0.extent, $0.byteCount) }, uniquingKeysWith: max)
     }
 
@@ -32,6 +33,21 @@ extension ClusterMachine {
 }
 
 extension VirtualMachine {
+    /// The disks that contain data, attached or detached.
+    public var storedDisks: [VMDisk] { definition.disks + (detached ?? []) }
+
+    /// The attached or detached disk with a name.
+    public func storedDisk(_ name: String) -> VMDisk? { storedDisks.first { $0.name == name } }
+
+    /// The VM with another definition. Disks that the definition does not list are kept as detached disks.
+    public func redefined(as new: VMDefinition) -> VirtualMachine {
+        let names = Set(new.disks.map(\.name))
+        let rest = storedDisks.filter { !names.contains($0.name) }.map { VMDisk(name: $0.name, byteCount: $0.byteCount, isThin: $0.isThin) }
+        var copy = self
+        (copy.definition, copy.detached) = (new, rest.isEmpty ? nil : rest)
+        return copy
+    }
+
     /// What each disk lacks to have the sizes of a definition, in bytes; nothing for those that have enough. Thin disks that are there grow when
     /// they are written.
     public func missingRoom(for definition: VMDefinition) -> [String: UInt64] {

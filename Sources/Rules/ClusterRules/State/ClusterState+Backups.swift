@@ -75,7 +75,7 @@ extension ClusterState {
             let wasClockAhead = hasLevel(Self.repositoryLevel) && run.due.isAhead(of: place.time)
             guard run.due < due || wasClockAhead else { throw .invalidSetting("Backup plan \(name) has already completed this run.") }
         }
-        let left = machines.values.filter { $0.machine.isIncomplete != true && record.plan.includes($0.machine.definition) }.map(\.name)
+        let left = machines.values.filter { $0.isBackedUpByPlans && record.plan.includes($0.machine.definition) }.map(\.name)
         backups?.plans[name]?.run = BackupRun(due: due, beganAt: place.time, left: left.sorted())
     }
 

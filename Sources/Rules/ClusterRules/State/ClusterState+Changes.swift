@@ -44,6 +44,7 @@ extension ClusterState {
             machine: machine.machine, epoch: epoch, policy: machine.policy, deletedAt: place.time, deletedBy: place.requestedBy)
         (deleted.savedState, deleted.snapshots) = (machine.savedState, machine.snapshots)
         deleted.replication = machine.replication
+        deleted.demotions = machine.demotions
         deletedMachines = (deletedMachines ?? []) + [deleted]
         recordEvent(.vmDeleted, node: machine.owner, vm: name, at: place)
         replaceDependency(name, with: nil, at: place)
@@ -74,6 +75,7 @@ extension ClusterState {
         recordNaming(of: name, at: place)
         machines[name]?.snapshots = deleted.snapshots
         machines[name]?.replication = deleted.replication
+        machines[name]?.demotions = deleted.demotions
         if deleted.savedState?.changedHardware(in: machine.definition).isEmpty == true { machines[name]?.savedState = deleted.savedState }
         dropDeletedMachines { $0.machine.definition.id == id }
         recordEvent(.vmUndeleted, node: owner, vm: name, with: ["macAddresses": replaced.isEmpty ? nil : replaced.eventField], at: place)

@@ -8,6 +8,7 @@ extension ClusterState {
         var vm = old
         let code = try apply(change, to: &vm)
         if vm.replication?.role.mayRun == false { (vm.desired, vm.isPaused, vm.savedState) = (.stopped, nil, nil) }
+        if old.replication?.role == .primary, vm.isStandby { vm.demotions = (vm.demotions ?? 0) + 1 }
         machines[vm.name] = vm
         guard let code, vm != old, let site = (vm.replication ?? old.replication)?.site else { return }
         let isWarning = code == .replicaFailedOver || code == .vmSuperseded

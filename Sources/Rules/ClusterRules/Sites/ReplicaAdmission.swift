@@ -1,0 +1,71 @@
+import ClusterModel
+import Foundation
+
+/// Why a cluster does not accept a replica or its data. The administrator of the sending site reads the message.
+public struct ReplicaRejection: Error, Hashable, CustomStringConvertible {
+    /// The cause and the remedy.
+    public let description: String
+
+    init(_ description: String) { self.description = description }
+}
+
+/// Decides whether a cluster accepts data from a peer, and which node stores it.
+public enum ReplicaAdmission {
+    /// Checks that a peer may write to an existing VM.
+    ///
+    /// - Parameter generation: The generation of the peer's primary.
+    public static func check(_ vm: ClusterMachine, from site: UUID, generation: UInt64) throws(ReplicaRejection) {
+        // The message must not reveal the name of an unrelated VM.
+        guard let local = vm.replication, local.site == site, local.role != .test else {
+            throw ReplicaRejection("The other site has a VM with the same UUID that is not a replica. Delete that VM there.")
+        }
+        guard local.role != .superseded else {
+            throw ReplicaRejection("The other site keeps its old copy of the VM. Run there: apus replica failback \(vm.name)")
+        }
+        guard local.role == .replica, generation >= local.generation else {
+            throw ReplicaRejection("The other site has taken over \(vm.name) or has newer ownership information. See: apus replica list")
+        }
+    }
+
+    /// The volume space of a peer's replicas, including their journals.
+    public static func usedBytes(of site: UUID, in state: ClusterState) -> UInt64 {
+        let replicas = state.machines.values.filter { $0.replication?.site == site && $0.replication?.role == .replica }
+        return replicas.flatMap(\.machine.allExtents).reduce(0) { $0 + $1.byteCount }
+    }
+
+    /// The additional space that a peer gets, in whole MiB. It is at least `minimum`, and approaches `preferred` if the quota allows.
+    public static func allowance(
+        minimum: UInt64, preferred: UInt64 = 0, for site: UUID, in state: ClusterState
+    ) throws(ReplicaRejection) -> UInt64 {
+        let (quota, used) = (state.site(site)?.grant.quotaBytes ?? 0, usedBytes(of: site, in: state))
+        let needed = wholeMebibytes(minimum)
+        guard used + needed <= quota else {
+            throw ReplicaRejection(
+                "The quota at the other site is exceeded: replicas use \(used >> 20) of \(quota >> 20) MiB, and \(needed >> 20) MiB more "
+                    + "are needed. Raise it there: apus site set \(state.siteName(site)) --quota SIZE")
+        }
+        // The reserve of one disk must leave space for the others.
+        return max(needed, (min(preferred, (quota - used) / 2) >> 20) << 20)
+    }
+
+    /// Rounds up to the allocation unit of a volume.
+    public static func wholeMebibytes(_ byteCount: UInt64) -> UInt64 { ((byteCount + (1 << 20 - 1)) >> 20) << 20 }
+
+    /// The node that should store a replica; nil if no node accepts a new one.
+    ///
+    /// A replica stays with an owner that accepts VMs. Otherwise it goes to the node whose VMs would need the least memory after a
+    /// failover. The UUID breaks ties, so that replicas that are created at the same time do not all select one node.
+    public static func node(for id: UUID, in state: ClusterState) -> NodeID? {
+        let vm = state.machine(withID: id)
+        if let vm, state.nodes[vm.owner]?.takesMachines == true { return vm.owner }
+        let possible = vm?.policy?.possibleOwners ?? []
+        let nodes = state.nodes.values.filter { $0.takesMachines && (possible.isEmpty || possible.contains($0.name)) }.map(\.id).sorted()
+        var load: [NodeID: Int] = [:]
+        for other in state.machines.values where other.desired == .running || other.isStandby {
+            load[other.owner, default: 0] += other.machine.definition.memoryMiB
+        }
+        let least = nodes.map { load[$0] ?? 0 }.min()
+        let best = nodes.filter { load[$0] ?? 0 == least }
+        return best.isEmpty ? vm?.owner : best[Int(id.uuid.15) % best.count]
+    }
+}
