@@ -144,6 +144,7 @@ extension VMStatus: Described {
             "policy": "High availability policy. Absent for the default policy.",
             "planned": "Definition that takes effect at the next start.",
             "backedUpAt": "Point in time of the newest backup that a backup plan created.",
+            "replication": "Role in replication. Absent if the VM has no counterpart at another site.",
         ]
     }
 }

@@ -141,6 +141,8 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
     case removeNetwork(network: NetworkName)
     /// From level 15 on.
     case changeReplication(vm: UUID, change: ReplicationChange)
+    /// From level 15 on.
+    case changeReplicas(batch: ReplicationBatch)
     /// Every member understands commands up to this level.
     case raiseLevel(level: Int)
 
@@ -171,7 +173,7 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
         case .confirmUser: 12
         case .setNetwork, .removeNetwork: 8
         case .changeVolume: ClusterState.volumeLevel
-        case .changeReplication: ClusterState.siteLevel
+        case .changeReplication, .changeReplicas: ClusterState.siteLevel
         case .changeBackups(let change): change.level
         case .nodeLate, .setIsolated, .requestFence, .setResilience: ClusterState.isolationLevel
         default: 1

@@ -41,6 +41,8 @@ public struct ClusterState: Hashable, Sendable, Codable {
     public var machineNetworks: [NetworkName: ClusterNetwork]?
     /// nil until the first pairing. From level 15 on.
     public var sites: SiteSettings?
+    /// Sorted by tag; nil for none. From level 15 on.
+    public var replicationRules: [ReplicationRule]?
 
     public var disks: [DiskID: ClusterDisk] = [:]
     public var machines: [VMName: ClusterMachine] = [:]

@@ -59,6 +59,10 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
     case balancingSet = "balancing-set"
     case replicationConfigured = "replication-configured"
     case replicationDisabled = "replication-disabled"
+    case replicationRuleSet = "replication-rule-set"
+    case replicationRuleRemoved = "replication-rule-removed"
+    case replicationLate = "replication-late"
+    case replicationCaughtUp = "replication-caught-up"
     case replicaCreated = "replica-created"
     case replicaFailedOver = "replica-failed-over"
     case replicaFailedBack = "replica-failed-back"
@@ -137,6 +141,7 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
             .updateStarted, .updateCompleted, .updateFailed, .nodeUpdated:
             .noted
         case .memoryOvercommitSet: .memoryChanged
+        case .replicationRuleSet, .replicationRuleRemoved, .replicationLate, .replicationCaughtUp: .noted
         case .balancingSet, .vmBalancing: .noted
         case .replicationConfigured, .replicationDisabled, .replicaCreated, .replicaFailedBack: .machineChanged
         case .replicaFailedOver, .vmSuperseded, .vmLeftSite, .vmArrivedAtSite: .machineMoved

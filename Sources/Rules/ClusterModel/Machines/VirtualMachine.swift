@@ -167,6 +167,8 @@ public struct VMStatus: Hashable, Sendable, Codable {
     public var backedUpAt: Date?
     /// When it got its name. Earlier events and tasks with that name are about another VM. nil if unknown.
     public var namedAt: Date?
+    /// nil if the VM has no counterpart at another site.
+    public var replication: ReplicationSummary?
 
     public init(
         machine: VirtualMachine, state: VMRunState, owner: NodeName?, epoch: UInt64, processID: Int32? = nil, note: String? = nil,

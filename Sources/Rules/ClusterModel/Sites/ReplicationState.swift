@@ -8,6 +8,8 @@ public struct ReplicationState: Hashable, Sendable, Codable {
     /// Counts the changes of ownership between the sites. Of two primaries, the one with the higher generation wins.
     public var generation: UInt64
     public var settings: ReplicationSettings
+    /// True while the cluster warns about the lag; otherwise nil.
+    public var isLate: Bool?
     /// The planned move that this primary has begun. A guest that was stopped for it must not resume while this is set.
     public var move: UUID?
     /// Set on a replica from its release until the other site is known to own the VM.

@@ -109,6 +109,7 @@ public func apply(
     case .endUpdate(let problem): try state.endUpdate(problem, at: place)
     case .setNetwork(let network): try state.setNetwork(network, at: place)
     case .removeNetwork(let name): try state.removeNetwork(name, at: place)
+    case .changeReplicas(let batch): try state.changeReplicas(batch, at: place)
     case .changeReplication(let id, let change): try state.changeReplication(change, of: id, at: place)
     case .changeBackups(let change): try state.changeBackups(change, at: place)
     case .raiseLevel(let level): try state.raiseLevel(to: level, at: place)

@@ -98,6 +98,7 @@ struct LegacyEventText {
         case .vmChangesCleared: "Nothing of \(f.vm) waits for its next start any more."
         case .vmRenamed: "\(f.previousName) is called \(f.vm) now."
         case .vmPolicyChanged: "Where and when \(f.vm) runs was changed."
+        case .replicationRuleSet, .replicationRuleRemoved, .replicationLate, .replicationCaughtUp: code.rawValue
         // These events do not occur below level 14.
         case .vmDependencyRemoved, .vmBalancing, .balancingSet, .replicationConfigured, .replicationDisabled, .replicaCreated,
             .replicaFailedOver, .replicaFailedBack, .vmSuperseded, .vmLeftSite, .vmArrivedAtSite:

@@ -1,0 +1,70 @@
+import ClusterModel
+import Foundation
+
+/// The request of ``Endpoints/addReplicas``.
+public struct AddReplicasRequest: Hashable, Sendable, Codable {
+    public var selection: VMSelection
+    /// nil keeps the current site.
+    public var site: SiteName?
+    public var options: ReplicationOptions?
+
+    public init(selection: VMSelection, site: SiteName?, options: ReplicationOptions? = nil) {
+        (self.selection, self.site, self.options) = (selection, site, options)
+    }
+}
+
+/// The request of ``Endpoints/removeReplicas``.
+public struct RemoveReplicasRequest: Hashable, Sendable, Codable {
+    public var selection: VMSelection
+    /// Confirms that replicas at this site are deleted.
+    public var deletesReplicas: Bool?
+    /// Confirms that superseded VMs become ordinary VMs, although the other site can be running them.
+    public var force: Bool?
+
+    public init(selection: VMSelection, deletesReplicas: Bool? = nil, force: Bool? = nil) {
+        (self.selection, self.deletesReplicas, self.force) = (selection, deletesReplicas, force)
+    }
+}
+
+/// A ``ReplicationRule`` with the name of its site.
+public struct ReplicationRuleStatus: Hashable, Sendable, Codable {
+    public var tag: MachineTag
+    public var site: String
+    public var settings: ReplicationSettings
+
+    public init(_ rule: ReplicationRule, in state: ClusterState) {
+        (tag, site, settings) = (rule.tag, state.siteName(rule.site), rule.settings)
+    }
+}
+
+/// The reply of ``Endpoints/syncReplica``.
+public struct ReplicaSyncResult: Hashable, Sendable, Codable {
+    /// The new recovery point.
+    public var point: UUID
+    public var capturedAt: Date
+    public var changedBytes: UInt64
+    public var sentBytes: UInt64
+
+    public init(point: UUID, capturedAt: Date, changedBytes: UInt64, sentBytes: UInt64) {
+        (self.point, self.capturedAt, self.changedBytes, self.sentBytes) = (point, capturedAt, changedBytes, sentBytes)
+    }
+}
+
+extension VMSelection {
+    /// Returns the selected VMs, sorted by name. The result can be empty.
+    ///
+    /// - Parameters:
+    ///   - state: The configuration.
+    ///   - isEligible: Filters a selection by tag or of all VMs. Named VMs are always returned, so that the caller can reject them.
+    public func resolve(in state: ClusterState, where isEligible: (ClusterMachine) -> Bool) throws(APIError) -> [ClusterMachine] {
+        guard isValid else { throw APIError(.invalid, "Select VMs in exactly one way: by name, by tag, or all.") }
+        guard let names, !names.isEmpty else {
+            return state.machines.values.filter { vm in isEligible(vm) && tag.map { vm.machine.definition.hasTag(among: [$0]) } ?? true }
+                .sorted { $0.name < $1.name }
+        }
+        if let unknown = names.first(where: { state.machines[$0] == nil }) {
+            throw APIError(.notFound, "There is no VM \(unknown). See: apus vm list")
+        }
+        return Set(names).sorted().compactMap { state.machines[$0] }
+    }
+}

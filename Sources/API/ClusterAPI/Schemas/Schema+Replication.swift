@@ -1,0 +1,76 @@
+import ClusterModel
+
+extension SiteName: Described { public static var schema: Schema { .operatorName } }
+extension ReplicationRole: Described {}
+extension ReplicationHealth: Described {}
+extension ReplicationRuleStatus: Described {}
+
+extension VMSelection: Described {
+    public static var notes: [String: Note] { ["all": "Selects all eligible VMs. Specify exactly one of names, tag and all."] }
+}
+extension ReplicationSettings: Described {
+    public static var notes: [String: Note] {
+        [
+            "intervalSeconds": "Time between the starts of two cycles.", "keepHours": "How long hourly recovery points are kept.",
+            "bytesPerSecond": "Bandwidth limit of the VM. Absent for no limit.",
+            "isTemporary": "True if the replica exists only for one migration.",
+        ]
+    }
+}
+extension ReplicationOptions: Described {
+    public static var notes: [String: Note] {
+        [
+            "intervalSeconds": "From 1 to 86400. The default is 30.", "keepHours": "From 0 to 168. The default is 24.",
+            "bytesPerSecond": "At least 100000, or 0 for no limit.",
+        ]
+    }
+}
+extension ReplicationProgress: Described {
+    public static var notes: [String: Note] {
+        [
+            "cycles": "Completed cycles. The counters restart with the node service and on a new owner.",
+            "sentBytes": "Bytes sent after compression.", "activity": "Current step. Absent between cycles.",
+            "fraction": "Progress of the current step, from 0 to 1.", "problem": "Why the last cycle failed.",
+        ]
+    }
+}
+extension RecoveryPoint: Described {
+    public static var notes: [String: Note] {
+        [
+            "capturedAt": "Instant that the point contains.", "receivedAt": "When the point was complete at the site that stores it.",
+            "isPinned": "Whether the point is kept until an administrator deletes it.",
+        ]
+    }
+}
+extension ReplicationSummary: Described {
+    public static var notes: [String: Note] { ["site": "Name of the other site.", "isLate": "Whether the cluster warns about the lag."] }
+}
+extension ReplicaStatus: Described {
+    public static var notes: [String: Note] {
+        [
+            "site": "Name of the other site, or its ID if the pairing was revoked.",
+            "generation": "Counter of ownership changes between the sites.",
+            "lagSeconds": "Age of the newest recovery point. Absent if none is known.",
+            "pointCount": "Number of recovery points. Only for a replica.", "progress": "Only for a primary.",
+        ]
+    }
+}
+extension AddReplicasRequest: Described {
+    public static var notes: [String: Note] {
+        [
+            "selection": "A tag also creates a rule for VMs that get the tag later.", "site": "Omit it to keep the current site.",
+            "options": "Omitted settings keep their values.",
+        ]
+    }
+}
+extension RemoveReplicasRequest: Described {
+    public static var notes: [String: Note] {
+        [
+            "selection": "A tag also removes its rule.", "deletesReplicas": "Must be true if the selection contains a replica.",
+            "force": "Must be true if the selection contains a superseded VM, which can then run at both sites.",
+        ]
+    }
+}
+extension ReplicaSyncResult: Described {
+    public static var notes: [String: Note] { ["point": "ID of the new recovery point.", "sentBytes": "Bytes sent after compression."] }
+}

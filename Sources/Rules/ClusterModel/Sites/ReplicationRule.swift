@@ -1,0 +1,44 @@
+import Foundation
+
+/// Replicates every VM with a tag, including VMs that get the tag later.
+public struct ReplicationRule: Hashable, Sendable, Codable {
+    public var tag: MachineTag
+    /// The ID of the other cluster.
+    public var site: UUID
+    public var settings: ReplicationSettings
+
+    public init(tag: MachineTag, site: UUID, settings: ReplicationSettings) { (self.tag, self.site, self.settings) = (tag, site, settings) }
+}
+
+/// A change of ``ReplicationSettings``. A nil field keeps its value.
+public struct ReplicationOptions: Hashable, Sendable, Codable {
+    public var intervalSeconds: Int?
+    public var keepHours: Int?
+    /// 0 removes the bandwidth limit.
+    public var bytesPerSecond: UInt64?
+
+    public init(intervalSeconds: Int? = nil, keepHours: Int? = nil, bytesPerSecond: UInt64? = nil) {
+        (self.intervalSeconds, self.keepHours, self.bytesPerSecond) = (intervalSeconds, keepHours, bytesPerSecond)
+    }
+
+    /// Returns the settings after the change. nil stands for the default settings.
+    public func applied(to old: ReplicationSettings?) -> ReplicationSettings {
+        var settings = old ?? ReplicationSettings()
+        settings.intervalSeconds = intervalSeconds ?? settings.intervalSeconds
+        settings.keepHours = keepHours ?? settings.keepHours
+        if let bytesPerSecond { settings.bytesPerSecond = bytesPerSecond == 0 ? nil : bytesPerSecond }
+        return settings
+    }
+}
+
+/// An atomic change of the replication of several VMs. Cases and labels are stored in the log: add, never rename.
+public enum ReplicationBatch: Hashable, Sendable, Codable {
+    /// Replicates VMs or changes their settings, and does the same for the rule of `tag`. A nil site keeps the current one.
+    case add(vms: [UUID], tag: MachineTag?, site: UUID?, options: ReplicationOptions)
+    /// Stops the replication of VMs, and removes the rule of `tag`.
+    case remove(vms: [UUID], tag: MachineTag?)
+    /// Starts to replicate the VMs that a rule covers.
+    case applyRules
+    /// Raises or clears the lag warning of VMs.
+    case setLate(vms: [UUID], isLate: Bool, reason: String?)
+}
