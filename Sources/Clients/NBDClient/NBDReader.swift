@@ -10,6 +10,9 @@ public final class NBDReader: Sendable {
     /// Whether the export has the requested dirty bitmap. See ``changes()``.
     public let knowsChanges: Bool
     private let connection: Mutex<Connection>
+    private let bitmapContext: String?
+    private let knowsZeros: Bool
+    private static let allocationContext = "base:allocation"
 
     /// Connects to an export.
     ///
@@ -18,11 +21,15 @@ public final class NBDReader: Sendable {
     ///   - export: The name of the export.
     ///   - user: The user that the server must run as.
     ///   - bitmap: The name of a QEMU dirty bitmap.
+    ///   - reportsZeros: Enables ``zeroRanges(in:)``.
     ///   - timeoutSeconds: How long the server may be silent.
-    public init(path: String, export: String = "", user: uid_t, bitmap: String? = nil, timeoutSeconds: Int = 60) throws(NBDReaderError) {
+    public init(path: String, export: String = "", user: uid_t, bitmap: String? = nil, reportsZeros: Bool = false, timeoutSeconds: Int = 60) throws(NBDReaderError) {
         let context = bitmap.map { "qemu:dirty-bitmap:" + $0 }
         let connection = try Connection(timeoutSeconds: timeoutSeconds)
+        if reportsZeros { try connection.call { nbd_add_meta_context($0, Self.allocationContext) } }
         try connection.open(export, at: path, user: user, context: context)
+        bitmapContext = context
+        knowsZeros = if reportsZeros { try connection.call { nbd_can_meta_context($0, Self.allocationContext) } == 1 } else { false }
         byteCount = UInt64(try connection.call { nbd_get_size($0) })
         knowsChanges = if let context { try connection.call { nbd_can_meta_context($0, context) } == 1 } else { false }
         self.connection = Mutex(connection)
@@ -41,18 +48,27 @@ public final class NBDReader: Sendable {
     /// - Precondition: ``knowsChanges``
     public func changes() throws(NBDReaderError) -> [Range<UInt64>] {
         precondition(knowsChanges, "the export has no dirty bitmap")
-        return try connection.withLock { (connection) throws(NBDReaderError) in
-            var (offset, changes): (UInt64, [Range<UInt64>]) = (0, [])
-            while offset < byteCount {
+        return try ranges(in: 0..<byteCount, context: bitmapContext ?? "", flag: 1)
+    }
+
+    /// Returns the parts of a range that the server knows to contain only zeros, in ascending order.
+    public func zeroRanges(in range: Range<UInt64>) throws(NBDReaderError) -> [Range<UInt64>] {
+        knowsZeros ? try ranges(in: range, context: Self.allocationContext, flag: 2) : []
+    }
+
+    private func ranges(in range: Range<UInt64>, context: String, flag: UInt32) throws(NBDReaderError) -> [Range<UInt64>] {
+        try connection.withLock { (connection) throws(NBDReaderError) in
+            var (offset, found): (UInt64, [Range<UInt64>]) = (range.lowerBound, [])
+            while offset < range.upperBound {
                 let start = offset
-                for extent in try connection.extents(at: offset, count: min(byteCount - offset, 1 << 30)) {
-                    let end = min(offset + UInt64(extent.length), byteCount)
-                    if extent.isDirty, offset < end { changes.append(offset..<end) }
+                for extent in try connection.extents(of: context, at: offset, count: min(range.upperBound - offset, 1 << 30)) {
+                    let end = min(offset + UInt64(extent.length), range.upperBound)
+                    if extent.flags & flag != 0, offset < end { found.append(offset..<end) }
                     offset = end
                 }
                 guard offset > start else { throw NBDReaderError("the NBD server of the disk reported no block status") }
             }
-            return changes
+            return found
         }
     }
 }
@@ -64,7 +80,7 @@ private final class Connection: @unchecked Sendable {
     /// nil after a timeout.
     private var handle: OpaquePointer?
     private let timeoutSeconds: Int
-    private var receivedExtents: [(length: UInt32, isDirty: Bool)] = []
+    private var receivedExtents: [String: [(length: UInt32, flags: UInt32)]] = [:]
 
     init(timeoutSeconds: Int) throws(NBDReaderError) {
         self.timeoutSeconds = timeoutSeconds
@@ -105,19 +121,19 @@ private final class Connection: @unchecked Sendable {
         while try call({ nbd_aio_command_completed($0, cookie) }) == 0 { try poll() }
     }
 
-    func extents(at offset: UInt64, count: UInt64) throws(NBDReaderError) -> [(length: UInt32, isDirty: Bool)] {
+    func extents(of context: String, at offset: UInt64, count: UInt64) throws(NBDReaderError) -> [(length: UInt32, flags: UInt32)] {
         var receiver = nbd_extent_callback()
         receiver.user_data = Unmanaged.passUnretained(self).toOpaque()
-        receiver.callback = { connection, _, _, entries, entryCount, _ in
-            guard let connection, let entries else { return -1 }
+        receiver.callback = { connection, context, _, entries, entryCount, _ in
+            guard let connection, let context, let entries else { return -1 }
             // Each extent is a length and a word of flags.
-            Unmanaged<Connection>.fromOpaque(connection).takeUnretainedValue().receivedExtents =
-                (0..<entryCount / 2).map { (entries[2 * $0], entries[2 * $0 + 1] & 1 == 1) }
+            Unmanaged<Connection>.fromOpaque(connection).takeUnretainedValue().receivedExtents[String(cString: context)] =
+                (0..<entryCount / 2).map { (entries[2 * $0], entries[2 * $0 + 1]) }
             return 0
         }
-        receivedExtents = []
+        receivedExtents = [:]
         try complete { nbd_aio_block_status($0, count, offset, receiver, nbd_completion_callback(), 0) }
-        return receivedExtents
+        return receivedExtents[context] ?? []
     }
 
     /// Closes the handle after a failure, because a command in flight still points to the caller's buffer.

@@ -112,10 +112,19 @@ extension MachineFolder {
     ///
     /// - Returns: whether it was shortened.
     public func shortenSerialLog(beyond limit: Int, keeping kept: Int) throws(MachineProcessError) -> Bool {
-        let descriptor = open(serialLog, O_RDWR | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC)
+        try shorten(serialLog, beyond: limit, keeping: kept)
+    }
+
+    /// Like ``shortenSerialLog(beyond:keeping:)``, for QEMU's own log.
+    public func shortenLog(beyond limit: Int, keeping kept: Int) throws(MachineProcessError) -> Bool {
+        try shorten(log, beyond: limit, keeping: kept)
+    }
+
+    private func shorten(_ path: String, beyond limit: Int, keeping kept: Int) throws(MachineProcessError) -> Bool {
+        let descriptor = open(path, O_RDWR | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC)
         guard descriptor >= 0 else {
             if errno == ENOENT { return false }
-            throw failure(serialLog, "opening it")
+            throw failure(path, "opening it")
         }
         defer { close(descriptor) }
         var facts = stat()
@@ -125,7 +134,7 @@ extension MachineFolder {
         let count = pread(descriptor, &bytes, wanted, facts.st_size - off_t(wanted))
         // QEMU appends (`logappend=on` opens with O_APPEND), so it goes on behind whatever is left here.
         guard count >= 0, ftruncate(descriptor, 0) == 0, pwrite(descriptor, bytes, count, 0) == count else {
-            throw failure(serialLog, "truncating it")
+            throw failure(path, "truncating it")
         }
         return true
     }

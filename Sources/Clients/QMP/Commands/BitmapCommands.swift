@@ -5,8 +5,11 @@ extension QMPBlockNode {
         public var name: String?
         /// False when it was told to stop, which keeps what is noted.
         public var isRecording: Bool
+        /// The size of the blocks that are marked as written.
+        public var dirtyBytes: UInt64
         enum CodingKeys: String, CodingKey {
             case name
+            case dirtyBytes = "count"
             case isRecording = "recording"
         }
     }
@@ -37,6 +40,16 @@ extension QMPCommand where Self == QMPCommands.BitmapAdd {
     /// - Parameter granularity: In bytes, a power of two.
     public static func bitmapAdd(_ name: String, to node: String, granularity: UInt32) -> Self {
         Self(node: node, name: name, granularity: granularity)
+    }
+}
+extension QMPCommand where Self == QMPCommands.Transaction {
+    /// Atomically adds a recording bitmap that starts with the content of another. The granularities can differ.
+    public static func bitmapCopy(_ source: String, to name: String, of node: String, granularity: UInt32) -> Self {
+        Self(actions: [
+            .init(
+                type: "block-dirty-bitmap-add", data: ["node": .string(node), "name": .string(name), "granularity": .integer(Int64(granularity))]),
+            .init(type: "block-dirty-bitmap-merge", data: ["node": .string(node), "target": .string(name), "bitmaps": .array([.string(source)])]),
+        ])
     }
 }
 extension QMPCommand where Self == QMPCommands.BitmapDisable {
