@@ -23,7 +23,9 @@ public final class NBDReader: Sendable {
     ///   - bitmap: The name of a QEMU dirty bitmap.
     ///   - reportsZeros: Enables ``zeroRanges(in:)``.
     ///   - timeoutSeconds: How long the server may be silent.
-    public init(path: String, export: String = "", user: uid_t, bitmap: String? = nil, reportsZeros: Bool = false, timeoutSeconds: Int = 60) throws(NBDReaderError) {
+    public init(
+        path: String, export: String = "", user: uid_t, bitmap: String? = nil, reportsZeros: Bool = false, timeoutSeconds: Int = 60
+    ) throws(NBDReaderError) {
         let context = bitmap.map { "qemu:dirty-bitmap:" + $0 }
         let connection = try Connection(timeoutSeconds: timeoutSeconds)
         if reportsZeros { try connection.call { nbd_add_meta_context($0, Self.allocationContext) } }

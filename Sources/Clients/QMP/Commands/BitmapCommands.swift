@@ -47,8 +47,11 @@ extension QMPCommand where Self == QMPCommands.Transaction {
     public static func bitmapCopy(_ source: String, to name: String, of node: String, granularity: UInt32) -> Self {
         Self(actions: [
             .init(
-                type: "block-dirty-bitmap-add", data: ["node": .string(node), "name": .string(name), "granularity": .integer(Int64(granularity))]),
-            .init(type: "block-dirty-bitmap-merge", data: ["node": .string(node), "target": .string(name), "bitmaps": .array([.string(source)])]),
+                type: "block-dirty-bitmap-add",
+                data: ["node": .string(node), "name": .string(name), "granularity": .integer(Int64(granularity))]),
+            .init(
+                type: "block-dirty-bitmap-merge",
+                data: ["node": .string(node), "target": .string(name), "bitmaps": .array([.string(source)])]),
         ])
     }
 }

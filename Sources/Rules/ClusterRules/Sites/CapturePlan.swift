@@ -1,0 +1,38 @@
+/// Selects the passes in which a replication cycle copies the changed blocks of a running VM.
+///
+/// Each pass copies what the guest wrote during the previous one. Only the last pass needs copy-before-write, which slows the guest down.
+public struct CapturePlan: Hashable, Sendable {
+    /// Larger passes are sent directly, as long as they shrink.
+    public static let spoolBytes: UInt64 = 1 << 30
+    /// A remainder of this size is small enough for copy-before-write.
+    public static let snapshotBytes: UInt64 = 2 << 20
+
+    /// How a pass copies its blocks.
+    public enum Pass: Hashable, Sendable {
+        /// From the live disks to the other site.
+        case send
+        /// From the live disks to a local file. A paced pass pauses between reads, to leave the disks to the guest.
+        case spool(isPaced: Bool)
+        /// From a copy-before-write snapshot to the local file.
+        case snapshot
+    }
+
+    private var last: Pass?
+    private var lastBytes = UInt64.max
+
+    public init() {}
+
+    /// Returns the next pass. `send` never follows another kind, because the spool is sent last and would overwrite newer blocks.
+    public mutating func next(dirtyBytes: UInt64) -> Pass {
+        let isShrinking = dirtyBytes < lastBytes - lastBytes / 4
+        let pass: Pass =
+            switch last {
+            case nil, .send: dirtyBytes > Self.spoolBytes && isShrinking ? .send : .spool(isPaced: true)
+            case .spool(let isPaced) where dirtyBytes > Self.snapshotBytes && (isShrinking || isPaced):
+                .spool(isPaced: isPaced && isShrinking)
+            case .spool, .snapshot: .snapshot
+            }
+        (last, lastBytes) = (pass, dirtyBytes)
+        return pass
+    }
+}
