@@ -122,12 +122,14 @@ let package = Package(
                 .product(name: "AsyncHTTPClient", package: "async-http-client"),
             ]),
         library("Clients/NBD"),
-        library("Clients/NBDClient", ["CNBD", "UnixSockets"]),
+        library("Clients/NBDClient", ["CNBD", "Executors", "UnixSockets"]),
         // What a cloud image is told at its first start.
         library("Clients/CloudInitSeed", ["ClusterModel"]),
         // By which files are known whole, and what manifests say of them.
         library("Clients/Checksums", [crypto]),
-        library("Clients/DiskImages", ["ByteStreams", "Checksums", "NBD", "Processes", "UnixSockets"]),
+        library("Clients/DiskImages", ["ByteStreams", "Checksums", "Executors", "NBD", "NBDClient", "Processes", "UnixSockets"]),
+        // The recovery points of a replica.
+        library("Clients/RecoveryPoints", ["CZlib", "DiskImages", "Executors", crypto]),
         // Backups: repositories of restic, and disks as files that it copies.
         library("Clients/Restic", ["ClusterModel", "DiskImages", "Executors", "NBDClient", "Processes", crypto, systemPackage]),
         // Whether the host takes a user's password for right.
@@ -241,7 +243,8 @@ let package = Package(
                 "Checksums", "CloudInitSeed", "ClusterAPI", "ClusterModel", "ClusterRules", "CZlib", "DataPath", "DiskImages",
                 "DurableFiles",
                 "Executors", "Heartbeat", "MachineRules", "Membership", "MigrationRules", "NBDClient", "NodeClient", "NodeContext",
-                "NodeHost", "NodeStorage", "Processes", "QEMU", "QMP", "Restic", "SCSI", "SharedDisks", "SwitchoverFrames", "VMDefinitions",
+                "NodeHost", "NodeStorage", "Processes", "QEMU", "QMP", "RecoveryPoints", "Restic", "SCSI", "SharedDisks",
+                "SwitchoverFrames", "VMDefinitions",
                 "VMMigration", "VMProcess", "Validation", "Watchdog", crypto, logging, systemPackage,
             ]),
         library(
@@ -348,6 +351,7 @@ let package = Package(
         tests("MemoryRelayTests", ["MemoryRelay", "NodeIdentity", "SeededRandom", "UnixSockets"]),
         tests("CloudInitSeedTests", ["CloudInitSeed", "ClusterModel", subprocess]),
         tests("DiskImagesTests", ["Checksums", "DiskImages", subprocess]),
+        tests("RecoveryPointsTests", ["DiskImages", "RecoveryPoints", "SeededRandom"]),
         tests("ResticTests", ["ClusterModel", "DiskImages", "NBDClient", "Restic", subprocess]),
         tests("QMPTests", ["QMP", "UnixSockets", nioCore, nioPosix, subprocess]),
         tests("NodeIdentityTests", ["NodeIdentity", subprocess]),
@@ -421,7 +425,7 @@ let package = Package(
 
 // An optimised program can fail where the same one without optimisation does not. So what carries the guests' data is optimised also in a debug
 // build. All else is not, which takes a third of the time.
-let dataPath = ["DataPath", "DataPathServer", "ISCSI", "NBD", "SCSI", "SharedDisks", "apus-diskd"]
+let dataPath = ["DataPath", "DataPathServer", "ISCSI", "NBD", "RecoveryPoints", "SCSI", "SharedDisks", "apus-diskd"]
 for target in package.targets where dataPath.contains(target.name) {
     target.swiftSettings?.append(.unsafeFlags(["-O"], .when(configuration: .debug)))
 }

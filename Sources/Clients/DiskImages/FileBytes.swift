@@ -104,7 +104,7 @@ final class FileDescriptorOwner: Sendable {
 
 extension [UInt8] {
     /// Comparing them with themselves, one further on, leaves the work to `memcmp`.
-    var isAllZero: Bool {
+    package var isAllZero: Bool {
         withUnsafeBytes { buffer in
             guard let start = buffer.baseAddress, let first = buffer.first else { return true }
             return first == 0 && memcmp(start, start + 1, buffer.count - 1) == 0

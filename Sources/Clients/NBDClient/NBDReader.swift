@@ -77,8 +77,8 @@ public final class NBDReader: Sendable {
 
 /// A libnbd handle. It uses the asynchronous calls, because the synchronous ones have no timeout.
 ///
-/// ``NBDReader`` serializes access with a mutex.
-private final class Connection: @unchecked Sendable {
+/// ``NBDReader`` and ``NBDDisk`` serialize access to it.
+final class Connection: @unchecked Sendable {
     /// nil after a timeout.
     private var handle: OpaquePointer?
     private let timeoutSeconds: Int
@@ -159,6 +159,6 @@ public struct NBDReaderError: Error, Hashable, CustomStringConvertible {
     static let timeout = NBDReaderError("the NBD server of the disk exited or does not respond")
     /// The error of the last libnbd call on this thread.
     static var last: NBDReaderError {
-        NBDReaderError("the disk cannot be read: \(nbd_get_error().map { String(cString: $0) } ?? "libnbd gave no reason")")
+        NBDReaderError("the disk cannot be accessed: \(nbd_get_error().map { String(cString: $0) } ?? "libnbd gave no reason")")
     }
 }

@@ -85,6 +85,21 @@ public struct ChildProcess: Sendable {
         try await execute(input.stream, output.stream, errors.stream, onStart)
     }
 
+    /// Runs the process to its end, and returns as much of its standard error as fits into a socket buffer. The rest is lost.
+    ///
+    /// Use it for a process that a service starts periodically. swift-subprocess leaks a table entry for a child whose output it collects,
+    /// if the collection ends before the library notices the exit. That is the usual sequence after a cancellation.
+    public func runBufferingErrors(input: Input = .empty, output: Output = .discarded) async throws -> ProgramResult {
+        var ends: [Int32] = [0, 0]
+        let type = Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue)
+        guard socketpair(AF_UNIX, type, 0, &ends) == 0 else { throw Errno(rawValue: errno) }
+        defer { close(ends[0]) }
+        let result = try await run(input: input, output: output, errors: .transferred(ends[1]))
+        var buffer = [UInt8](repeating: 0, count: 64 << 10)
+        let count = max(read(ends[0], &buffer, buffer.count), 0)
+        return ProgramResult(exitCode: result.exitCode, output: result.output, errors: String(decoding: buffer[..<count], as: UTF8.self))
+    }
+
     private func execute(
         _ input: some InputProtocol, _ output: some OutputProtocol, _ errors: some ErrorOutputProtocol, _ onStart: @Sendable (Int32) -> Void
     ) async throws -> ProgramResult {

@@ -1,0 +1,94 @@
+import Executors
+import Foundation
+import NBDClient
+import Processes
+
+extension ThinImage {
+    /// Enlarges the image's space to a total of at least `minimum` bytes, and returns all of it. The write that needs the space waits.
+    public typealias Grow = @Sendable (_ minimum: UInt64) async throws -> any ImageBytes
+
+    /// Provides the disk as its guest sees it, through `qemu-nbd`. When this call returns, all writes are durable and the image is closed.
+    public nonisolated(nonsending) func withGuestBytes<Value>(
+        writable: Bool, grow: Grow? = nil, _ body: nonisolated(nonsending) (any ImageBytes) async throws -> Value
+    ) async throws -> Value {
+        let path = "/tmp/apus-thin-\(UUID().uuidString).sock"
+        let listener = try withExtendedLifetime(ImageSocket.listen(at: path, for: geteuid())) { fcntl($0.number, F_DUPFD_CLOEXEC, 0) }
+        defer { unlink(path) }
+        guard listener >= 0 else { throw ImageProblem(path, "cannot be served: \(FileBytes.systemMessage()).") }
+        let (space, client) = (GrowingBytes(room, grow: grow), NBDDisk())
+        // This is not a child task, because a cancellation would kill qemu-nbd and leak clusters in the image. It is awaited below.
+        let server = Task { await Result(of: { try await Self.export(space, writable: writable, listener: listener) }) }
+        var isConnected = false
+        let result: Result<Value, any Error>
+        do {
+            let byteCount = try await client.connect(to: path, user: geteuid(), timeoutSeconds: 120)
+            isConnected = true
+            unlink(path)
+            let disk = GuestBytes(client: client, space: space, byteCount: byteCount)
+            let value = try await body(disk)
+            if writable { try await disk.synchronize() }
+            result = .success(value)
+        } catch { result = .failure(error) }
+        // qemu-nbd exits when its client disconnects.
+        await client.disconnect()
+        let deadline = Task { if await pause(for: .seconds(30)) { server.cancel() } }
+        let exit = await server.value
+        deadline.cancel()
+        if !isConnected { try exit.get() }
+        let value = try result.get()
+        try exit.get()
+        return value
+    }
+
+    /// Enlarges the disk as its guest sees it, durably. It is safe to repeat. The image must not be open.
+    public func resize(to byteCount: UInt64, grow: Grow? = nil) async throws {
+        let space = GrowingBytes(room, grow: grow)
+        try await ImageTool.serving(space) { input in
+            let result = try await Confinement.process("qemu-img", ["resize", "-q", ImageTool.name(.input, "qcow2"), String(byteCount)])
+                .run(input: .transferred(input))
+            guard result.isSuccess else {
+                throw ImageProblem("The thin disk", "cannot be resized: \(ImageTool.Refusal(result.errors).words).")
+            }
+        }
+        try await space.synchronize()
+    }
+
+    /// Runs `qemu-nbd` for one client.
+    private static func export(_ space: GrowingBytes, writable: Bool, listener: Int32) async throws {
+        // The confined process cannot create a socket, so it inherits the listener as descriptor 3. See sd_listen_fds(3).
+        let script = #"exec 3<&0 </dev/null; LISTEN_FDS=1 LISTEN_PID=$$ exec qemu-nbd "$@""#
+        let arguments = ["-c", script, "sh", writable ? "--cache=writeback" : "--read-only", ImageTool.name(.output, "qcow2")]
+        // The image may be idle for any length of time. The client has a timeout for each request.
+        try await ImageTool.serving(space, silence: .seconds(Int32.max)) { output in
+            let result = try await Confinement.process("sh", arguments)
+                .runBufferingErrors(input: .transferred(listener), output: .transferred(output))
+            guard result.isSuccess else {
+                throw ImageProblem("The thin disk", "cannot be accessed: \(ImageTool.Refusal(result.errors).words).")
+            }
+        }
+    }
+}
+
+private struct GuestBytes: ImageBytes {
+    let client: NBDDisk
+    let space: GrowingBytes
+    let byteCount: UInt64
+    let blockByteCount = 512
+
+    func read(at offset: UInt64, count: Int) async throws -> [UInt8] { try await send { try await client.read(at: offset, count: count) } }
+    func write(_ bytes: [UInt8], at offset: UInt64) async throws { try await send { try await client.write(bytes, at: offset) } }
+    func zero(at offset: UInt64, count: UInt64) async throws { try await send { try await client.zero(at: offset, count: count) } }
+    func synchronize() async throws { try await send { try await client.flush() } }
+
+    func run(at offset: UInt64) async -> ImageRun {
+        // After an error the range counts as data. The read that follows reports the error.
+        guard offset < byteCount, let extent = try? await client.firstExtent(at: offset, count: min(byteCount - offset, 1 << 30)),
+            extent.length > 0
+        else { return ImageRun(isZero: false, end: byteCount) }
+        return ImageRun(isZero: extent.isZero, end: offset + extent.length)
+    }
+
+    private func send<Value>(_ request: () async throws -> Value) async throws -> Value {
+        do { return try await request() } catch { throw space.takeError() ?? error }
+    }
+}

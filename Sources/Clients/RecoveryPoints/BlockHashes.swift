@@ -1,0 +1,38 @@
+import Crypto
+import DiskImages
+import Foundation
+
+/// The 32 bytes of a block's SHA-256 hash.
+public typealias BlockHash = [UInt8]
+
+/// Hashes blocks of 64 KiB, so that two sites can find the differences between their disks.
+public enum BlockHashes {
+    private static let size = RecoveryPointStore.blockByteCount
+    /// The hash of a full block of zeros.
+    public static let zero = BlockHash(SHA256.hash(data: [UInt8].zeros(size)))
+
+    /// Returns one hash for each block. The last block may be short.
+    public static func of(_ bytes: [UInt8]) -> [BlockHash] { bytes.chunks(of: size).map(hash) }
+
+    /// Reads a range of bytes that starts at a block boundary, and returns one hash for each block.
+    public static func of(_ disk: any ImageBytes, in range: Range<UInt64>) async throws -> [BlockHash] {
+        let device = BlockDevice(bytes: disk, blockSize: size)
+        return try await of(range, blockSize: size) { try await device.readSparse($0) }
+    }
+
+    static func of(_ range: Range<UInt64>, blockSize: Int, read: ([Int]) async throws -> [Int: [UInt8]]) async throws -> [BlockHash] {
+        var hashes: [BlockHash] = []
+        let end = Int(range.upperBound)
+        for batch in (Int(range.lowerBound) / blockSize..<(end + blockSize - 1) / blockSize).batches {
+            try Task.checkCancellation()
+            for (number, block) in try await read(batch).sorted(by: { $0.key < $1.key }) {
+                hashes.append(hash(block.resized(to: min(blockSize, end - number * blockSize))))
+            }
+        }
+        return hashes
+    }
+
+    private static func hash(_ block: [UInt8]) -> BlockHash {
+        block.count == size && block.isAllZero ? zero : SHA256.hash(data: block).withUnsafeBytes { BlockHash($0) }
+    }
+}

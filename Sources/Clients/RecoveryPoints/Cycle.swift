@@ -1,0 +1,122 @@
+import DiskImages
+import Foundation
+
+/// The writes that lead to the next recovery point. They stay in the journal until the commit, unless no point depends on their disk.
+final class Cycle {
+    private let history: PointHistory
+    private let disks: [String: BlockDevice]
+    private let blockSize: Int
+    /// Staged blocks that are not in the catalog's maps yet.
+    private var recent: [String: [Int: SlotReference]] = [:]
+    private var journal: JournalWriter { history.journal }
+
+    init(_ history: PointHistory, disks names: Set<String>, resuming: Bool, now: Date) async throws {
+        try await history.finishPendingWork()
+        let before = history.catalog
+        self.history = history
+        blockSize = history.shared.blockSize
+        disks = try names.reduce(into: [:]) { disks, name in
+            let size = before.attachedDisks.contains(name) ? before.basePoint?.diskByteCounts[name] : nil
+            disks[name] = try history.shared.disk(name, atLeast: size ?? 0)
+        }
+        try await history.discardStaged(except: resuming ? names : [])
+        // Points also expire here, because a cycle cannot reach its commit while the journal is full.
+        try await history.expire(now: now)
+        if history.catalog.entries.count != before.entries.count || history.catalog.staged.count != before.staged.count {
+            try await history.save()
+        }
+    }
+
+    func write(_ bytes: [UInt8], to name: String, at offset: UInt64) async throws {
+        let (disk, numbers) = try locate(name, offset: offset, count: UInt64(bytes.count))
+        for batch in Array(zip(numbers, bytes.chunks(of: blockSize).map { $0.resized(to: blockSize) })).batches {
+            let blocks = Dictionary(uniqueKeysWithValues: batch)
+            if isStaged(name) { try await stage(journal.store(blocks), for: name) } else { try await disk.write(blocks) }
+        }
+    }
+
+    func zero(_ name: String, in range: Range<UInt64>) async throws {
+        let (disk, numbers) = try locate(name, offset: range.lowerBound, count: range.upperBound - range.lowerBound)
+        if isStaged(name) {
+            for number in numbers { try await stage([number: .zeroBlock], for: name) }
+        } else if !range.isEmpty {
+            try await disk.bytes.zero(at: range.lowerBound, count: UInt64(range.count))
+        }
+    }
+
+    func hashes(of name: String, in range: Range<UInt64>) async throws -> [BlockHash] {
+        let (disk, numbers) = try locate(name, offset: range.lowerBound, count: range.upperBound - range.lowerBound)
+        guard range.count <= 1 << 30 else { throw RecoveryPointError.invalidRequest("the range to hash exceeds 1 GiB") }
+        if numbers.contains(where: { recent[name]?[$0] != nil }) { try await saveProgress() }
+        let chain = [history.catalog.staged[name] ?? BlockMap()]
+        return try await BlockHashes.of(range, blockSize: blockSize) { try await journal.reader.read($0, through: chain) { disk } }
+    }
+
+    /// Makes the staged blocks durable, so that a later cycle can resume.
+    func saveProgress() async throws {
+        guard !recent.isEmpty else { return }
+        try await updateMaps()
+        try await history.save()
+    }
+
+    /// Frees the blocks that were staged after the last checkpoint.
+    func abandon() {
+        for reference in recent.values.flatMap(\.values) { journal.free(reference) }
+        recent = [:]
+    }
+
+    func commit(id: UUID, capturedAt: Date, metadata: Data, now: Date, keep: Duration) async throws -> StoredPoint {
+        try await updateMaps()
+        let staged = history.catalog.staged
+        for (name, disk) in disks.sorted(by: { $0.key < $1.key }) {
+            if !isStaged(name) { try await disk.bytes.synchronize() }
+            // A damaged block must be detected while the previous point still exists.
+            if let map = staged[name] { try await history.read([map], of: name, byteCount: disk.bytes.byteCount) { _ in } }
+        }
+        let keepUntil = Retention.keepUntil(after: history.catalog.points, now: now, keep: keep)
+        let point = StoredPoint(
+            id: id, capturedAt: capturedAt, receivedAt: now, keepUntil: keepUntil, isPinned: false, metadata: metadata,
+            diskByteCounts: disks.mapValues(\.bytes.byteCount))
+        try history.append(point)
+        try await history.expire(now: now)
+        if let previous = history.catalog.entries.indices.dropLast().last {
+            for name in history.catalog.entries[previous].point.diskByteCounts.keys.sorted() {
+                try await history.preserve(name, at: previous, before: disks[name] == nil ? nil : staged[name] ?? BlockMap())
+            }
+        }
+        history.catalog.pending = staged.isEmpty ? nil : .apply
+        try await history.save()
+        try await history.finishPendingWork()
+        return point
+    }
+
+    private func isStaged(_ name: String) -> Bool { history.catalog.attachedDisks.contains(name) }
+
+    private func stage(_ references: [Int: SlotReference], for name: String) async throws {
+        for (number, reference) in references {
+            if let replaced = recent[name, default: [:]].updateValue(reference, forKey: number) { journal.free(replaced) }
+        }
+        // Half a page is 256 MiB of data. This limits memory use, and the progress that a crash loses.
+        if recent[name, default: [:]].count >= journal.reader.blocksPerPage / 2 {
+            try Task.checkCancellation()
+            try await saveProgress()
+        }
+    }
+
+    private func updateMaps() async throws {
+        for (name, references) in recent.sorted(by: { $0.key < $1.key }) {
+            history.catalog.staged[name] = try await journal.updating(history.catalog.staged[name] ?? BlockMap(), with: references)
+        }
+        recent = [:]
+    }
+
+    /// Validates a range from the sender.
+    private func locate(_ name: String, offset: UInt64, count: UInt64) throws -> (disk: BlockDevice, numbers: Range<Int>) {
+        guard let disk = disks[name] else { throw RecoveryPointError.invalidRequest("the cycle has no disk \(name.prefix(64))") }
+        let (size, block) = (disk.bytes.byteCount, UInt64(blockSize))
+        guard offset <= size, count <= size - offset, offset % block == 0, count % block == 0 || offset + count == size else {
+            throw RecoveryPointError.invalidRequest("\(count) bytes at offset \(offset) are unaligned or outside disk \(name)")
+        }
+        return (disk, Int(offset / block)..<history.blockCount(offset + count))
+    }
+}
