@@ -358,6 +358,7 @@ enum Samples {
         + cases(of: ClusterTask.Kind.self) + cases(of: ClusterTask.Outcome.self)
 
     private static let consoles: [any Described] = [
+        SiteMoveRequest(site: SiteName(unchecked: "dr"), node: NodeName(unchecked: "n2"), restart: true),
         plans, PlanMigrationsRequest(kind: .live), task, [task], user, [user], userRequest, UserRequest(), tokenRequest, tokenOfUser, door,
         [door], session, SignInRequest(user: "anna", password: Secret("p"), code: "123456"), secondFactor, recoveryWords,
         SignOnReport(provider: provider), SignOnRequest(provider: provider), SignInWays(provider: "login.example.org"),

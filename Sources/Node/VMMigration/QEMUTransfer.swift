@@ -43,6 +43,8 @@ package struct QEMUTransfer: Sendable {
     package func prepare(order: MigrationOrder, allowedBlackout: Duration, cacheBytes: UInt64?) async throws {
         var capabilities = MigrationSetup.capabilities(postCopy: order.postCopy)
         capabilities[.autoConverge] = order.autoConverge && order.kind == .live
+        // The bitmaps refer to this site's backups and recovery points, and replication cycles use them during the transfer.
+        if order.site != nil { capabilities[.dirtyBitmaps] = false }
         capabilities[.xbzrle] = cacheBytes != nil
         try await monitor.execute(.migrateSetCapabilities(capabilities))
         try await monitor.execute(
@@ -97,14 +99,14 @@ package struct QEMUTransfer: Sendable {
             .migrateSetParameters(QMPMigrationParameters(maxBandwidthBytesPerSecond: part, maxPostcopyBandwidthBytesPerSecond: part)))
     }
 
-    func allow(blackout: Duration) async throws {
+    package func allow(blackout: Duration) async throws {
         try await monitor.execute(
             .migrateSetParameters(QMPMigrationParameters(downtimeLimitMilliseconds: UInt64(blackout.milliseconds))), within: busyTimeout)
     }
 
     /// Half of what the link carries instead of all of it, and in larger steps: QEMU takes one in two to three seconds, and each of them is
     /// another pass over the same memory.
-    func throttleEarlier() async throws {
+    package func throttleEarlier() async throws {
         try await monitor.execute(
             .migrateSetParameters(
                 QMPMigrationParameters(
@@ -113,7 +115,7 @@ package struct QEMUTransfer: Sendable {
     }
 
     func startPostCopy() async throws { try await monitor.execute(.migrateStartPostcopy, within: busyTimeout) }
-    func continueSwitchover() async throws { try await monitor.execute(.migrateContinue(), within: busyTimeout) }
+    package func continueSwitchover() async throws { try await monitor.execute(.migrateContinue(), within: busyTimeout) }
 
     /// Cancels, and tears down a connection that hangs.
     ///
@@ -137,7 +139,7 @@ package struct QEMUTransfer: Sendable {
     /// It may hear of both at once. A cancellation that meets the state of the devices makes QEMU 7.2 resume the guest without its disks,
     /// which ends it (block/io.c, "Assertion `!(bs->open_flags & BDRV_O_INACTIVE)' failed"); a broken connection does not. One that still
     /// waits to be told is cancelled.
-    func breakOffSwitchover() async throws {
+    package func breakOffSwitchover() async throws {
         try await monitor.breakMigrationConnections()
         let end = ContinuousClock.now + .seconds(1)
         while ContinuousClock.now < end {
@@ -166,7 +168,7 @@ package struct QEMUTransfer: Sendable {
     }
 
     /// nil when QEMU does not answer; its death is reported elsewhere.
-    func statistics() async -> TransferStatistics? {
+    package func statistics() async -> TransferStatistics? {
         guard let reply = try? await monitor.execute(.queryMigrate, within: .seconds(2)), let memory = reply.memory else { return nil }
         let compressed = reply.compression.map { ($0.pages &- $0.overflows) &* memory.pageSizeBytes } ?? 0
         var statistics = TransferStatistics(
@@ -180,7 +182,7 @@ package struct QEMUTransfer: Sendable {
     }
 
     /// - Parameter folder: The machine's, where a relay says what it met.
-    func failureReason(in folder: MachineFolder) async -> String {
+    package func failureReason(in folder: MachineFolder) async -> String {
         let reply = try? await monitor.execute(.queryMigrate, within: .seconds(2))
         let reason = reply?.errorText ?? "QEMU reported no reason. Check the QEMU log."
         guard isRelayed, let words = MemoryStreams.words(in: folder) else { return reason }
@@ -223,13 +225,13 @@ package struct QEMUTransfer: Sendable {
 }
 
 /// What both ends of a transfer set alike.
-enum MigrationSetup {
+package enum MigrationSetup {
     static let credentials = "migration-tls"
 
     /// One connection carries all. With multifd, QEMU 7.2 does not always survive that its connections are torn down: its migration thread
     /// waits for a channel that has ended, and refuses every later migration with "duplicate yank instance"
     /// (Docs/decisions/0018-tls-for-memory-streams.md).
-    static func capabilities(postCopy: Bool) -> [QMPMigrationCapability: Bool] {
+    package static func capabilities(postCopy: Bool) -> [QMPMigrationCapability: Bool] {
         [
             .events: true,
             // The destination acknowledges the whole machine before the source counts as done.

@@ -77,10 +77,12 @@ private func advice(for order: MigrationOrder) -> String {
     var ways: [String] = []
     if order.bandwidthBitsPerSecond != nil { ways.append("raise the bandwidth limit") }
     ways.append("allow more downtime with --max-downtime")
-    if order.compression != true { ways.append("use --compression (helps if the guest changes only a small part of each page)") }
+    if order.compression != true, order.site == nil {
+        ways.append("use --compression (helps if the guest changes only a small part of each page)")
+    }
     if order.autoConverge { ways.append("let auto-converge throttle the guest (tried automatically)") }
-    if !order.postCopy { ways.append("allow --post-copy") }
-    ways.append("use --quick")
+    if !order.postCopy, order.site == nil { ways.append("allow --post-copy") }
+    ways.append(order.site == nil ? "use --quick" : "use --restart")
     return "You can " + ways.joined(separator: ", or ") + "."
 }
 

@@ -53,33 +53,9 @@ public func refusals(of order: MigrationOrder, given facts: PreflightFacts) -> [
     default: reasons.append("\(vm) is not running (\(facts.state.rawValue)). Start it with: apus vm start \(vm)")
     }
     let definition = facts.machine.definition
-    if !facts.destination.machineTypes.contains(definition.machineType) {
-        reasons.append(
-            "QEMU \(facts.destination.qemuVersion) on \(destination) does not support machine type \(definition.machineType). "
-                + "Install the same QEMU version as on the source node, or a newer one.")
-    }
-    if let layout = facts.layout, !(facts.destination.layouts ?? [1]).contains(layout.rawValue) {
-        reasons.append(unknownDevices(of: vm, on: destination))
-    }
-    if let obstacle = facts.destination.cpuObstacle(for: definition) {
-        let remedy =
-            facts.destination.accelerationProblem == nil ? " Choose another node, or a CPU model that every node supports (cpu=best)." : ""
-        reasons.append("\(destination) \(obstacle).\(remedy)")
-    }
-    if facts.acceleration == .kvm, facts.destination.acceleration == .kvm, let from = facts.source.cpuVendor,
-        let to = facts.destination.cpuVendor, from != to
-    {
-        reasons.append(
-            "\(facts.source.node) has \(from) CPUs and \(destination) has \(to) CPUs. A running VM cannot change its CPU vendor. "
-                + "Stop the VM and start it on \(destination).")
-    }
-    if facts.destination.accelerationProblem == nil,
-        !(facts.destination.accelerations ?? [facts.destination.acceleration]).contains(facts.acceleration)
-    {
-        reasons.append(
-            "\(vm) runs with \(facts.acceleration.rawValue), and \(destination) runs VMs with \(facts.destination.acceleration.rawValue). "
-                + "A running VM cannot change its accelerator. Stop the VM and start it on \(destination).")
-    }
+    let guest = RunningGuest(
+        host: facts.source.node, layout: facts.layout?.rawValue, acceleration: facts.acceleration, cpuVendor: facts.source.cpuVendor)
+    reasons += refusals(toRun: definition, as: guest, on: facts.destination, named: destination.rawValue)
     if order.postCopy {
         for node in [facts.source, facts.destination] where !node.acceptsPostCopy {
             reasons.append(
@@ -90,20 +66,6 @@ public func refusals(of order: MigrationOrder, given facts: PreflightFacts) -> [
             )
         }
     }
-    let needed = definition.memoryMiB + memoryReserveMiB
-    if facts.destination.memoryAvailableMiB < needed {
-        reasons.append(
-            "\(destination) has \(facts.destination.memoryAvailableMiB) MiB of memory free, but \(vm) needs \(definition.memoryMiB) MiB "
-                + "and \(memoryReserveMiB) MiB are reserved for the host.")
-    }
-    reasons += Set(
-        definition.interfaces.compactMap { adapter in
-            let cure =
-                adapter.network.map { "For details, run: apus network show \($0)" }
-                ?? "Create the bridge and connect it to the same network."
-            return facts.destination.lack(for: adapter).map { "\(destination) \($0). \(cure)" }
-        }
-    ).sorted()
     for disk in facts.machine.neededDisks where !facts.destination.disks.contains(disk) {
         reasons.append("\(destination) cannot access shared disk \(disk). Check its path to the SAN with: apus disk list")
     }
@@ -113,7 +75,70 @@ public func refusals(of order: MigrationOrder, given facts: PreflightFacts) -> [
     return reasons
 }
 
-private func unknownDevices(of vm: VMName, on node: NodeName) -> String {
+/// The properties of a running guest that a migration must preserve.
+public struct RunningGuest: Hashable, Sendable, Codable {
+    public var host: NodeName
+    /// The raw value of its ``HardwareLayout``.
+    public var layout: Int?
+    public var acceleration: Acceleration
+    public var cpuVendor: String?
+
+    public init(host: NodeName, layout: Int?, acceleration: Acceleration, cpuVendor: String?) {
+        (self.host, self.layout, self.acceleration, self.cpuVendor) = (host, layout, acceleration, cpuVendor)
+    }
+}
+
+/// Why the QEMU, CPUs, memory or networks of a node do not suit a VM; empty if they do.
+///
+/// - Parameter guest: nil if the VM boots on the node.
+public func refusals(toRun definition: VMDefinition, as guest: RunningGuest?, on node: NodeFacts, named destination: String) -> [String] {
+    let vm = definition.name
+    var reasons: [String] = []
+    if !node.machineTypes.contains(definition.machineType) {
+        reasons.append(
+            "QEMU \(node.qemuVersion) on \(destination) does not support machine type \(definition.machineType). "
+                + "Install the same QEMU version as on the source node, or a newer one.")
+    }
+    if let layout = guest?.layout, !(node.layouts ?? [1]).contains(layout) {
+        reasons.append(unknownDevices(of: vm, on: destination))
+    }
+    if let obstacle = node.cpuObstacle(for: definition) {
+        let remedy =
+            node.accelerationProblem == nil ? " Choose another node, or a CPU model that every node supports (cpu=best)." : ""
+        reasons.append("\(destination) \(obstacle).\(remedy)")
+    }
+    if let guest, guest.acceleration == .kvm, node.acceleration == .kvm, let from = guest.cpuVendor,
+        let to = node.cpuVendor, from != to
+    {
+        reasons.append(
+            "\(guest.host) has \(from) CPUs and \(destination) has \(to) CPUs. A running VM cannot change its CPU vendor. "
+                + "Stop the VM and start it on \(destination).")
+    }
+    if let guest, node.accelerationProblem == nil,
+        !(node.accelerations ?? [node.acceleration]).contains(guest.acceleration)
+    {
+        reasons.append(
+            "\(vm) runs with \(guest.acceleration.rawValue), and \(destination) runs VMs with \(node.acceleration.rawValue). "
+                + "A running VM cannot change its accelerator. Stop the VM and start it on \(destination).")
+    }
+    let needed = definition.memoryMiB + memoryReserveMiB
+    if node.memoryAvailableMiB < needed {
+        reasons.append(
+            "\(destination) has \(node.memoryAvailableMiB) MiB of memory free, but \(vm) needs \(definition.memoryMiB) MiB "
+                + "and \(memoryReserveMiB) MiB are reserved for the host.")
+    }
+    reasons += Set(
+        definition.interfaces.compactMap { adapter in
+            let cure =
+                adapter.network.map { "For details, run: apus network show \($0)" }
+                ?? "Create the bridge and connect it to the same network."
+            return node.lack(for: adapter).map { "\(destination) \($0). \(cure)" }
+        }
+    ).sorted()
+    return reasons
+}
+
+private func unknownDevices(of vm: VMName, on node: String) -> String {
     "\(node) does not support all devices that \(vm) was started with, because it runs an older version of Apus. Update Apus on \(node)."
 }
 
@@ -160,7 +185,7 @@ public func objections(
     if facts.memoryAvailableMiB < machine.definition.memoryMiB {
         reasons.append("\(node) has \(facts.memoryAvailableMiB) MiB of memory free, but \(vm) needs \(machine.definition.memoryMiB) MiB.")
     }
-    if !facts.knowsLayout { reasons.append(unknownDevices(of: vm, on: node)) }
+    if !facts.knowsLayout { reasons.append(unknownDevices(of: vm, on: node.rawValue)) }
     for file in facts.missingFiles {
         reasons.append(
             "\(node) has no file \(file), which \(vm) boots from. Copy the file to \(node), or install the package that provides it.")

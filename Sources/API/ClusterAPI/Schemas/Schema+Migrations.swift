@@ -12,6 +12,8 @@ extension MigrationOrder: Described {
             "bandwidthBitsPerSecond": .init(.integer(minimum: 1), "Bandwidth limit for the memory stream."),
             "compression": "Send only the changed parts of each page. If absent, the guest's dirty rate decides.",
             "autoConverge": "Throttle the vCPUs so that the memory copy converges.",
+            "site": "Site of the destination, for a move to another site. Only in replies.",
+            "isOffline": "The VM moves to another site without its memory. Only in replies.",
             "postCopy": "Run the VM on the destination before all memory is transferred.",
         ]
     }
@@ -42,3 +44,15 @@ extension MigrationPlan: Described {
 }
 
 extension MigrationStatus: Described { public static var notes: [String: Note] { ["record": "Set when the migration has finished."] } }
+
+extension SiteMoveRequest: Described {
+    public static var notes: [String: Note] {
+        [
+            "node": "Destination node at the other site. If absent, that site chooses.",
+            "restart": "Shut the guest down and start it at the other site, instead of transferring its memory.",
+            "maxBlackoutMilliseconds": .init(.integer(minimum: 1), "Time allowed for the last memory pages. Disk changes add to it."),
+            "bandwidthBitsPerSecond": .init(.integer(minimum: 1), "Bandwidth limit for the memory stream."),
+            "autoConverge": "Throttle the vCPUs so that the memory copy converges. The default is true.",
+        ]
+    }
+}

@@ -23,6 +23,13 @@ public struct MigrationOrder: Hashable, Sendable, Codable {
     public var postCopy: Bool
     /// Whether only what has changed in a page is sent; nil lets the guest's dirty rate decide. That takes memory of the source.
     public var compression: Bool?
+    /// The site of the destination; nil for this cluster. Only a ``SiteMoveRequest`` sets it.
+    public var site: SiteName?
+    /// True if the VM moves to another site without its memory; otherwise nil.
+    public var isOffline: Bool?
+
+    /// The destination as `--to` takes it: `NODE` or `SITE/NODE`.
+    public var target: String { site.map { "\($0)/\(destination)" } ?? destination.rawValue }
 
     public init(
         vm: VMName, from source: NodeName? = nil, destination: NodeName, kind: MigrationKind, maxBlackoutMilliseconds: Int = 300,

@@ -14,6 +14,8 @@ public struct ReplicationState: Hashable, Sendable, Codable {
     public var move: UUID?
     /// Set on a replica from its release until the other site is known to own the VM.
     public var handover: SiteHandover?
+    /// True on a primary whose generation began with a planned move, not with a failover; otherwise nil.
+    public var isAcquired: Bool?
     /// For a test copy, the UUID of its replica.
     public var original: UUID?
 

@@ -73,6 +73,7 @@ extension ClusterState {
         case .acquire(let generation, let starts):
             try vm.require(vm.replication(in: .replica).generation < generation && generation < SiteOwnership.generationLimit)
             vm.become(.primary, generation: generation)
+            vm.replication?.isAcquired = true
             if starts { vm.desired = .running }
             return .vmArrivedAtSite
         case .failOver(let generation):
