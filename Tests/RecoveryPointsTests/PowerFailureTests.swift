@@ -15,6 +15,21 @@ import Testing
         for point in store.points { try await store.delete(point.id) }
         #expect(store.usedJournalByteCount == 0)
     }
+
+    /// A node can fail while its header is in the volume's cache. A point that the next owner lists must not disappear later.
+    @Test func nextOwnerFlushesTheJournal() async throws {
+        var replica = try await Replica(blockSize: 2_048)
+        try await replica.cycle(1)
+        try await replica.store.beginCycle(now: replica.now)
+        replica.power.fail(after: 1)
+        let point = UUID()
+        await #expect(throws: Power.Failure.self) { try await replica.commit(id: point) }
+        try #require(!replica.journal.isFlushed)
+        replica.power.restore()
+        try await replica.reopen()
+        #expect(replica.store.basePoint?.id == point)
+        #expect(replica.journal.isFlushed)
+    }
 }
 
 private struct Run {
