@@ -206,6 +206,12 @@ let package = Package(
                 "NodeClient", "NodeIdentity", "SCSI", "SharedDisks", "VMDefinitions", "ValidationReport", "Watchdog", logging, yams,
             ]),
         library(
+            "Node/SiteLink",
+            [
+                "ClusterAPI", "ClusterModel", "ClusterRules", "Executors", "Membership", "NodeContext", "NodeIdentity", logging, nioCore,
+                nioPosix, nioSSL,
+            ]),
+        library(
             "Node/NodeHost",
             [
                 "ClusterAPI", "ClusterModel", "ClusterRules", "DurableFiles", "Executors", "Heartbeat", "KernelDisks", "Membership",
@@ -243,7 +249,7 @@ let package = Package(
                 "Checksums", "CloudInitSeed", "ClusterAPI", "ClusterModel", "ClusterRules", "CZlib", "DataPath", "DiskImages",
                 "DurableFiles",
                 "Executors", "Heartbeat", "MachineRules", "Membership", "MigrationRules", "NBDClient", "NodeClient", "NodeContext",
-                "NodeHost", "NodeStorage", "Processes", "QEMU", "QMP", "RecoveryPoints", "Restic", "SCSI", "SharedDisks",
+                "NodeHost", "NodeStorage", "Processes", "QEMU", "QMP", "RecoveryPoints", "Restic", "SCSI", "SharedDisks", "SiteLink",
                 "SwitchoverFrames", "VMDefinitions",
                 "VMMigration", "VMProcess", "Validation", "Watchdog", crypto, logging, systemPackage,
             ]),
@@ -286,7 +292,7 @@ let package = Package(
             "Node/NodeService",
             [
                 "ClusterAPI", "ClusterAdmin", "ClusterModel", "Executors", "Failover", "Membership", "NodeContext",
-                "NodeHost", "NodeMonitoring", "NodeStorage", "NodeUsers", "QEMU", "SharedDisks", "VMBackup", "VMRuntime",
+                "NodeHost", "NodeMonitoring", "NodeStorage", "NodeUsers", "QEMU", "SharedDisks", "SiteLink", "VMBackup", "VMRuntime",
                 "ValidationReport", lifecycle, logging,
             ]),
 
@@ -356,6 +362,7 @@ let package = Package(
         tests("QMPTests", ["QMP", "UnixSockets", nioCore, nioPosix, subprocess]),
         tests("NodeIdentityTests", ["NodeIdentity", subprocess]),
         tests("OpenIDConnectTests", ["ClusterModel", "OpenIDConnect", crypto, cryptoExtras]),
+        tests("SiteLinkTests", ["ClusterAPI", "ClusterModel", "ClusterRules", "Executors", "SiteLink", logging]),
         tests("PAMTests", ["PAM"]),
         tests(
             "ControllerTests",

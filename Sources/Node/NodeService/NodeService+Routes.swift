@@ -5,6 +5,7 @@ import NodeContext
 import NodeHost
 import NodeMonitoring
 import NodeUsers
+import SiteLink
 import VMBackup
 import VMRuntime
 
@@ -22,6 +23,7 @@ extension NodeService {
         add(SupportService.routes) { $0.support }
         add(MembershipService.routes) { try $0.requireCluster().membership }
         add(PlacementService.routes) { try $0.requireCluster().placement }
+        add(PairingService.routes) { try $0.requireCluster().sites }
         add(UserService.routes) { try $0.requireCluster().users }
         add(BackupService.routes) { try $0.requireCluster().backups }
         add(NetworkService.routes) { try $0.requireCluster().networks }

@@ -14,6 +14,7 @@ import NodeUsers
 import QEMU
 import ServiceLifecycle
 import SharedDisks
+import SiteLink
 import VMBackup
 import VMRuntime
 import ValidationReport
@@ -41,6 +42,7 @@ public struct NodeService: Service {
     /// The components that need a replicated configuration.
     struct ClusterComponents {
         let membership: MembershipService
+        let sites: PairingService
         let users: UserService
         let backups: BackupService
         let networks: NetworkService
@@ -97,8 +99,10 @@ public struct NodeService: Service {
                 environment: environment, context: context, machines: machines, storage: storage, backups: backups,
                 volumeMonitor: volumeMonitor, watchdog: watchdog, machineGroup: host.machineUser.groupID)
             let users = UserService(environment: environment, context: context)
+            let siteHandlers: [SiteService: SiteHandler] = [:]
+            let sites = PairingService(environment: environment, context: context, handlers: siteHandlers)
             cluster = ClusterComponents(
-                membership: membership, users: users, backups: backups,
+                membership: membership, sites: sites, users: users, backups: backups,
                 networks: NetworkService(environment: environment, context: context, host: networks, storage: storage, machines: machines),
                 notifications: NotificationService(environment: environment, context: context),
                 placement: PlacementService(environment: environment, machines: machines),
@@ -145,6 +149,7 @@ public struct NodeService: Service {
                     group.addTask { await balancer.run() }
                     group.addTask { await cluster.membership.run() }
                     group.addTask { await cluster.users.run() }
+                    group.addTask { await cluster.sites.run() }
                     group.addTask { await cluster.backups.run() }
                     group.addTask { await cluster.failover.run() }
                     group.addTask { await cluster.notifier.run() }

@@ -32,6 +32,7 @@ struct Apus: AsyncParsableCommand {
             MigrationCommand.self,
             BackupCommand.self,
             NetworkCommand.self,
+            SiteCommand.self,
             ApplyCommand.self,
             ExportCommand.self,
             ValidateCommand.self,

@@ -51,7 +51,7 @@ struct EventCodeTests {
 
     @Test("Every code is recorded, and its message has no placeholder")
     func everyCode() throws {
-        let events = try finalState().history.dropFirst() + placementEvents() + TwoSiteStormTests.events()
+        let events = try finalState().history.dropFirst() + placementEvents() + PairingRulesTests.events() + TwoSiteStormTests.events()
         // A cluster is created at level 1.
         #expect(
             Set(EventCode.allCases.map(\.rawValue)).subtracting(PowerTests.codes.map(\.rawValue)).subtracting(events.compactMap(\.code))

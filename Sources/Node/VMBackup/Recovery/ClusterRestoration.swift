@@ -47,11 +47,12 @@ package struct ClusterRestoration: Sendable {
             try await carryOut(plan, report)
             if isFirst { try await restoreSettings() }
         }
+        let sites = try await restoreSites()
         try await restoreDependencies()
         try await restorePeople()
         let plans = try await restorePlans(backup.backupPlans ?? [])
         let started = startsMachines ? try await start(report) : nil
-        let sentences = try await summary(plan, started) + plans.restored + plans.missing
+        let sentences = try await summary(plan, started) + plans.restored + plans.missing + sites
         try await note(sentences, isComplete: plan.waiting.isEmpty && plan.left.isEmpty && plans.missing.isEmpty)
         return sentences.joined(separator: "\n")
     }
@@ -130,6 +131,26 @@ package struct ClusterRestoration: Sendable {
         let state = try await state()
         for network in backup.networks ?? [] where state.machineNetworks?[network.name] == nil {
             try await order(.setNetwork(network: network)) { $0.machineNetworks?[network.name] == network }
+        }
+    }
+
+    /// Restores the pairings and the roles of replicated VMs, so that no VM starts while the other site owns it.
+    ///
+    /// - Returns: A sentence for each site that must be paired again.
+    private func restoreSites() async throws -> [String] {
+        let state = try await state()
+        let sites = (backup.sites ?? []).filter { state.site($0.id) == nil && state.sites?.peers[$0.name] == nil }
+        for site in sites { try await order(.changeSites(change: .pair(site: site))) { $0.site(site.id) != nil } }
+        for former in backup.machines {
+            let id = former.machine.definition.id
+            guard let replication = former.replication, let entry = state.machine(withID: id), entry.replication == nil,
+                entry.desired == .stopped
+            else { continue }
+            try await order(.changeSites(change: .restore(vm: id, replication: replication))) { $0.machine(withID: id)?.replication != nil }
+        }
+        return sites.map {
+            "Site \($0.name) does not trust this new cluster yet. Run `apus site token --replace NAME` there, then `apus site add "
+                + "\($0.name)` here."
         }
     }
 

@@ -45,6 +45,7 @@ struct SupportBundle: RemoteCommand {
         await write("events.json", in: folder) { try Self.json(await state.events(after: 0)) }
         await write("migrations.json", in: folder) { try Self.json(await state.migrations()) }
         await write("cluster.json", in: folder) { try Self.json(await state.clusterStatus()) }
+        await write("sites.json", in: folder) { try Self.json(await state.call(Endpoints.sites)) }
         await write("tasks.json", in: folder) { try Self.json(await state.tasks()) }
         for (part, command) in HostEvidence.commands(days: days) {
             Console.progress(Console.isWatched ? "\r\u{1b}[K\(part)" : "")

@@ -26,6 +26,8 @@ public struct ClusterBackup: Hashable, Sendable, Codable {
     public var networks: [ClusterNetwork]?
     /// The same. Repository keys and logins are not included.
     public var backupPlans: [BackupPlan]?
+    /// The paired sites; nil for none. The site key and the pairing tokens are not included.
+    public var sites: [PeerSite]?
 
     /// - Returns: nil before the cluster was formed, and after its end.
     public init?(of state: ClusterState) {
@@ -47,6 +49,7 @@ public struct ClusterBackup: Hashable, Sendable, Codable {
         balancing = state.balancing
         receivers = (state.receivers ?? [:]).values.map(\.receiver).sorted { $0.name < $1.name }
         signOn = state.signOn
+        sites = state.sites.flatMap { $0.peers.isEmpty ? nil : $0.peers.values.sorted { $0.name < $1.name } }
         networks = state.machineNetworks.flatMap { $0.isEmpty ? nil : $0.values.sorted { $0.name < $1.name } }
         backupPlans = state.backups.flatMap { $0.plans.isEmpty ? nil : $0.plans.values.map(\.plan).sorted { $0.name < $1.name } }
         users = (state.users ?? [:]).values.sorted { $0.name < $1.name }

@@ -143,6 +143,8 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
     case changeReplication(vm: UUID, change: ReplicationChange)
     /// From level 15 on.
     case changeReplicas(batch: ReplicationBatch)
+    /// From level 15 on.
+    case changeSites(change: SiteChange)
     /// Every member understands commands up to this level.
     case raiseLevel(level: Int)
 
@@ -173,7 +175,7 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
         case .confirmUser: 12
         case .setNetwork, .removeNetwork: 8
         case .changeVolume: ClusterState.volumeLevel
-        case .changeReplication, .changeReplicas: ClusterState.siteLevel
+        case .changeReplication, .changeReplicas, .changeSites: ClusterState.siteLevel
         case .changeBackups(let change): change.level
         case .nodeLate, .setIsolated, .requestFence, .setResilience: ClusterState.isolationLevel
         default: 1

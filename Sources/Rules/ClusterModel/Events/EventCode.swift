@@ -46,6 +46,12 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
     case imageRemoved = "image-removed"
     case networkSet = "network-set"
     case networkRemoved = "network-removed"
+    case siteTokenCreated = "site-token-created"
+    case sitePaired = "site-paired"
+    case siteChanged = "site-changed"
+    case siteRemoved = "site-removed"
+    case siteRevoked = "site-revoked"
+    case siteKeyAccepted = "site-key-accepted"
     case vmCreated = "vm-created"
     case vmUndeleted = "vm-undeleted"
     case vmDeleted = "vm-deleted"
@@ -146,6 +152,7 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
         case .replicationConfigured, .replicationDisabled, .replicaCreated, .replicaFailedBack: .machineChanged
         case .replicaFailedOver, .vmSuperseded, .vmLeftSite, .vmArrivedAtSite: .machineMoved
         case .vmDependencyRemoved: .machineChanged
+        case .siteTokenCreated, .sitePaired, .siteChanged, .siteRemoved, .siteRevoked, .siteKeyAccepted: .noted
         case .nodeAdded: .nodeAdded
         case .nodeEvicted: .nodeEvicted
         case .nodeUp: .nodeUp

@@ -14,6 +14,15 @@ public struct PeerSite: Hashable, Sendable, Codable {
     public var name: SiteName
     public var grant: SiteGrant
     public var ifUnreachable = UnreachableSitePolicy.auto
+    /// The SHA-256 fingerprint of the newest site certificate that the peer has presented.
+    public var fingerprint = ""
+    /// The addresses that an administrator has specified.
+    public var addresses: [SiteAddress] = []
+    /// The addresses from which the peer's nodes connect, by node name.
+    public var nodes: [String: SiteAddress] = [:]
+
+    /// The maximum number of ``addresses``, and of ``nodes``.
+    public static let maxAddresses = 64
 
     public init(id: UUID, name: SiteName, grant: SiteGrant) { (self.id, self.name, self.grant) = (id, name, grant) }
 }
@@ -45,6 +54,12 @@ public enum UnreachableSitePolicy: String, Hashable, Sendable, Codable, CaseIter
 /// The pairings of a cluster.
 public struct SiteSettings: Hashable, Sendable, Codable {
     public var peers: [SiteName: PeerSite] = [:]
+    /// Removed pairings that VMs may still refer to. Their fingerprints keep other clusters from claiming those VMs.
+    public var formerPeers: [PeerSite] = []
+    /// nil until the first token or pairing.
+    public var key: SiteKey?
+    /// The pairing tokens that have not been used.
+    public var invitations: [SiteInvitation] = []
 
     public init() {}
 }

@@ -111,6 +111,7 @@ public func apply(
     case .removeNetwork(let name): try state.removeNetwork(name, at: place)
     case .changeReplicas(let batch): try state.changeReplicas(batch, at: place)
     case .changeReplication(let id, let change): try state.changeReplication(change, of: id, at: place)
+    case .changeSites(let change): try state.changeSites(change, at: place)
     case .changeBackups(let change): try state.changeBackups(change, at: place)
     case .raiseLevel(let level): try state.raiseLevel(to: level, at: place)
     case .noteEvent(let note):

@@ -103,6 +103,7 @@ struct LegacyEventText {
         case .vmDependencyRemoved, .vmBalancing, .balancingSet, .replicationConfigured, .replicationDisabled, .replicaCreated,
             .replicaFailedOver, .replicaFailedBack, .vmSuperseded, .vmLeftSite, .vmArrivedAtSite:
             code.rawValue
+        case .siteTokenCreated, .sitePaired, .siteChanged, .siteRemoved, .siteRevoked, .siteKeyAccepted: code.rawValue
         case .vmPolicyNodeRemoved: "\(f.evictedNode) is no owner of \(f.vm) any more."
         case .vmPolicyUnrestricted: "\(f.vm) may run on every node now: \(f.evictedNode) was its only possible owner."
         case .vmStarted: "\(f.vm) is to run on \(f.node)."
