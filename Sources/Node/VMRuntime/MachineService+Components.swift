@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import Foundation
+import SiteLink
 import NodeContext
 import NodeStorage
 import VMMigration
@@ -39,9 +40,18 @@ extension MachineService {
         try await maker.create(name, from: backup, volume: volume, isLazy: isLazy)
     }
 
+    /// The recovery points of the replicas on this node.
+    package var replicas: ReplicaStorage { ReplicaStorage(tools: tools) }
+
+    /// Serves one connection of the replication service.
+    package func receiveReplica(_ channel: SiteChannel) async throws(APIError) {
+        try await ReplicaReceiver(tools: tools, maker: maker, channel: channel).run()
+    }
+
     /// Moves the disks of a local VM off a volume.
     package func evacuate(_ id: UUID, from disk: DiskID, to destination: String) async throws(APIError) {
-        try await DiskMove.evacuate(controller(of: id), disk, to: destination)
+        let vm = try await controller(of: id)
+        try await vm.suspendingReplica { try await DiskMove.evacuate(vm, disk, to: destination) }
     }
 
     /// Makes a local VM open its images again after they were moved to another volume.

@@ -42,7 +42,7 @@ extension MachineService {
 
     private static let ownerRoutes: [Route<MachineService>] = [
         .onOwner(Endpoints.moveDisks, needsQuorumTo: "move disks") { service, vm, call in
-            try await DiskMove.moveDisks(vm, call.body)
+            try await vm.suspendingReplica { try await DiskMove.moveDisks(vm, call.body) }
             return try await service.machine(call.name())
         },
         .onOwner(Endpoints.cancelBackup) { _, vm, _ in try await FileBackup.cancelBackup(vm) },

@@ -61,6 +61,7 @@ package struct MachineService: MachinePart, NodeComponent {
     /// Finds the machines that ran before, and looks after them until cancelled.
     package func run() async {
         await withTaskGroup(of: Void.self) { group in
+            group.addTask { await replicas.run() }
             group.addTask { await follower.run() }
             group.addTask { await tools.readiness.run(on: self) }
             group.addTask { await heartbeat?.run() }
@@ -134,7 +135,8 @@ extension MachineService: MachineOperations {
         try await requireQuorum(to: "delete a VM")
         // Nobody wants it any more.
         if await maker.cancel(name), roster[name] == nil { return }
-        guard let owner = try await remoteOwner(of: name) else { return try await Deletion.delete(controller(of: name)) }
+        guard let owner = try await remoteOwner(of: name) else { return let vm = try controller(of: name)
+        try await vm.suspendingReplica { try await Deletion.delete(vm) } }
         let id = await registry.state?.machines[name]?.machine.definition.id
         try await owner.deleteMachine(name)
         // The owner can apply the deletion before this node does. `vm delete --purge` looks for it here next.

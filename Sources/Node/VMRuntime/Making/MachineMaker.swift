@@ -204,7 +204,7 @@ actor MachineMaker: MachinePart {
     /// Zeros everywhere, then what the machine begins with.
     ///
     /// - Parameter kept: The UEFI variables of its backup.
-    private func fill(
+    func fill(
         _ machine: VirtualMachine, _ sources: [String: DiskSource], _ original: (controller: any ManagedVM, machine: VirtualMachine)?,
         _ kept: [UInt8]?, _ progress: DiskProgress
     ) async throws {

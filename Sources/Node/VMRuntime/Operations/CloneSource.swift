@@ -14,6 +14,7 @@ enum CloneSource {
         _ vm: isolated some VMHandle, _ copy: @Sendable (VirtualMachine) async throws(APIError) -> Result
     ) async throws(APIError) -> Result {
         try await vm.withOperationLock(for: .copy) { () async throws(APIError) in
+            try await vm.requireNoStandby(to: "clone it")
             guard !vm.isMigrating else { throw vm.error(.refused, "\(vm.name) is being migrated. Clone it after the migration.") }
             if vm.local != nil {
                 let reason = "\(vm.name) is running, so its disks would change during the copy. Stop it first with: apus vm stop \(vm.name)"

@@ -12,6 +12,7 @@ import VMMigration
 enum DiskConversion {
     static func convert(_ vm: isolated some VMHandle, _ request: ConvertDisksRequest) async throws(APIError) {
         try await DiskMove.withDiskMove(vm) { progress in
+            try await vm.requireNoStandby(to: "convert its disks")
             guard vm.local == nil, await vm.logEntry?.savedState == nil else {
                 throw vm.error(.refused, "The disks of \(vm.name) cannot be converted while it is running or saved. Shut it down first.")
             }

@@ -117,6 +117,7 @@ enum FileBackup {
     ) async throws(APIError) -> MachineBackup {
         let date = Date()
         let files = try await vm.withOperationLock(for: .copy) { () async throws(APIError) in
+            try await vm.requireNoStandby(to: "back it up")
             guard !vm.isMigrating else { throw vm.error(.refused, "\(vm.name) is being migrated. Back it up after the migration.") }
             vm.copies.progress = progress
             defer { vm.copies.progress = nil }

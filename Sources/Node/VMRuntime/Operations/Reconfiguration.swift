@@ -20,6 +20,7 @@ import VMProcess
 enum Reconfiguration {
     static func apply(_ vm: isolated some VMHandle, _ request: ChangeMachineRequest) async throws(APIError) {
         try await vm.withOperationLock(for: .change) { () async throws(APIError) in
+            try await vm.requireNoStandby(to: "change it")
             guard !vm.isMigrating else { throw vm.error(.refused, "\(vm.name) is being migrated. Change it after the migration.") }
             do {
                 // Disks must not be added or removed while a revert is incomplete.
@@ -44,7 +45,7 @@ enum Reconfiguration {
         let earlier = [inLog.planned, current].compactMap { $0 }
         wanted = wanted.keepingPlaces(of: current, earlier[0])
         for (index, disk) in wanted.disks.enumerated() where disk.isThin == nil {
-            wanted.disks[index].isThin = inLog.machine.writtenDisk(disk.name)?.isThin
+            wanted.disks[index].isThin = inLog.machine.storedDisk(disk.name)?.isThin
         }
         if wanted.isTrusted {
             // Enrolled keys stay enrolled. Keys that are only pending can be dropped.
@@ -91,7 +92,7 @@ enum Reconfiguration {
         do { try DefinitionRules.check(renamed) } catch { throw vm.error(.invalid, "\(error)") }
         try await vm.checkTrunks(of: wanted, current: current)
         for disk in wanted.disks {
-            guard let old = machine.writtenDisk(disk.name) else { continue }
+            guard let old = machine.storedDisk(disk.name) else { continue }
             if (old.isThin == true) != (disk.isThin == true) {
                 throw vm.error(
                     .invalid,
@@ -127,7 +128,7 @@ enum Reconfiguration {
         guard let larger else { throw vm.error(.failed, "Failed to allocate space for \(machine.name).") }
         // Space from an interrupted change is zeroed too, because its content is unknown.
         for disk in wanted.disks {
-            let old = machine.writtenDisk(disk.name)
+            let old = machine.storedDisk(disk.name)
             let start = old?.byteCount ?? 0
             guard disk.byteCount > start else { continue }
             let bytes = try await vm.storage.bytes(of: larger.extents(of: disk.name))
@@ -156,17 +157,10 @@ enum Reconfiguration {
             if let process = vm.process { throw vm.error(.refused, vm.silence(of: process)) }
             try await vm.trustNewKeys(in: variables)
         }
-        var machine = machine
-        let names = Set(definition.disks.map(\.name))
-        let detached = machine.writtenDisks.filter { !names.contains($0.name) }.map {
-            VMDisk(name: $0.name, byteCount: $0.byteCount, isThin: $0.isThin)
-        }
-        machine.detached = detached.isEmpty ? nil : detached
-        machine.definition = definition
-        try await vm.commit(machine)
+        try await vm.commit(machine.redefined(as: definition))
     }
 
-    private static func rename(_ vm: isolated some VMHandle, to new: VMName) async throws {
+    static func rename(_ vm: isolated some VMHandle, to new: VMName) async throws {
         let name = vm.name
         try await vm.registry.settle(.renameMachine(machine: name, to: new), requestedBy: vm.requester) {
             $0.machines[name] == nil && $0.machines[new] != nil
@@ -228,12 +222,6 @@ enum Reconfiguration {
     private static func devices(of definition: VMDefinition) -> Set<String> {
         Set(definition.diskPorts.map(MachineDevice.diskID) + definition.interfacePorts.map(MachineDevice.interfaceID))
     }
-}
-
-extension VirtualMachine {
-    /// The disks that contain data, attached or detached.
-    fileprivate var writtenDisks: [VMDisk] { definition.disks + (detached ?? []) }
-    fileprivate func writtenDisk(_ name: String) -> VMDisk? { writtenDisks.first { $0.name == name } }
 }
 
 extension MachineProcess {

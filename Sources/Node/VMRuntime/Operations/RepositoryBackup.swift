@@ -64,6 +64,7 @@ enum RepositoryBackup {
         _ vm: isolated some VMHandle, to repository: ResticRepository, by plan: BackupPlanName, _ progress: DiskProgress
     ) async throws(APIError) -> Made {
         try await vm.withOperationLock(for: .copy) { () async throws(APIError) in
+            try await vm.requireNoStandby(to: "back it up")
             guard !vm.isMigrating else { throw vm.error(.refused, "\(vm.name) is being migrated. Back it up after the migration.") }
             vm.copies.progress = progress
             defer { vm.copies.progress = nil }

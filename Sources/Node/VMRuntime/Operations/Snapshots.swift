@@ -16,13 +16,16 @@ import VMProcess
 /// memory images are recorded in the log.
 enum Snapshots {
     static func all(_ vm: isolated some VMHandle) async throws(APIError) -> [MachineSnapshot] {
-        try await vm.withOperationLock(for: .copy) { () async throws(APIError) in
+        // Replication may be writing to the images.
+        if await vm.registry.state?.machines[vm.name]?.isStandby == true { return [] }
+        return         try await vm.withOperationLock(for: .copy) { () async throws(APIError) in
             do { return try await list(vm) } catch { throw vm.translate(error, while: "Listing the snapshots of \(vm.name)") }
         }
     }
 
     static func create(_ vm: isolated some PowerHandle, _ request: SnapshotRequest) async throws(APIError) -> MachineSnapshot {
         try await vm.withOperationLock(for: .change) { () async throws(APIError) in
+            try await vm.requireNoStandby(to: "take a snapshot")
             guard !vm.isMigrating else { throw vm.error(.refused, "\(vm.name) is being migrated. Take the snapshot after the migration.") }
             do {
                 let machine = try await finishSnapshots(vm)
@@ -104,6 +107,7 @@ enum Snapshots {
 
     static func delete(_ vm: isolated some VMHandle, _ snapshot: SnapshotName) async throws(APIError) {
         try await vm.withOperationLock(for: .change) { () async throws(APIError) in
+            try await vm.requireNoStandby(to: "change its snapshots")
             guard !vm.isMigrating else {
                 throw vm.error(.refused, "\(vm.name) is being migrated. Delete the snapshot after the migration.")
             }
@@ -126,6 +130,7 @@ enum Snapshots {
     /// A VM that is running is powered off, reverted and started again.
     static func revert(_ vm: isolated some PowerHandle, to snapshot: SnapshotName) async throws(APIError) {
         try await vm.withOperationLock(for: .change) { () async throws(APIError) in
+            try await vm.requireNoStandby(to: "change its snapshots")
             guard !vm.isMigrating else { throw vm.error(.refused, "\(vm.name) is being migrated. Revert it after the migration.") }
             do {
                 var machine = try await finishSnapshots(vm)

@@ -20,6 +20,7 @@ struct MachineTools: Sendable {
     let launcher: any VMLauncher
     let clock: any NodeClock
     let certificateWarning = CertificateWarning()
+    let replicaTable = ReplicaTable()
     let readiness = ReadinessMonitor()
     let heartbeat: HeartbeatProcess
 }
@@ -40,5 +41,6 @@ extension MachinePart {
         MemoryStreams(identityFolder: configuration.directories.identity + "/qemu", user: machine.process.user)
     }
     nonisolated var allocator: VolumeAllocator { VolumeAllocator(environment: environment, storage: storage) }
+    nonisolated var replicas: ReplicaStorage { ReplicaStorage(tools: tools) }
     nonisolated var catalog: BackupCatalog { BackupCatalog(environment: environment) }
 }

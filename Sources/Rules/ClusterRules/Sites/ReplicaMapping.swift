@@ -103,3 +103,21 @@ public struct ReplicaMapping: Sendable {
         ReplicaRejection("The other site has no mapping for \(kind) \(name). Run there: apus site set \(site.name) --\(kind) \(name)=LOCAL")
     }
 }
+
+extension ClusterMachine {
+    /// The definition of a replica after a revert to a recovery point. The VM keeps its name, disks do not shrink, and images and
+    /// networks that no longer exist are not used.
+    public func definition(revertedTo old: VMDefinition, in state: ClusterState) -> VMDefinition {
+        var definition = old
+        definition.name = name
+        definition.emptyDrives { state.images?[$0]?.digest == nil }
+        if old.interfaces.compactMap(\.network).contains(where: { state.machineNetworks?[$0] == nil }) {
+            definition.interfaces = machine.definition.interfaces
+        }
+        for (index, disk) in old.disks.enumerated() {
+            guard let stored = machine.storedDisk(disk.name) else { continue }
+            (definition.disks[index].byteCount, definition.disks[index].isThin) = (max(disk.byteCount, stored.byteCount), stored.isThin)
+        }
+        return definition
+    }
+}

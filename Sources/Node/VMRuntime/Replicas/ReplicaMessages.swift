@@ -1,0 +1,49 @@
+import ClusterModel
+import Foundation
+
+/// The first message of the replication service. It describes the primary, with the names that the sending site uses.
+struct ReplicaOffer: Sendable, Codable {
+    var definition: VMDefinition
+    var policy: MachinePolicy?
+    var generation: UInt64
+    var settings: ReplicationSettings
+    /// The label of the volume of the first disk.
+    var volume: String
+    /// The digests of the images in the CD-ROM drives.
+    var images: [ImageName: String]
+    /// Whether the upload belongs to a planned move.
+    var isMoving: Bool
+    /// The node that must own the replica; nil for any.
+    var node: NodeName?
+}
+
+/// A message from the sender after its offer was accepted. Only `hashes` and `commit` have a reply.
+enum ReplicaRequest: Sendable, Codable {
+    /// The maximum size of one write before compression.
+    static let writeLimit = 1 << 20
+    /// The maximum range of one request for hashes.
+    static let hashLimit: UInt64 = 256 << 20
+
+    /// Starts a cycle that keeps the blocks of an interrupted one.
+    case resume
+    case hashes(disk: String, range: Range<UInt64>)
+    /// A binary message with a ``BlockPayload`` follows.
+    case write(disk: String, offset: UInt64, count: Int)
+    case zero(disk: String, range: Range<UInt64>)
+    case commit(id: UUID, capturedAt: WallTime)
+    case finish
+}
+
+/// A message from the receiver.
+enum ReplicaReply: Sendable, Codable {
+    /// The reply is still being prepared.
+    case working
+    /// Another node stores the replica.
+    case redirect(node: NodeName)
+    /// The replica accepts changes against this point. Without a point, the sender must compare hashes.
+    case ready(base: UUID?)
+    /// A ``BlockPayload`` with the concatenated hashes.
+    case hashes(payload: Data)
+    /// The point is durable.
+    case committed
+}

@@ -1,0 +1,117 @@
+import ClusterAPI
+import ClusterModel
+import DiskImages
+import Foundation
+import NodeContext
+import NodeStorage
+import RecoveryPoints
+
+/// The recovery points of the replicas that this node owns. VMs are identified by their UUID.
+package struct ReplicaStorage: MachinePart, NodeComponent {
+    let tools: MachineTools
+    package var environment: NodeEnvironment { tools.environment }
+
+    /// The points of a VM, oldest first. A primary has only pinned points. The call does not wait for an upload.
+    package func points(_ id: UUID) async throws(APIError) -> [RecoveryPoint] {
+        guard let entry = await registry.state?.machine(withID: id) else { return [] }
+        return try await translating("Listing the recovery points of \(entry.name)") {
+            try await storedPoints(of: entry).filter { try $0.isPinned || $0.isCurrent(for: entry) }.map(\.summary)
+        }
+    }
+
+    /// Ends any upload, and reverts the disks and the definition to a point. Call it before the log makes the replica a primary.
+    /// The caller should hold the operation lock of the VM.
+    ///
+    /// - Parameters:
+    ///   - point: nil for the newest point. Newer points are deleted unless they are pinned.
+    ///   - holdsUploads: Whether to reject uploads until the role has changed. The source of a planned move stops them itself.
+    @discardableResult
+    package func promote(_ id: UUID, to point: UUID?, holdsUploads: Bool = true) async throws(APIError) -> RecoveryPoint {
+        try await exclusively(id, "Promoting the replica") { access in
+            try await access.adoptIfNeeded()
+            let disks = try await access.disks(enforcingQuota: false)
+            let target = try await find(point, of: disks.verified)
+            let change = try await ReplicaReconfiguration(disks, revertingTo: target)
+            if change.isNeeded { try await change.apply() }
+            try await disks.withStore { store in
+                try await disks.preservePinnedPoints(in: store)
+                try await store.revert(to: target.id)
+            }
+            if holdsUploads { access.holdUploads(for: disks.verified) }
+            return target.summary
+        }
+    }
+
+    /// Makes the disks of a former primary its newest point. No QEMU may write to them again. A repeated call has no effect.
+    package func adopt(_ id: UUID, as point: RecoveryPoint) async throws(APIError) {
+        let entry = try await entry(id)
+        let doing = "Creating a recovery point of \(entry.name)"
+        // An upload that has already adopted the disks must not be interrupted.
+        if try await translating(doing, { try await storedPoints(of: entry).last?.isCurrent(for: entry) == true }) { return }
+        try await exclusively(id, doing) { try await $0.adoptIfNeeded(as: point) }
+    }
+
+    /// Provides the read-only disks of a point, by default the newest, while replication continues.
+    package func withPoint<Value: Sendable>(
+        _ id: UUID, _ point: UUID?, _ body: @escaping @Sendable (RecoveryPoint, [String: any ImageBytes]) async throws -> Value
+    ) async throws(APIError) -> Value {
+        try await translating("Reading a recovery point") {
+            try await access(to: id).use(for: .read) { store, _ in
+                try await store.withPoint(orNewest: point) { try await body($0.summary, $1) }
+            }
+        }
+    }
+
+    /// Deletes a point. The newest point of a replica is only unpinned.
+    package func deletePoint(_ id: UUID, _ point: UUID) async throws(APIError) {
+        try await exclusively(id, "Deleting a recovery point") { access in
+            let disks = try await access.disks(enforcingQuota: false)
+            _ = try await find(point, of: disks.verified)
+            try await disks.withStore { store in
+                if try store.basePoint?.isCurrent(for: disks.verified) == false { try await store.detach() }
+                if store.points.contains(where: { $0.id == point }) { try await store.delete(point) }
+            }
+        }
+    }
+
+    // MARK: Within the module
+
+    func access(to id: UUID) -> ReplicaAccess { tools.replicaTable.access(to: id, tools: tools) }
+
+    func currentState() async throws(APIError) -> ClusterState {
+        try await requireQuorum(to: "store replicas")
+        guard let state = await registry.state else { throw error(.unreachable, "The cluster configuration is not available on \(node).") }
+        return state
+    }
+
+    func entry(_ id: UUID) async throws(APIError) -> ClusterMachine {
+        guard let entry = try await currentState().machine(withID: id) else { throw error(.notFound, "The replica was deleted.") }
+        return entry
+    }
+
+    /// All points in the journal, including those that a guest's writes have invalidated.
+    func storedPoints(of entry: ClusterMachine) async throws -> [StoredPoint] {
+        if let points = await tools.replicaTable[entry.machine.definition.id]?.openPoints { return points }
+        guard entry.machine.hasJournal == true else { return [] }
+        return try await RecoveryPointStore.points(in: storage.bytes(of: entry.machine.extents(of: VirtualMachine.journalName)))
+    }
+
+    /// Runs `body` while no upload or reader uses the replica.
+    ///
+    /// - Parameter doing: Describes the operation in an error.
+    func exclusively<Value: Sendable>(
+        _ id: UUID, _ doing: String, _ body: @Sendable (isolated ReplicaAccess) async throws -> Value
+    ) async throws(APIError) -> Value {
+        try await translating(doing) { try await access(to: id).exclusively(body) }
+    }
+
+    private func find(_ point: UUID?, of entry: ClusterMachine) async throws -> StoredPoint {
+        if let found = try await storedPoints(of: entry).last(where: { point == nil || $0.id == point }) { return found }
+        let missing = point.map { "recovery point \($0.uuidString.lowercased())" } ?? "complete recovery point yet"
+        throw error(.notFound, "\(entry.name) has no \(missing). See: apus replica points \(entry.name)")
+    }
+
+    private func translating<Value>(_ doing: String, _ body: () async throws -> Value) async throws(APIError) -> Value {
+        do { return try await body() } catch { throw translate(error, while: doing) }
+    }
+}
