@@ -9,7 +9,7 @@ public enum ManifestWriter {
     public static func files(of inventory: ClusterInventory) -> [ConfigurationFile] {
         let networks = inventory.networks.map { ConfigurationFile(name: "networks/\($0.name).yaml", text: yaml(of: $0)) }
         let plans = inventory.backupPlans.map { ConfigurationFile(name: "backup-plans/\($0.name).yaml", text: yaml(of: $0)) }
-        let vms = inventory.vms.filter { $0.machine.isIncomplete != true }.map { vm in
+        let vms = inventory.vms.filter { $0.machine.isIncomplete != true && !$0.isManagedByReplication }.map { vm in
             let text = yaml(of: vm.latestDefinition) + yaml(of: vm.policy ?? MachinePolicy())
             return ConfigurationFile(name: "vms/\(vm.machine.name).yaml", text: text, tags: vm.latestDefinition.tags)
         }

@@ -26,6 +26,9 @@ extension VMStatus {
     /// The definition including the changes that are pending until the next start.
     public var latestDefinition: VMDefinition { planned ?? machine.definition }
 
+    /// Whether the VM is a replica or another copy of a VM at another site. Such a VM is neither exported nor pruned.
+    public var isManagedByReplication: Bool { (replication?.role ?? .primary) != .primary }
+
     /// Whether the guest has been started and has not stopped since.
     var isPoweredOn: Bool { ![.stopped, .crashed, .lost].contains(state) }
 

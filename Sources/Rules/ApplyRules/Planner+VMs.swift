@@ -29,6 +29,7 @@ extension Planner {
         let described = Dictionary(targets.map { ($0.definition.id, $0.desired) }) { first, _ in first }
         return inventory.vms.compactMap { vm -> (status: VMStatus, source: DocumentSource?)? in
             if let desired = described[vm.machine.definition.id] { return desired.state == .absent ? (vm, desired.source) : nil }
+            if vm.isManagedByReplication { return nil }
             switch options.prune {
             case .all?: return (vm, nil)
             case .tag(let tag)?: return vm.latestDefinition.hasTag(among: [tag]) ? (vm, nil) : nil
