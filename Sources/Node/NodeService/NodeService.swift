@@ -99,7 +99,9 @@ public struct NodeService: Service {
                 environment: environment, context: context, machines: machines, storage: storage, backups: backups,
                 volumeMonitor: volumeMonitor, watchdog: watchdog, machineGroup: host.machineUser.groupID)
             let users = UserService(environment: environment, context: context)
-            let siteHandlers: [SiteService: SiteHandler] = [:]
+            let siteHandlers: [SiteService: SiteHandler] = [
+                .replication: { [machines] in try await machines.receiveReplica($0) }
+            ]
             let sites = PairingService(environment: environment, context: context, handlers: siteHandlers)
             cluster = ClusterComponents(
                 membership: membership, sites: sites, users: users, backups: backups,
