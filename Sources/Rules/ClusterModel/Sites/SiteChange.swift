@@ -17,7 +17,7 @@ public enum SiteChange: Hashable, Sendable, Codable {
     /// Ends a pairing. VMs and replicas are kept.
     case remove(id: UUID, byPeer: Bool)
     /// Restores the role of a VM from a configuration backup.
-    case restore(vm: UUID, replication: ReplicationState)
+    case restore(vm: UUID, replication: ReplicationState, demotions: UInt64? = nil)
 }
 
 /// The TLS identity that all nodes of a cluster present to other sites (decision 0054).

@@ -65,7 +65,13 @@ struct MachineSearch {
         // The guest may have run since the backup. The owner frees the memory images that still exist.
         (found.savedState, found.snapshots, found.isPaused) = (nil, nil, nil)
         for (disk, extent) in found.machine.extents.sorted(by: { $0.key < $1.key }) {
-            if !disk.hasPrefix(MemoryImage.extentPrefix) {
+            if disk == VirtualMachine.journalName, !former.isStandby {
+                // A primary frees its journal, and does not need it to run.
+                do { try follow(disk, of: &found) } catch {
+                    found.machine.place(disk, at: [])
+                    found.machine.hasJournal = nil
+                }
+            } else if !disk.hasPrefix(MemoryImage.extentPrefix) {
                 try follow(disk, of: &found)
             } else if !volumes.rooms(named: VirtualMachine.extentName(former.name, disk)).contains(where: { $0.named.extent == extent }) {
                 found.machine.place(disk, at: [])
@@ -113,7 +119,7 @@ struct MachineSearch {
         }
         let id = found.machine.definition.id
         // A machine that was deleted before one of the same name was made.
-        let namesakes = living.filter { $0.name == found.name && $0.definition.id != id }.flatMap { $0.extents(of: disk) }
+        let namesakes = living.filter { VirtualMachine.extentName($0.name, disk) == name && $0.definition.id != id }.flatMap { $0.extents(of: disk) }
         more.removeAll { namesakes.contains($0.named.extent) }
         guard !more.isEmpty else { return }
 
