@@ -1,9 +1,9 @@
 import ClusterAPI
 import ClusterModel
 import Foundation
-import SiteLink
 import NodeContext
 import NodeStorage
+import SiteLink
 import VMMigration
 
 /// The operations that other components of this node use. They are not part of the API.

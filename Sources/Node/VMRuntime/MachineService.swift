@@ -135,8 +135,10 @@ extension MachineService: MachineOperations {
         try await requireQuorum(to: "delete a VM")
         // Nobody wants it any more.
         if await maker.cancel(name), roster[name] == nil { return }
-        guard let owner = try await remoteOwner(of: name) else { return let vm = try controller(of: name)
-        try await vm.suspendingReplica { try await Deletion.delete(vm) } }
+        guard let owner = try await remoteOwner(of: name) else {
+            let vm = try controller(of: name)
+            return try await vm.suspendingReplica { try await Deletion.delete(vm) }
+        }
         let id = await registry.state?.machines[name]?.machine.definition.id
         try await owner.deleteMachine(name)
         // The owner can apply the deletion before this node does. `vm delete --purge` looks for it here next.

@@ -146,7 +146,9 @@ package struct ClusterRestoration: Sendable {
             guard let replication = former.replication, let entry = state.machine(withID: id), entry.replication == nil,
                 entry.desired == .stopped
             else { continue }
-            try await order(.changeSites(change: .restore(vm: id, replication: replication, demotions: former.demotions))) { $0.machine(withID: id)?.replication != nil }
+            try await order(.changeSites(change: .restore(vm: id, replication: replication, demotions: former.demotions))) {
+                $0.machine(withID: id)?.replication != nil
+            }
         }
         return sites.map {
             "Site \($0.name) does not trust this new cluster yet. Run `apus site token --replace NAME` there, then `apus site add "

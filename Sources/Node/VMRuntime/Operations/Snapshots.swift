@@ -18,7 +18,7 @@ enum Snapshots {
     static func all(_ vm: isolated some VMHandle) async throws(APIError) -> [MachineSnapshot] {
         // Replication may be writing to the images.
         if await vm.registry.state?.machines[vm.name]?.isStandby == true { return [] }
-        return         try await vm.withOperationLock(for: .copy) { () async throws(APIError) in
+        return try await vm.withOperationLock(for: .copy) { () async throws(APIError) in
             do { return try await list(vm) } catch { throw vm.translate(error, while: "Listing the snapshots of \(vm.name)") }
         }
     }

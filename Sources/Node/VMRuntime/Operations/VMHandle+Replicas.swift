@@ -8,7 +8,9 @@ extension VMHandle {
     ///
     /// - Parameter action: Completes the sentence "You cannot … here", such as "clone it".
     func requireNoStandby(to action: String) async throws(APIError) {
-        guard let state = await registry.state, let replication = state.machines[name]?.replication, !replication.role.mayRun else { return }
+        guard let state = await registry.state, let replication = state.machines[name]?.replication, !replication.role.mayRun else {
+            return
+        }
         let site = state.siteName(replication.site)
         let cause = replication.role == .replica ? "\(name) is a replica of a VM at site \(site)" : "Site \(site) has taken over \(name)"
         throw error(.refused, "\(cause), so you cannot \(action) here. Run the command at site \(site).")

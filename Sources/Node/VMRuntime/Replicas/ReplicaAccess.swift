@@ -59,7 +59,11 @@ actor ReplicaAccess: MachinePart {
             }
             return task
         }
-        let result = await withTaskCancellationHandler { await task.result } onCancel: { task.cancel() }
+        let result = await withTaskCancellationHandler {
+            await task.result
+        } onCancel: {
+            task.cancel()
+        }
         users[key] = nil
         await closeIfUnused()
         if case .failure = result, task.isCancelled, !Task.isCancelled {

@@ -58,7 +58,8 @@ struct ReplicaDisks: MachinePart {
     func preservePinnedPoints(in store: RecoveryPointStore) async throws(APIError) {
         do { try await store.preservePinnedPoints() } catch {
             let cause = translate(error, while: "Copying the pinned recovery points of \(verified.name)")
-            throw self.error(cause.code, "\(cause)\nTo continue without a pinned point, delete it. See: apus replica points \(verified.name)")
+            throw self.error(
+                cause.code, "\(cause)\nTo continue without a pinned point, delete it. See: apus replica points \(verified.name)")
         }
     }
 
@@ -148,7 +149,9 @@ struct ReplicaDisks: MachinePart {
             let changed = try await allocator.change(request).machine
             let end = ContinuousClock.now + .seconds(10)
             while try await entry().machine != changed {
-                guard ContinuousClock.now < end else { throw error(.timeout, "Timed out allocating space for \(verified.name). Try again.") }
+                guard ContinuousClock.now < end else {
+                    throw error(.timeout, "Timed out allocating space for \(verified.name). Try again.")
+                }
                 await pause(for: .milliseconds(5))
             }
             try await vm.refreshStored()

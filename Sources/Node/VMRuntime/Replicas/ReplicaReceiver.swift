@@ -21,7 +21,9 @@ final class ReplicaReceiver: MachinePart {
     /// Whether the receiver is processing a request, so that the sender may be waiting.
     private let isWorking = Mutex(true)
 
-    init(tools: MachineTools, maker: MachineMaker, channel: SiteChannel) { (self.tools, self.maker, self.channel) = (tools, maker, channel) }
+    init(tools: MachineTools, maker: MachineMaker, channel: SiteChannel) {
+        (self.tools, self.maker, self.channel) = (tools, maker, channel)
+    }
 
     /// Serves the upload until the sender finishes it.
     func run() async throws(APIError) {
@@ -82,7 +84,8 @@ final class ReplicaReceiver: MachinePart {
             // A time in the future would hide the lag.
             let time = min(max(capturedAt.date, Date(timeIntervalSince1970: 0)), Date())
             let hours = offer.settings.isTemporary == true ? 0 : offer.settings.keepHours
-            try await store.commit(id: id, capturedAt: time, metadata: PointMetadata(entry).encoded, now: Date(), keep: .seconds(hours * 3_600))
+            try await store.commit(
+                id: id, capturedAt: time, metadata: PointMetadata(entry).encoded, now: Date(), keep: .seconds(hours * 3_600))
             isInCycle = false
             try await channel.send(ReplicaReply.committed)
         }

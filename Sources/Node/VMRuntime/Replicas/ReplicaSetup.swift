@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import ClusterRules
+import Executors
 import Foundation
 import Logging
 import MachineRules
@@ -69,7 +70,8 @@ struct ReplicaSetup: MachinePart {
     private func target(in state: ClusterState) throws(APIError) -> NodeName {
         let target = offer.node.map(state.node(named:)) ?? ReplicaAdmission.node(for: id, in: state).flatMap { state.nodes[$0] }
         guard let target, target.takesMachines else {
-            throw error(.refused, "The other site has no node \(offer.node.map { "\($0) " } ?? "")that accepts VMs. Run there: apus node list")
+            throw error(
+                .refused, "The other site has no node \(offer.node.map { "\($0) " } ?? "")that accepts VMs. Run there: apus node list")
         }
         return target.name
     }
@@ -86,7 +88,8 @@ struct ReplicaSetup: MachinePart {
         try await checkTrunks(of: definition, current: current)
         let others = state.machines.values.filter { $0.replication?.role != .test }.map(\.machine)
         if let conflict = macConflict(of: definition, among: others) {
-            throw error(.refused, "A VM at the other site already has the MAC address \(conflict.address). Change one of the two addresses.")
+            throw error(
+                .refused, "A VM at the other site already has the MAC address \(conflict.address). Change one of the two addresses.")
         }
         return definition
     }

@@ -59,7 +59,9 @@ extension ReplicaStorage {
             let disks = try await access.disks()
             try await disks.vm.withReplicaLock {
                 var entry = try await disks.entry()
-                guard !entry.isStandby, entry.replication?.move == nil, entry.machine.moves == nil, await !disks.vm.isMigrating else { return }
+                guard !entry.isStandby, entry.replication?.move == nil, entry.machine.moves == nil, await !disks.vm.isMigrating else {
+                    return
+                }
                 entry.machine.hasJournal = nil
                 try await disks.commit(entry.machine)
                 try await disks.freeUnusedExtents()

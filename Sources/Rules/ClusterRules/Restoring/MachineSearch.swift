@@ -119,7 +119,9 @@ struct MachineSearch {
         }
         let id = found.machine.definition.id
         // A machine that was deleted before one of the same name was made.
-        let namesakes = living.filter { VirtualMachine.extentName($0.name, disk) == name && $0.definition.id != id }.flatMap { $0.extents(of: disk) }
+        let namesakes = living.filter { VirtualMachine.extentName($0.name, disk) == name && $0.definition.id != id }.flatMap {
+            $0.extents(of: disk)
+        }
         more.removeAll { namesakes.contains($0.named.extent) }
         guard !more.isEmpty else { return }
 
