@@ -2,7 +2,10 @@
  *
  * Each record is on the disk (O_DIRECT, O_DSYNC) before the next is made, so a reader can prove afterwards that no write that
  * the guest saw succeed was lost and that no second writer was at work. A new start goes on after the highest sequence it
- * finds. Prints "JOURNAL n" at most once a second: everything up to n is on the disk. */
+ * finds. Prints "JOURNAL n" at most once a second: everything up to n is on the disk.
+ *
+ * DEVICE can be a comma-separated list of D devices. Slot n is then on device n mod D, at its usual offset, so copies of the
+ * devices form a complete journal only if they are from the same instant. */
 #define _GNU_SOURCE
 #include "journal.h"
 #include <errno.h>
@@ -24,11 +27,10 @@ static void fail(const char *what) {
     exit(1);
 }
 
-/* Finds the valid record with the highest sequence; returns that sequence, 0 when the ring is empty. */
-static uint64_t find_highest(int device, off_t offset, uint64_t slots, uint32_t *crc) {
+/* Returns the highest sequence of a valid record and sets `crc`, or returns `highest` if no record exceeds it. */
+static uint64_t find_highest(int device, off_t offset, uint64_t slots, uint64_t highest, uint32_t *crc) {
     enum { chunk = 1 << 20 };
     unsigned char *buffer;
-    uint64_t highest = 0;
     if (posix_memalign((void **)&buffer, 4096, chunk)) fail("allocate memory");
     for (uint64_t at = 0; at < slots * record_bytes;) {
         uint64_t left = slots * record_bytes - at;
@@ -61,11 +63,20 @@ int main(int argc, char **argv) {
         printf("JOURNAL needs an offset that is a multiple of 512 and room for two records\n");
         return 64;
     }
-    int device = open(argv[1], O_RDWR | O_DIRECT | O_DSYNC);
-    if (device < 0) fail("open the device");
-
+    enum { max_devices = 8 };
+    int devices[max_devices];
+    uint64_t count = 0, highest = 0;
     uint32_t before = 0;
-    uint64_t sequence = find_highest(device, offset, slots, &before) + 1, first = sequence;
+    for (char *rest = argv[1]; rest; count++) {
+        if (count == max_devices) {
+            printf("JOURNAL supports at most %d devices\n", max_devices);
+            return 64;
+        }
+        devices[count] = open(strsep(&rest, ","), O_RDWR | O_DIRECT | O_DSYNC);
+        if (devices[count] < 0) fail("open the device");
+        highest = find_highest(devices[count], offset, slots, highest, &before);
+    }
+    uint64_t sequence = highest + 1, first = sequence;
     unsigned char boot[16], *record;
     /* The ID only has to differ between boots. Waiting for entropy can take minutes in an emulated guest on a busy host. */
     if (getrandom(boot, sizeof boot, GRND_INSECURE) != sizeof boot) fail("get random bytes");
@@ -82,6 +93,7 @@ int main(int argc, char **argv) {
         put64(record + 48, first);
         put32(record + 56, before);
         put32(record + 12, before = record_crc(record));
+        int device = devices[sequence % slots % count];
         /* The same bytes again until they are on the disk: an error must not leave a hole. */
         while (pwrite(device, record, record_bytes, offset + (off_t)(sequence % slots * record_bytes)) != record_bytes) {
             printf("JOURNAL ERROR %llu: %s\n", (unsigned long long)sequence, strerror(errno));

@@ -111,6 +111,21 @@ struct JournalTests {
         #expect(report.misplaced == test.misplaced, "\(report)")
     }
 
+    @Test("A striped journal is good only if both disks are from the same instant", arguments: [0, 4, -4], [20, 500])
+    func striped(lead: Int, records: Int) async throws {
+        let files = (0..<2).map { _ in FileManager.default.temporaryDirectory.path + "/apus-journal-\(UUID().uuidString)" }
+        defer { for file in files { try? FileManager.default.removeItem(atPath: file) } }
+        for (disk, file) in files.enumerated() {
+            var ring = Ring()
+            ring.boot(1)
+            ring.write(records + disk * lead)
+            for slot in 0..<Ring.slots where slot % 2 != disk { ring.zero(slot: slot) }
+            try Data(ring.bytes).write(to: URL(fileURLWithPath: file))
+        }
+        let report = try await JournalReport.read(striped: files, offset: 0, byteCount: UInt64(Ring.slots * 512), tools: .find())
+        #expect(report.good == (lead == 0), "\(report)")
+    }
+
     @Test("Pauses are measured by the guest's clock")
     func pause() async throws {
         var ring = Ring()

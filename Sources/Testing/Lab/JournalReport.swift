@@ -24,7 +24,14 @@ public struct JournalReport: Hashable, Sendable, Codable {
     public static func read(
         _ file: String, offset: UInt64 = LabGuest.journalOffset, byteCount: UInt64 = LabGuest.journalByteCount, tools: LabTools
     ) async throws(LabError) -> JournalReport {
-        let words = [tools.client, "journal", file, "--offset", String(offset), "--bytes", String(byteCount)]
+        try await read(striped: [file], offset: offset, byteCount: byteCount, tools: tools)
+    }
+
+    /// Reads a journal whose records alternate between several disks. It is good only if all disks are from the same instant.
+    public static func read(
+        striped files: [String], offset: UInt64, byteCount: UInt64, tools: LabTools
+    ) async throws(LabError) -> JournalReport {
+        let words = [tools.client, "journal"] + files + ["--offset", String(offset), "--bytes", String(byteCount)]
         let result = try await Command.run(words, seconds: 60)
         // Exit code 1 says that the journal is broken; the report says how.
         do { return try JSONDecoder().decode(JournalReport.self, from: Data(result.output.utf8)) } catch {

@@ -11,7 +11,7 @@ struct JournalCommand: ParsableCommand {
             "longestPauseMs", "problems"}. The exit code is 1 if the journal is corrupt or empty.
             """)
 
-    @Argument(help: "Disk image or device.") var file: String
+    @Argument(help: "Disk image or device. For a striped journal, list all disks in the guest's order.") var files: [String]
     @Option(help: "The offset of the journal, in bytes.") var offset: UInt64 = 1 << 20
     @Option(help: "The length of the journal, in bytes.") var bytes: UInt64 = 16 << 20
 
@@ -23,11 +23,27 @@ struct JournalCommand: ParsableCommand {
     }
 
     func run() throws {
+        let ring = UnsafeMutableRawBufferPointer.allocate(byteCount: Int(bytes), alignment: 4_096)
+        defer { ring.deallocate() }
+        let stripe = UnsafeMutableRawBufferPointer.allocate(byteCount: Int(bytes), alignment: 4_096)
+        defer { stripe.deallocate() }
+        try read(files[0], into: ring)
+        let size = JournalRecord.byteCount
+        for (index, file) in files.enumerated().dropFirst() {
+            try read(file, into: stripe)
+            for start in stride(from: index * size, to: ring.count, by: files.count * size) {
+                memcpy(ring.baseAddress! + start, stripe.baseAddress! + start, size)
+            }
+        }
+        let report = JournalReport(ring: UnsafeRawBufferPointer(ring))
+        try printJSON(Result(good: report.isGood, report: report))
+        if !report.isGood { throw ExitCode(1) }
+    }
+
+    private func read(_ file: String, into ring: UnsafeMutableRawBufferPointer) throws {
         let descriptor = open(file, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else { throw SystemError("read \(file)") }
         defer { _ = close(descriptor) }
-        let ring = UnsafeMutableRawBufferPointer.allocate(byteCount: Int(bytes), alignment: 4_096)
-        defer { ring.deallocate() }
         var filled = 0
         while filled < ring.count {
             let count = pread(descriptor, ring.baseAddress! + filled, ring.count - filled, Int(offset) + filled)
@@ -37,9 +53,6 @@ struct JournalCommand: ParsableCommand {
             }
             filled += count
         }
-        let report = JournalReport(ring: UnsafeRawBufferPointer(ring))
-        try printJSON(Result(good: report.isGood, report: report))
-        if !report.isGood { throw ExitCode(1) }
     }
 
     struct Result: Encodable {
