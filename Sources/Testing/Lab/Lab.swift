@@ -11,7 +11,7 @@ public struct Lab: Sendable {
     ///
     /// - Throws: ``LabError/refused(_:)`` when there is none, or when it was not finished.
     public static func open(prefix: String) async throws(LabError) -> Lab {
-        let folder = LabFolder(prefix: try LabDescription(prefix: prefix).prefix)
+        let folder = try LabFolder.validating(prefix)
         let record = try LabRecord.read(folder)
         guard record.isComplete else {
             throw .refused("Lab \(prefix) is incomplete. Remove it with `apus lab down --prefix \(prefix)` and start again.")
@@ -24,6 +24,8 @@ public struct Lab: Sendable {
     public var startsService: Bool { record.nodes.startsService }
     public var tools: LabTools { record.tools }
     public var nodes: [LabNode] { description.nodes.map { LabNode(lab: self, name: $0) } }
+    /// The addresses of the nodes on the cluster network, which a second site can also reach.
+    public var clusterAddresses: [String] { nodes.compactMap { $0.address(on: .cluster) } }
     public var san: LabMember { LabMember(keeper: keeper(.san)) }
     public var client: LabMember { LabMember(keeper: keeper(.client)) }
     /// The namespace that holds the switches, for looking at frames on their way.
@@ -100,7 +102,7 @@ public struct Lab: Sendable {
     }
 
     func keeper(_ member: Member) -> Keeper { Keeper(prefix: folder.prefix, member: member, groups: groups) }
-    var networks: Networks { Networks(switches: keeper(.switches), all: description.networks) }
+    var networks: Networks { Networks(switches: keeper(.switches), all: description.networks, site: description.site) }
 }
 
 /// Somebody in the lab with a network of its own, in which programs can run.

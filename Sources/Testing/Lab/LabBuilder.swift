@@ -101,17 +101,19 @@ public struct LabBuilder: Sendable {
         return lab
     }
 
-    /// Ends a lab, whatever state it is in, and leaves nothing of it. Fine when there is none.
+    /// Ends a lab, whatever state it is in, and leaves nothing of it. Fine when there is none. This includes its second site.
     ///
     /// - Returns: Whether there was anything.
     @discardableResult
     public static func down(prefix: String) async throws(LabError) -> Bool {
-        let folder = LabFolder(prefix: try LabDescription(prefix: prefix).prefix)
+        let folder = try LabFolder.validating(prefix)
         guard geteuid() == 0 else { throw .refused("Removing a lab requires root. Use sudo.") }
         let lock = try await LabLock.hold(prefix: prefix)
+        // The second site goes first: `prefixes()` would not find it without the first site.
+        let hadSecondSite = prefix == LabSite.basePrefix(of: prefix) ? try await down(prefix: prefix + LabSite.dr.suffix) : false
         let wasThere = try await takeDown(folder)
         _ = consume lock
-        return wasThere
+        return wasThere || hadSecondSite
     }
 
     @discardableResult
@@ -156,7 +158,7 @@ public struct LabBuilder: Sendable {
     /// The process that a lab, finished or half built, is for; nil when it is for nobody in particular, or gone meanwhile.
     static func owner(of prefix: String) -> Int32? { (try? LabRecord.read(LabFolder(prefix: prefix)))?.description.owner }
 
-    private static func isInstalled(_ program: String) -> Bool {
+    static func isInstalled(_ program: String) -> Bool {
         let path = ProcessInfo.processInfo.environment["PATH"] ?? "/usr/sbin:/usr/bin:/sbin:/bin"
         return path.split(separator: ":").contains { access("\($0)/\(program)", X_OK) == 0 }
     }

@@ -5,7 +5,7 @@ import NodeClient
 /// Makes a cluster of a lab's nodes, by the calls that an administrator's commands make.
 extension Lab {
     /// The name of the cluster that ``formCluster(of:witness:progress:)`` forms.
-    public static let clusterName = ClusterName(unchecked: "lab")
+    public var clusterName: ClusterName { ClusterName(unchecked: description.site?.rawValue ?? "lab") }
 
     /// Forms a cluster of nodes that belong to none. Returns when every one of them has found quorum.
     ///
@@ -27,7 +27,7 @@ extension Lab {
             let change = try await client.call(
                 Endpoints.createCluster,
                 body: CreateClusterRequest(
-                    name: Self.clusterName, nodes: nodes.map(\.name), tokens: tokens, witness: witness, validation: .skipped))
+                    name: clusterName, nodes: nodes.map(\.name), tokens: tokens, witness: witness, validation: .skipped))
             var shown = 0
             for try await change in try await client.follow(Endpoints.followChange, change.id) {
                 for step in change.steps.dropFirst(shown) { progress("cluster: \(step.text)") }
@@ -54,12 +54,19 @@ extension Lab {
         }
     }
 
+    /// Runs `apus` on the first running node and returns its standard output. Throws if the command fails.
+    @discardableResult
+    public func apus(_ arguments: [String], seconds: Int = 180) async throws(LabError) -> String {
+        guard let node = nodes.first(where: \.isRunning) else { throw .refused("All nodes of lab \(folder.prefix) are off.") }
+        return try await node.keeper.check([tools.command] + arguments, seconds: seconds)
+    }
+
     /// The identity of a disk of the SAN, as its nodes name it.
     public func diskID(lun: Int) async throws(LabError) -> DiskID {
         guard let first = nodes.first else { throw .refused("Lab \(folder.prefix) has no nodes.") }
         do {
             let disks = try await NodeClient(socketPath: first.apiSocket).disks()
-            guard let disk = disks.first(where: { $0.serial == LabDisk.serial(lun: lun) }) else {
+            guard let disk = disks.first(where: { $0.serial == description.serial(lun: lun) }) else {
                 throw LabError.refused("\(first.name) does not see LUN \(lun) of the SAN. Its log is \(first.serviceLog).")
             }
             return disk.id

@@ -6,7 +6,11 @@ public struct LabDescription: Hashable, Sendable, Codable {
     public static let maximumNodes = 32
 
     /// 1 to 6 lower-case letters; begins the name of every namespace and folder. Two labs need different ones.
-    public let prefix: String
+    ///
+    /// The prefix of a second site also has that site's suffix, for example `lab-dr`.
+    public private(set) var prefix: String
+    /// The site that this lab represents in a ``TwoSiteLab``, or nil in a lab with one cluster.
+    public private(set) var site: LabSite?
     /// 1 to ``maximumNodes``, called n1, n2, ...
     public let nodeCount: Int
     /// What a node may send on the migration network; nil means as fast as the machine is.
@@ -48,6 +52,17 @@ public struct LabDescription: Hashable, Sendable, Codable {
         self.migrationLimit = migrationLimit
         self.disks = disks
     }
+
+    /// Returns this description as one site of a ``TwoSiteLab``.
+    func assigned(to site: LabSite) -> LabDescription {
+        var description = self
+        description.site = site
+        description.prefix += site.suffix
+        return description
+    }
+
+    /// The serial number of a LUN. The SANs of two sites have different serial numbers, and therefore different disk IDs.
+    func serial(lun: Int) -> String { LabDisk.serial(lun: (site ?? .hq).index * 100 + lun) }
 
     /// Names of the nodes, in order.
     public var nodes: [NodeName] { (1...nodeCount).map { NodeName(unchecked: "n\($0)") } }
@@ -133,19 +148,19 @@ public enum LabNetwork: String, Hashable, Sendable, Codable, CaseIterable {
     public var interface: String { self == .cluster2 ? "cluster1" : rawValue + "0" }
 
     /// The address of node `number` (1, 2, ...) here; nil on the machine network, where a node has none.
-    public func address(ofNode number: Int) -> String? {
+    public func address(ofNode number: Int, at site: LabSite = .hq) -> String? {
         switch self {
-        case .cluster: "10.71.0.\(number)"
-        case .cluster2: "10.74.0.\(number)"
+        case .cluster: "10.71.\(site.index).\(number)"
+        case .cluster2: "10.74.\(site.index).\(number)"
         case .storage: "10.72.0.\(number)"
-        case .migration: "10.73.0.\(number)"
+        case .migration: "10.73.\(site.index).\(number)"
         case .machine: nil
         }
     }
     /// The MAC address of node `number` here. It stays when the node is powered off and on, as that of a real host does: the others
     /// would send to the old one for up to 8 seconds (neighbour unreachability detection, arp(7)).
-    func hardwareAddress(ofNode number: Int) -> String {
-        let bytes = [0x02, 0, 0, 0, Self.allCases.firstIndex(of: self) ?? 0, number]
+    func hardwareAddress(ofNode number: Int, at site: LabSite) -> String {
+        let bytes = [0x02, 0, 0, site.index, Self.allCases.firstIndex(of: self) ?? 0, number]
         return bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined(separator: ":")
     }
     /// The SAN's address on the storage network.

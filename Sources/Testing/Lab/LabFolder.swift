@@ -10,6 +10,12 @@ struct LabFolder: Sendable {
     /// The disks of the SAN, which may need more room than there is memory.
     static let diskRoot = "/var/lib/apus-lab"
 
+    /// Returns the directories of a lab or of its second site, and rejects an invalid prefix.
+    static func validating(_ prefix: String) throws(LabError) -> LabFolder {
+        _ = try LabDescription(prefix: LabSite.basePrefix(of: prefix))
+        return LabFolder(prefix: prefix)
+    }
+
     var path: String { Self.root + "/" + prefix }
     var disks: String { Self.diskRoot + "/" + prefix }
     /// Written first: what the lab consists of.

@@ -19,7 +19,7 @@ public struct LabNode: Sendable {
     public var stateFolder: String { lab.folder.state(name) }
     public var runtimeFolder: String { lab.folder.run(name) }
     /// Address on a network, whether the lab has that one or not; nil on the machine network, where a node has none.
-    public func address(on network: LabNetwork) -> String? { network.address(ofNode: number) }
+    public func address(on network: LabNetwork) -> String? { network.address(ofNode: number, at: lab.description.site ?? .hq) }
 
     /// Of ``LabDescription/systems``.
     private func system() throws(LabError) -> String? { try LabRecord.read(lab.folder).description.systems?[name] }

@@ -9,6 +9,8 @@ struct LabRecord: Hashable, Sendable, Codable {
     var nodes: LabNodes
     /// Networks that are in parts, each with the nodes that are on a switch of their own.
     var splits: [LabNetwork: [[NodeName]]] = [:]
+    /// The state of the link to the second site. Only the first site of a ``TwoSiteLab`` stores it.
+    var link: LabLink.State?
     /// False while it is being built.
     var isComplete: Bool
 

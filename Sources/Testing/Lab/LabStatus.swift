@@ -55,7 +55,7 @@ extension Lab {
         }
         let disks = description.disks.enumerated().map { index, disk in
             LabStatus.Disk(
-                lun: index + 1, product: disk.product, serial: LabDisk.serial(lun: index + 1), byteCount: disk.byteCount,
+                lun: index + 1, product: disk.product, serial: description.serial(lun: index + 1), byteCount: disk.byteCount,
                 file: folder.disk(lun: index + 1))
         }
         return LabStatus(

@@ -10,6 +10,9 @@ public struct LabTools: Hashable, Sendable, Codable {
     /// The guest's scripts and what else is in `Lab` of the sources, or as the package apus-lab has them.
     public var scripts: String
 
+    /// The command line tool, `apus`.
+    public var command: String { (client as NSString).deletingLastPathComponent + "/apus" }
+
     /// Where the packages put ``scripts``, and beside them the console's pages.
     static let installed = "/usr/share/apus/lab"
 
@@ -130,7 +133,7 @@ public struct LabGuest: Hashable, Sendable {
         guard pairs.count == 6, bytes.count == 6, mac.allSatisfy({ $0.isHexDigit || $0 == ":" }), Array(bytes[0..<3]) == [0x52, 0x54, 0x00]
         else { return nil }
         let v4 = "10.77.\(bytes[4]).\(bytes[5])"
-        guard ![LabNetwork.clientAddress, "10.77.0.0", "10.77.255.255"].contains(v4) else { return nil }
+        guard ![LabNetwork.clientAddress, LabSite.dr.clientAddress, "10.77.0.0", "10.77.255.255"].contains(v4) else { return nil }
         return (v4, "fd77::" + String(UInt16(bytes[4]) << 8 | UInt16(bytes[5]), radix: 16))
     }
 }

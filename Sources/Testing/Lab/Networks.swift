@@ -6,6 +6,8 @@ struct Networks: Sendable {
     let switches: Keeper
     /// Those that the lab has.
     let all: [LabNetwork]
+    /// nil in a lab with one cluster.
+    let site: LabSite?
 
     /// The plug of a member in a switch, for instance `n1-cluster`.
     static func port(_ member: Member, _ network: LabNetwork) -> String { "\(member.name)-\(network.rawValue)" }
@@ -40,7 +42,7 @@ struct Networks: Sendable {
         try await batch(
             networks.flatMap { network in
                 let port = Self.port(member, network)
-                let hardware = number.map { " address " + network.hardwareAddress(ofNode: $0) } ?? ""
+                let hardware = number.map { " address " + network.hardwareAddress(ofNode: $0, at: site ?? .hq) } ?? ""
                 return [
                     "link add \(port) type veth peer name \(network.interface)\(hardware) netns \(process)",
                     "link set \(port) master \(Self.bridge(network, part: parts[network] ?? 0)) up",
@@ -52,15 +54,16 @@ struct Networks: Sendable {
         case .node:
             lines += ["link add br0 type bridge mcast_snooping 0", "link set machine0 master br0", "link set br0 up"]
             for network in networks {
-                guard let number, let address = network.address(ofNode: number) else { continue }
+                guard let number, let address = network.address(ofNode: number, at: site ?? .hq) else { continue }
                 lines.append("addr add \(address)/24 dev \(network.interface)")
             }
+            if let site { lines.append("route add \(site.peer.subnet) via \(site.gateway)") }
         case .san: lines.append("addr add \(LabNetwork.sanAddress)/24 dev storage0")
         case .client:
             lines += [
-                "addr add \(LabNetwork.clientAddress)/16 dev machine0",
+                "addr add \((site ?? .hq).clientAddress)/16 dev machine0",
                 // Duplicate address detection would keep the address silent for a second.
-                "addr add \(LabNetwork.clientAddress6)/64 dev machine0 nodad",
+                "addr add \((site ?? .hq).clientAddress6)/64 dev machine0 nodad",
             ]
         case .switches: break
         }
@@ -99,10 +102,10 @@ struct Networks: Sendable {
         }
     }
 
-    /// Limits what a node sends on the migration network. Both directions are limited when all nodes are.
-    func limit(_ node: Keeper, to limit: BitRate?) async throws(LabError) {
+    /// Limits the bandwidth that a member sends on an interface.
+    func limit(_ node: Keeper, interface: String = LabNetwork.migration.interface, to limit: BitRate?) async throws(LabError) {
         guard let limit else {
-            let result = try await Command.run(try node.entering(["tc", "qdisc", "del", "dev", "migration0", "root"]))
+            let result = try await Command.run(try node.entering(["tc", "qdisc", "del", "dev", interface, "root"]))
             guard result.isSuccess || result.errors.contains("handle of zero") || result.errors.contains("No such file") else {
                 throw .command(words: ["tc", "qdisc", "del"], output: result.errors)
             }
@@ -112,7 +115,7 @@ struct Networks: Sendable {
         // up to 64 KiB. Two milliseconds of the rate keep the bucket from running dry between two ticks (tc-tbf(8)).
         let burst = max(256 << 10, limit.bitsPerSecond / 8 / 500)
         let bucket = ["rate", "\(limit.bitsPerSecond)bit", "burst", "\(burst)", "latency", "50ms"]
-        try await node.check(["tc", "qdisc", "replace", "dev", "migration0", "root", "tbf"] + bucket)
+        try await node.check(["tc", "qdisc", "replace", "dev", interface, "root", "tbf"] + bucket)
     }
 
     private func check(_ network: LabNetwork) throws(LabError) {
@@ -195,7 +198,7 @@ struct Networks: Sendable {
         struct Port: Decodable { var state: String? }
     }
 
-    private func batch(_ lines: [String]) async throws(LabError) { try await switches.check(Self.batchWords(lines)) }
+    func batch(_ lines: [String]) async throws(LabError) { try await switches.check(Self.batchWords(lines)) }
 
     /// One `ip` for many changes: starting it costs more than what it does.
     private static func batchWords(_ lines: [String]) -> [String] {

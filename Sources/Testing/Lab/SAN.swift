@@ -41,7 +41,7 @@ struct SAN: Sendable {
         ]
         for (index, disk) in description.disks.enumerated() {
             let lun = index + 1
-            let serial = LabDisk.serial(lun: lun)
+            let serial = description.serial(lun: lun)
             steps += [
                 "--mode logicalunit --op new --tid 1 --lun \(lun) -b \(folder.disk(lun: lun)) --bstype rdwr",
                 "--mode logicalunit --op update --tid 1 --lun \(lun) --params "

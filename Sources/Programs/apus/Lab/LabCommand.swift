@@ -19,13 +19,13 @@ struct LabCommand: AsyncParsableCommand {
             """,
         subcommands: [
             LabUp.self, LabDown.self, LabStatusCommand.self, LabExec.self, LabCut.self, LabRestore.self, LabSplit.self,
-            LabJoin.self, LabKill.self, LabPowerOn.self, LabLimit.self, LabPath.self, LabGuestImage.self,
+            LabJoin.self, LabKill.self, LabPowerOn.self, LabLimit.self, LabLinkCommand.self, LabPath.self, LabGuestImage.self,
         ])
 }
 
 /// What every lab command is told.
 struct LabOptions: ParsableArguments {
-    @Option(help: ArgumentHelp("The name of the lab: 1 to 6 lowercase letters.", valueName: "prefix"))
+    @Option(help: ArgumentHelp("The name of the lab: 1 to 6 lowercase letters. Append -dr for its second site.", valueName: "prefix"))
     var prefix = Self.usualPrefix
     static let usualPrefix = "lab"
 
@@ -42,6 +42,7 @@ struct LabUp: AsyncParsableCommand {
               apus lab up --nodes 2                   a running cluster named lab
               apus lab up --nodes 3 --witness none    three nodes without a witness
               apus lab up --nodes 2 --links 2         two networks for Corosync
+              apus lab up --sites 2                   two clusters named hq and dr, each with its own SAN
               apus lab up --nodes 3 --unjoined        three standalone nodes
               apus lab up --nodes 2 --static --migration-limit 1Gbit
             """)
@@ -64,6 +65,7 @@ struct LabUp: AsyncParsableCommand {
 
     @OptionGroup var lab: LabOptions
     @Option(help: "The number of nodes, 1 to 32.") var nodes = 2
+    @Option(help: "The number of sites, 1 or 2. Each site has its own nodes and SAN.") var sites = 1
     @Option(help: "The number of Corosync links, 1 or 2. The second link uses the network cluster2.") var links = 1
     @Option(help: ArgumentHelp("Limit the bandwidth of each node on the migration network, for example to 1Gbit.", valueName: "rate"))
     var migrationLimit: String?
@@ -77,6 +79,7 @@ struct LabUp: AsyncParsableCommand {
         Int32?
 
     func validate() throws {
+        guard (1...2).contains(sites) else { throw ValidationError("--sites must be 1 or 2.") }
         if kind != .cluster, witness != nil {
             throw ValidationError("--witness requires a cluster and cannot be combined with --\(kind.rawValue).")
         }
@@ -98,20 +101,32 @@ struct LabUp: AsyncParsableCommand {
             case .static: .fixed
             case .bare: .bare
             }
-        let builder = LabBuilder(description, tools: tools, nodes: first)
         let isQuiet = json
         let start = ContinuousClock.now
         // Line by line also into a pipe: whoever reads it wants to see how far we are.
-        let built = try await cancelledByInterrupt { try await builder.up { line in if !isQuiet { Console.print(line) } } }
-        if kind == .cluster || kind == .unjoined { try await built.makeConsoleUser() }
-        if kind == .cluster { try await form(built) { line in if !isQuiet { Console.print(line) } } }
+        let progress: @Sendable (String) -> Void = { if !isQuiet { Console.print($0) } }
+        let labs: [Lab] = try await cancelledByInterrupt { [tools, sites] in
+            if sites == 1 { return [try await LabBuilder(description, tools: tools, nodes: first).up(progress: progress)] }
+            return try await TwoSiteLab.up(hq: description, dr: description, tools: tools, nodes: first, progress: progress).sites
+        }
+        for built in labs {
+            let label = built.description.site.map { "\($0.rawValue): " } ?? ""
+            if kind == .cluster || kind == .unjoined { try await built.makeConsoleUser() }
+            if kind == .cluster { try await form(built) { progress(label + $0) } }
+        }
         if json {
-            try printAsJSON(try await built.status())
+            try printAsJSON(try await labs[0].status())
         } else {
             let took = (ContinuousClock.now - start) / Duration.milliseconds(100)
             let which = lab.prefix == LabOptions.usualPrefix ? "" : " --prefix \(lab.prefix)"
             print("Lab \(lab.prefix) is up after \((took).rounded() / 10) s. Remove it with: apus lab down\(which)")
-            if let line = LabConsoleText.line(of: built) { print(line) }
+            for built in labs {
+                if let site = built.description.site {
+                    let addresses = built.clusterAddresses.joined(separator: ",")
+                    print("Site \(site.rawValue): \(addresses). Open a shell with: apus lab exec --prefix \(built.description.prefix) n1 -- bash")
+                }
+                if let line = LabConsoleText.line(of: built) { print(line) }
+            }
         }
     }
 
@@ -174,6 +189,9 @@ struct LabStatusCommand: AsyncParsableCommand {
             """
         )
         print("Migration network: \(status.migrationLimit.map { "limited to \($0)" } ?? "not limited")")
+        if let site = lab.description.site {
+            print("Site \(site.rawValue). Show the other site with: apus lab status --prefix \(site.peer.prefix(in: status.prefix))")
+        }
         if let line = LabConsoleText.line(of: lab) { print(line) }
     }
 
