@@ -51,7 +51,7 @@ final class ClusterStage: Sendable {
         }
     }
 
-    private init(_ lab: Lab, hasWitness: Bool) {
+    init(_ lab: Lab, hasWitness: Bool) {
         self.lab = lab
         self.hasWitness = hasWitness
         nodes = lab.nodes.map(\.name)
