@@ -117,7 +117,9 @@ struct SiteGuest: Sendable {
         defer { probe.terminate() }
         func waitForResponses() async throws {
             let before = FileManager.default.contents(atPath: trace)?.count ?? 0
-            let responds = try await eventually(within: 120, every: 200) { FileManager.default.contents(atPath: trace)?.count ?? 0 > before }
+            let responds = try await eventually(within: 120, every: 200) {
+                FileManager.default.contents(atPath: trace)?.count ?? 0 > before
+            }
             guard responds else { throw Unexpected("\(name) did not respond over TCP within 120 s.") }
         }
         try await waitForResponses()

@@ -31,7 +31,8 @@ struct TestSite: Sendable {
     func apus(_ arguments: String, on node: String? = nil, seconds: Int = 240) async throws -> String {
         let result = try await attempt(arguments, on: node, seconds: seconds)
         guard result.isSuccess else {
-            throw Unexpected("\(name): `apus \(arguments)` exited with code \(result.code): \(result.errors.suffix(900)) \(result.output.suffix(900))")
+            throw Unexpected(
+                "\(name): `apus \(arguments)` exited with code \(result.code): \(result.errors.suffix(900)) \(result.output.suffix(900))")
         }
         return result.output.trimmingCharacters(in: .whitespacesAndNewlines)
     }

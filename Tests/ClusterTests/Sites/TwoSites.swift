@@ -86,7 +86,9 @@ struct TwoSites: Sendable {
         let site = site ?? hq
         let system = try await site.lab.guest()
         var options = [SiteJournal.kernelOption]
-        var disks = [VMDisk(name: "root", byteCount: firmware == nil ? 16 << 20 : 64 << 20), VMDisk(name: "data", byteCount: 16 << 20, isThin: true)]
+        var disks = [
+            VMDisk(name: "root", byteCount: firmware == nil ? 16 << 20 : 64 << 20), VMDisk(name: "data", byteCount: 16 << 20, isThin: true),
+        ]
         if let churnKBPerSecond {
             options.append("apus.churn=/dev/vdc:\(churnKBPerSecond)")
             disks.append(VMDisk(name: "load", byteCount: 32 << 20))

@@ -123,7 +123,9 @@ struct LabUp: AsyncParsableCommand {
             for built in labs {
                 if let site = built.description.site {
                     let addresses = built.clusterAddresses.joined(separator: ",")
-                    print("Site \(site.rawValue): \(addresses). Open a shell with: apus lab exec --prefix \(built.description.prefix) n1 -- bash")
+                    print(
+                        "Site \(site.rawValue): \(addresses). Open a shell with: apus lab exec --prefix \(built.description.prefix) n1 -- bash"
+                    )
                 }
                 if let line = LabConsoleText.line(of: built) { print(line) }
             }

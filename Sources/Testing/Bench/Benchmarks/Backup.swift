@@ -23,10 +23,10 @@ extension Bench {
         let console = GuestConsole(node.runtimeFolder + "/machines/\(GuestShape.name)/serial.log")
         try await console.wait(for: "WRITES")
 
-        let usual = try await slowWrite(on: console) { try await Task.sleep(for: .seconds(30)) }
+        let usual = try await console.writeLatencyP99 { try await Task.sleep(for: .seconds(30)) }
         let plan = [apus.command, "backup", "add", "bench", GuestShape.name, "--to", folder + "/repository", "--no-verify"]
         try await check(plan, on: node)
-        let during = try await slowWrite(on: console) { try await check([apus.command, "backup", "run", "bench"], on: node) }
+        let during = try await console.writeLatencyP99 { try await check([apus.command, "backup", "run", "bench"], on: node) }
         progress("\(benchmark.rawValue): backed up")
 
         var answers: [Double] = []
@@ -70,16 +70,6 @@ extension Bench {
                 "\(benchmark.rawValue)-write-p99", unit: "ms", ours: [during], peer: "without a backup", peers: [usual],
                 goal: .ratioAtMost(2)),
         ]
-    }
-
-    /// The 99th percentile of what the guest's writes take while something is done, in milliseconds.
-    private func slowWrite(on console: GuestConsole, during work: () async throws -> Void) async throws -> Double {
-        func lines() -> [Substring] { console.text.split(whereSeparator: \.isNewline).dropLast().filter { $0.hasPrefix("WRITES ") } }
-        let before = lines().count
-        try await work()
-        let times = lines().dropFirst(before).flatMap { $0.split(separator: " ").compactMap { Double($0) } }.sorted()
-        guard !times.isEmpty else { throw BenchError("The guest has written nothing: \(console.text.suffix(300))") }
-        return times[times.count * 99 / 100] / 1_000
     }
 
     private func purge(_ client: NodeClient) async throws {

@@ -23,6 +23,9 @@ enum Benchmark: String, CaseIterable, Sendable {
     case manyVMs = "vms-1000"
     case failoverHeld = "failover-witness-held"
     case failoverTaken = "failover-witness-taken"
+    case replication
+    case siteMove = "site-move-8G"
+    case siteFailover = "site-failover"
     case simulateRate = "simulate-rate"
     case whatIf = "what-if-8000-vms"
 
@@ -44,6 +47,7 @@ enum Benchmark: String, CaseIterable, Sendable {
         case .commit, .commitMany: .commit
         case .manyNodes, .manyVMs: .largeCluster
         case .failoverHeld, .failoverTaken: .failover
+        case .replication, .siteMove, .siteFailover: .sites
         case .simulateRate, .whatIf: .rules
         }
     }
@@ -51,7 +55,7 @@ enum Benchmark: String, CaseIterable, Sendable {
 
 /// Benchmarks that share labs. One stage after the other: a lab that is up takes some of the machine also when it is idle.
 enum Stage: CaseIterable, Sendable {
-    case machines, stream, commit, failover, largeCluster, rules
+    case machines, stream, commit, failover, sites, largeCluster, rules
 }
 
 /// What a stage is given.
@@ -66,6 +70,7 @@ extension Stage {
     /// Prefixes of all labs that a stage may have built.
     static let prefixes = [
         ApusSide.prefix, VirshSide.prefix, CommitBench.prefix, EtcdSide.prefix, FailoverBench.prefix, LargeClusterBench.prefix,
+        SiteBench.prefix,
     ]
 
     /// Builds what the stage needs, and hands each of its benchmarks to `measure` with the way to its rows. The labs stay up.
@@ -110,6 +115,8 @@ extension Stage {
             for benchmark in wanted {
                 try await measure(benchmark) { try await bench.rows(benchmark, isTaken: benchmark == .failoverTaken) }
             }
+        case .sites:
+            for benchmark in wanted { try await measure(benchmark) { try await SiteBench.rows(of: benchmark, settings) } }
         case .rules:
             let rate = try SimulateRate(settings.tools, runs: settings.runs, progress: settings.progress)
             for benchmark in wanted {

@@ -84,10 +84,4 @@ extension Bench {
         try JSONEncoder().encode(machine.extents).write(to: URL(filePath: node.runtimeFolder + "/diskd/exports/\(id).json"))
         return "nbd+unix:///\(id)/root?socket=/run/apus/diskd/nbd.sock"
     }
-
-    func timed(_ work: () async throws -> Void) async throws -> Double {
-        let start = ContinuousClock.now
-        try await work()
-        return (ContinuousClock.now - start) / .seconds(1)
-    }
 }

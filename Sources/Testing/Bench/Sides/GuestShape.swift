@@ -11,10 +11,12 @@ struct GuestShape: Sendable {
     var servesLoad = false
     /// The downtime that both tools may cause. The default is QEMU's and Apus's.
     var maxDowntimeMilliseconds = 300
+    /// Kernel options that make the guest write to its disks.
+    var diskWorkloads: [String] = []
 
     /// Words for the guest on its kernel's command line (Docs/testing.md).
     var options: [String] {
-        (dirty.map { ["apus.dirty=\($0.megabytes):\($0.perSecond)"] } ?? []) + (servesLoad ? ["apus.load=/dev/vda"] : [])
+        (dirty.map { ["apus.dirty=\($0.megabytes):\($0.perSecond)"] } ?? []) + (servesLoad ? ["apus.load=/dev/vda"] : []) + diskWorkloads
     }
     /// UDP echo ports, one for each queue.
     var echoPorts: [Int] { queues == 1 ? [7] : (0..<queues).map { 7_000 + $0 } }
@@ -102,4 +104,11 @@ func poll(_ description: String, until condition: () async throws -> Bool) async
         guard ContinuousClock.now < deadline else { throw BenchError("Timed out waiting until \(description).") }
         try await Task.sleep(for: .milliseconds(100))
     }
+}
+
+/// Returns the duration of `work` in seconds.
+func timed(_ work: () async throws -> Void) async throws -> Double {
+    let start = ContinuousClock.now
+    try await work()
+    return (ContinuousClock.now - start) / .seconds(1)
 }

@@ -145,6 +145,17 @@ struct VirshSide: Side {
         return Move(seconds: took / .seconds(1))
     }
 
+    /// Migrates the guest and copies its disk from LUN 2 to LUN 3, as between hosts without shared storage.
+    func moveWithStorage(_ guest: GuestShape) async throws -> Move {
+        let source = try lab.node("n1")
+        try await Self.virsh(source, ["migrate-setmaxdowntime", GuestShape.name, "\(guest.maxDowntimeMilliseconds)"])
+        try await Self.virsh(source, ["dumpxml", "--migratable", GuestShape.name])
+            .replacing("\(lab.sanTarget)/2", with: "\(lab.sanTarget)/3")
+            .write(toFile: source.runtimeFolder + "/destination.xml", atomically: true, encoding: .utf8)
+        let arguments = try migrateArguments() + ["--copy-storage-all", "--xml", "/run/apus/destination.xml"]
+        return Move(seconds: try await timed { try await Self.virsh(source, arguments, seconds: 1_800) })
+    }
+
     func remove() async throws {
         for node in lab.nodes {
             // It is on one of them.
