@@ -128,6 +128,42 @@ extension LocalMachine {
         return try outcome.get()
     }
 
+    /// The NBD socket of ``beginExport(_:bitmaps:keepingOld:)``.
+    package nonisolated var exportSocket: String { process.folder.file("export.sock") }
+
+    /// Exports all disks read-only under their names, until ``endExport(_:)`` or ``clearAwayCopies()``.
+    ///
+    /// - Parameters:
+    ///   - id: Identifies the export. End it also if this call fails.
+    ///   - bitmaps: The bitmap to disable and export with each disk, by ``VMDisk/name``.
+    ///   - targets: With copy-before-write targets, the export shows one instant. Without, it shows the live disks.
+    package func beginExport(_ id: UUID, bitmaps: [String: String], keepingOld targets: [String: DiskAttachment] = [:]) async throws {
+        try await clearAwayCopies()
+        note(.endOfCopies, isMet: false)
+        exportID = id
+        try await copyGate.run { () async throws in
+            try await self.monitor.execute(.nbdServerStart(path: self.exportSocket))
+            try await self.keepDisks(self.prepareCopies(in: targets, thin: []))
+            let definition = self.machine.definition
+            for (disk, port) in zip(definition.disks, definition.diskPorts) {
+                let copy = DiskCopy(disk: MachineDevice.diskID(port))
+                let bitmap = bitmaps[disk.name]
+                if let bitmap { try await self.monitor.execute(.bitmapDisable(bitmap, of: copy.disk)) }
+                try await self.monitor.execute(
+                    .blockExportAdd(
+                        id: copy.view, nodeName: targets[disk.name] == nil ? copy.disk : copy.view, name: disk.name, writable: false,
+                        bitmap: bitmap.map { (copy.disk, $0) }))
+            }
+        }
+    }
+
+    /// Ends an export, unless it was revoked. It needs no operation lock, because it never touches a later copy.
+    package func endExport(_ id: UUID) async throws {
+        try await toItsEnd { () async throws in
+            try await self.copyGate.run { () async throws in if await self.exportID == id { try await self.removeCopies() } }
+        }
+    }
+
     /// Does something while the guest's file systems are whole on its disks, or else all the same.
     ///
     /// - Returns: Why they were not, as a sentence.
@@ -211,6 +247,7 @@ extension LocalMachine {
 
     private func removeCopies() async throws {
         guard mayNeed(.endOfCopies) else { return }
+        exportID = nil
         try await endJobs()
         let nodes = Set(try await monitor.execute(.queryNamedBlockNodes).compactMap(\.nodeName))
         let copies = Set(
@@ -218,9 +255,10 @@ extension LocalMachine {
                 $0.dropFirst(DiskCopy.prefix.count).split(separator: "-").first.map { DiskCopy(disk: String($0)) }
             })
         let views = copies.map(\.view).filter(nodes.contains)
-        if !views.isEmpty {
+        if !views.isEmpty || access(exportSocket, F_OK) == 0 {
             // Whoever reads them there has them open. Where nobody does there is no server, and QEMU refuses.
             do throws(QMPError) { try await monitor.execute(.nbdServerStop) } catch { guard error.isRefusal else { throw error } }
+            unlink(exportSocket)
         }
         for view in views { try await monitor.execute(.blockdevDel(nodeName: view)) }
         // The filter lets nobody else write to the disk as long as somebody uses it.

@@ -32,6 +32,8 @@ package actor LocalMachine {
     package nonisolated let poller: GuestPoller
     /// Copies are begun and cleared away by one at a time.
     package let copyGate = SerialGate()
+    /// Identifies the current export for replication. ``clearAwayCopies()`` revokes it.
+    package internal(set) var exportID: UUID?
 
     /// What it may need of its node. Of a QEMU that was found nobody knows it.
     package enum Need: CaseIterable {
@@ -43,6 +45,8 @@ package actor LocalMachine {
         case endOfCopies
         /// Its multiqueue taps may still steer all frames to one queue after a migration.
         case steeringByFlow
+        /// It may have replication bitmaps that are too large to migrate. See ``ChangeTracker/prepareMigration()``.
+        case smallBitmaps
     }
 
     private init(machine: VirtualMachine, process: MachineProcess, monitor: QMPClient, state: VMRunState, logger: Logger) {

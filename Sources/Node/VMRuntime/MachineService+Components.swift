@@ -10,6 +10,8 @@ import VMMigration
 extension MachineService {
     /// The warning about the console certificate that this node reports in its facts.
     package var certificateWarning: CertificateWarning { tools.certificateWarning }
+    /// Replicates the VMs of this node to other sites.
+    package var replication: ReplicationSender { tools.replication }
     /// The migrations that this node has sent.
     package var migrationHistory: MigrationHistory { tools.departures.history }
     /// The QEMU processes whose load this node reports.

@@ -63,6 +63,7 @@ package struct MachineService: MachinePart, NodeComponent {
         await withTaskGroup(of: Void.self) { group in
             group.addTask { await replicas.run() }
             group.addTask { await follower.run() }
+            group.addTask { await tools.replication.run(with: tools) }
             group.addTask { await tools.readiness.run(on: self) }
             group.addTask { await heartbeat?.run() }
             group.addTask { _ = await roster.askAll { await FileBackup.endInterruptedBackup($0) } }

@@ -1,11 +1,12 @@
 import ClusterModel
+import ClusterRules
 import DurableFiles
 import Foundation
 import Glibc
 
 /// What this node remembers of a machine across restarts. Who may run it is not here: that stands on the shared disk.
 struct StoredMachine: Codable, Hashable, Sendable {
-    var machine: VirtualMachine
+    var machine: VirtualMachine { didSet { replicaBaseline?.follow(machine) } }
     /// A cache of the desired state in the log. With a fixed list of nodes, it is the only copy.
     var shouldRun: Bool { didSet { isConfirmed = nil } }
     /// True once the log has had the value of ``shouldRun``. Until then, it is a local change that the node must report.
@@ -26,6 +27,8 @@ struct StoredMachine: Codable, Hashable, Sendable {
     var orderedAt: Date?
     /// Its guest shut down because the node is drained, and is started when that takes machines again. nil for not.
     var awaitsNode: Bool?
+    /// How the disks differed from the replica when the VM was last stopped; nil if that is unknown.
+    var replicaBaseline: ReplicaBaseline?
     /// The folder that it is being backed up to. nil for none.
     var backup: String?
 

@@ -183,6 +183,7 @@ extension VMController {
             local = nil
         }
         guard purpose.isRequest else { return }
+        if [.change, .delete].contains(purpose) { copies.revision += 1 }
         // Whoever ends it needs no monitor, and must not wait for one that does not answer.
         if !purpose.overtakes, local == nil {
             await adopt()

@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import ClusterRules
 import Executors
 import Foundation
 import Logging
@@ -57,6 +58,7 @@ extension VMController {
         let launch = Launch(
             machine: machine, folder: folder, layout: layout, acceleration: acceleration, isIncoming: incoming, loadsMemory: loadsMemory)
         var started: MachineProcess?
+        copies.revision += 1
         isLaunching = true
         defer { isLaunching = false }
         do {
@@ -67,6 +69,11 @@ extension VMController {
             // As after a migration, the guest's clock is set when it resumes.
             if loadsMemory { await local.set(.starting) }
             local.noteFollowed(machine)
+            if let stopped = stored.replicaBaseline, stopped.bitmap == nil {
+                // If the old baseline survived a crash, replication would miss the writes of this guest.
+                let baseline = incoming ? nil : await Baselines.resume(self, in: local)
+                try update { $0.replicaBaseline = baseline }
+            }
             // Now, because memory stays charged to the cgroup in which it was first touched.
             await tools.launcher.applyScope(to: process, of: machine)
             return local
@@ -115,6 +122,7 @@ extension VMController {
     ///   given away. The machine keeps it, and the next look sees when it is gone.
     func endQEMU() async throws(MachineProcessError) {
         if let local {
+            await Baselines.save(self, from: local)
             try await local.end()
         } else if let process = unreachableProcess {
             try await process.kill()

@@ -5,14 +5,18 @@ import Foundation
 ///
 /// It is only as large as that. Before it takes the last room from the node itself it fails, and the backup with it; the guest goes on.
 package struct SpareRoom: ImageBytes {
+    /// What the file is used for, which selects the error message.
+    package enum Purpose: Sendable { case backup, replication }
+
+    private let purpose: Purpose
     private let file: NewImageFile
     private let folder: String
 
     /// - Parameters:
     ///   - folder: On the node's own disk.
     ///   - byteCount: Of the guest's disk.
-    package init(in folder: String, byteCount: UInt64) async throws {
-        self.folder = folder
+    package init(in folder: String, byteCount: UInt64, for purpose: Purpose = .backup) async throws {
+        (self.folder, self.purpose) = (folder, purpose)
         let path = "\(folder)/spare-\(UUID().uuidString)"
         file = try await NewImageFile.make(path: path, byteCount: byteCount, calls: FileCalls(about: folder))
         // It can be written all the same, and a service that dies leaves nothing.
@@ -25,6 +29,9 @@ package struct SpareRoom: ImageBytes {
     package func read(at offset: UInt64, count: Int) async throws -> [UInt8] { try await file.read(at: offset, count: count) }
     package func write(_ bytes: [UInt8], at offset: UInt64) async throws {
         guard Self.hasRoom(folder) else {
+            guard purpose == .backup else {
+                throw ImageProblem(folder, "has no free space for the changed blocks of a replication cycle. Free up space there.")
+            }
             throw ImageProblem(
                 folder,
                 "has no free space for the blocks that the guest has overwritten since the backup started. "

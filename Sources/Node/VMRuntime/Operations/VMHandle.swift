@@ -114,6 +114,8 @@ struct DiskCopies {
     var backups: [Backup] = []
     var restoring = Restoring()
     var memory: MemoryTransfer?
+    /// Increases before anything can write to the disks of a stopped VM. Readers without the operation lock compare it.
+    var revision = 0
     /// Copies the detached disks of a running VM to another volume.
     var detachedDisks: Task<Void, any Error>?
 }

@@ -19,6 +19,7 @@ struct MachineTools: Sendable {
     let networks: HostNetworks
     let launcher: any VMLauncher
     let clock: any NodeClock
+    let replication = ReplicationSender()
     let certificateWarning = CertificateWarning()
     let replicaTable = ReplicaTable()
     let readiness = ReadinessMonitor()

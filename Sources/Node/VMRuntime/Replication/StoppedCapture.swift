@@ -1,0 +1,61 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import DiskImages
+import Foundation
+import NodeStorage
+
+/// Captures the disks of a VM without QEMU. It reads without the operation lock, and ends if the VM starts or changes.
+struct StoppedCapture {
+    let vm: ReplicatedVM
+    let machine: VirtualMachine
+    let transfer: BlockTransfer
+
+    /// Sends everything that differs from the replica's newest point, `base`.
+    func run(from base: UUID?) async throws -> CompletedCycle {
+        let controller = vm.controller
+        let revision = try await vm.whenIdle {
+            guard await controller.process == nil, machine.reverting == nil else { throw CycleInterruption.operation }
+            return await controller.copies.revision
+        }
+        let validate = { @Sendable () async throws in
+            guard await controller.copies.revision == revision, await controller.stored.machine == machine else {
+                throw CycleInterruption.operation
+            }
+        }
+        let epoch = try await vm.confirmOwnership()
+        let known = await Baselines.current(controller, epoch: epoch)
+        if base.flatMap({ known?.knows($0) }) != true { try await transfer.beginComparison() }
+        for disk in machine.definition.disks {
+            if let changes = known?.changes(of: disk.name, since: base) {
+                await transfer.add(changed: changes, of: disk.name)
+            } else {
+                await transfer.add(unverified: [0..<disk.byteCount], of: disk.name)
+            }
+            guard await transfer.pendingBytes > 0 else { continue }
+            do { try await send(disk, validate) } catch {
+                try await validate()
+                throw error
+            }
+        }
+        let cycle = CompletedCycle(capturing: UUID())
+        let firmware = try await vm.firmware()
+        guard try await vm.confirmOwnership() == epoch else { throw CycleInterruption.operation }
+        // The baseline keeps both points, because the acknowledgment of the new one can be lost.
+        try await vm.whenIdle {
+            try await validate()
+            try await Baselines.record(controller, cycle.point, keeping: base, epoch: epoch)
+        }
+        try await transfer.send(firmware: firmware)
+        return cycle
+    }
+
+    private func send(_ disk: VMDisk, _ validate: @escaping @Sendable () async throws -> Void) async throws {
+        let (storage, extents) = (vm.controller.storage, machine.extents(of: disk.name))
+        let send = { @Sendable (bytes: any ImageBytes) async throws in
+            try await transfer.send(from: [disk.name: StoredDisk(bytes: bytes, validate: validate)])
+        }
+        guard disk.isThin == true else { return try await send(storage.bytes(of: extents, byteCount: disk.byteCount)) }
+        try await ThinImage(in: storage.bytes(of: extents)).withGuestBytes(writable: false) { try await send($0) }
+    }
+}
