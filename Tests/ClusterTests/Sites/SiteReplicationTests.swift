@@ -1,0 +1,138 @@
+import ClusterAPI
+import ClusterModel
+import Foundation
+import Lab
+import LabTesting
+import NodeClient
+import Testing
+
+/// Goal: after any event at the first site, the next cycle makes the replica equal to the VM, and sends only the differences.
+@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."))
+struct SiteReplicationTests {
+    @Test("Replication continues after an outage, a resize, restarts, a migration and a node failure", .timeLimit(.minutes(20)))
+    func continuity() async throws {
+        try await TwoSites.run(hq: 2) { sites in
+            let (hq, dr) = (sites.hq, sites.dr)
+            let guest = try await sites.guest(1, starts: false) { $0.disks.append(VMDisk(name: "idle", byteCount: 16 << 20)) }
+            let noise = try #require(try FileHandle(forReadingFrom: URL(filePath: "/dev/urandom")).read(upToCount: 16 << 20))
+            try await guest.withExtent("idle", at: hq) { file, _ in try file.write(contentsOf: noise) }
+            try await guest.replicate(every: "1h")
+            // No bitmap marks this write, so it reaches the replica only when the disks are compared.
+            try await guest.withExtent("idle", at: hq) { file, _ in try file.write(contentsOf: Data("marker".utf8)) }
+
+            func check(after event: String, compares: Bool = false) async throws {
+                let written = try await guest.waitForWrites(at: hq)
+                let before = try await sites.link.sentBytes(from: .hq)
+                try await hq.apus("replica sync web1")
+                #expect(try await sites.link.sentBytes(from: .hq) - before < 12 << 20, "after \(event)")
+                let journal = try await SiteJournal.read(guest.name, at: dr)
+                #expect(journal.good && journal.last >= written, "after \(event): \(journal)")
+                #expect(try await (guest.content(of: "idle", at: dr) != noise) == compares, "after \(event)")
+            }
+            try await hq.apus("vm start web1")
+            try await check(after: "a start")
+            try await sites.link.cut()
+            #expect(try await !hq.attempt("replica sync web1").isSuccess)
+            try await sites.link.restore()
+            try await check(after: "an outage")
+            // Above 2 GiB, a migration transfers a coarse bitmap.
+            try await hq.apus("vm set web1 disk.root=32M disk.data=3G,thin")
+            try await check(after: "a resize")
+            #expect(try await dr.status(of: guest.name)?.machine.definition.disks.map(\.byteCount) == [32 << 20, 3 << 30, 16 << 20])
+            try await hq.apus("vm restart web1")
+            try await check(after: "a guest restart")
+            try #require(hq.node("n1").signal(SIGKILL, processesNamed: "apusd") == 1)
+            try await hq.node("n1").waitForService(seconds: 120)
+            try await hq.stage.settle()
+            try await check(after: "a restart of apusd")
+            try await hq.apus("vm migrate web1 --to n2")
+            try await check(after: "a migration")
+            try await hq.stage.powerOff([hq.node("n2").name])
+            try await check(after: "a node failure", compares: true)
+            try await hq.apus("vm stop web1")
+            try await hq.apus("replica sync web1")
+            for disk in ["root", "idle"] { try await guest.expectEqualContent(of: disk) }
+        }
+    }
+
+    @Test("A slow transfer blocks no operation, and an offline revert is replicated", .timeLimit(.minutes(15)))
+    func operations() async throws {
+        try await TwoSites.run { sites in
+            let (hq, dr) = (sites.hq, sites.dr)
+            let guest = try await sites.guest(1, churnKBPerSecond: 2_000) { definition in
+                for index in definition.disks.indices { definition.disks[index].isThin = true }
+            }
+            try await hq.apus("replica add web1 --to dr --every 1h --bandwidth 1Mbit")
+            let isCopying = try await eventually(within: 120, every: 500) {
+                try await hq.json("replica list", as: [ReplicaStatus].self).first?.progress?.sentBytes ?? 0 > 0
+            }
+            try #require(isCopying)
+            try await hq.apus("vm snapshot create web1 early")
+            try await hq.apus("vm backup web1 /var/lib/apus")
+            try await hq.apus("vm set web1 disk.data=32M,thin")
+            try await hq.apus("vm save web1")
+            try await hq.apus("vm start web1")
+            #expect(try await guest.points(at: dr).isEmpty)
+
+            try await hq.apus("replica add web1 --to dr --every 1h --bandwidth 1Gbit")
+            for _ in 0..<5 {
+                let written = try await guest.waitForWrites(at: hq)
+                try await hq.apus("replica sync web1")
+                #expect(try await guest.verifyDisks(at: dr).last >= written)
+            }
+            try await hq.apus("vm stop web1")
+            try await hq.apus("replica sync web1")
+            let late = try await guest.verifyDisks(at: hq).last
+            #expect(try await guest.verifyDisks(at: dr).last == late)
+            try await hq.apus("vm snapshot revert web1 early --yes")
+            try await hq.apus("replica sync web1")
+            let early = try await guest.verifyDisks(at: hq).last
+            #expect(early < late)
+            #expect(try await guest.verifyDisks(at: dr).last == early)
+        }
+    }
+
+    @Test(
+        "UEFI variables and TPM state are replicated", .timeLimit(.minutes(15)),
+        .enabled(if: FileManager.default.fileExists(atPath: "/dev/fuse"), "A TPM needs /dev/fuse."))
+    func firmware() async throws {
+        try await TwoSites.run { sites in
+            let guest = try await sites.guest(1, starts: false, firmware: .uefi) { $0.guest = .windows }
+            let (name, tpmOffset) = (VirtualMachine.firmwareVariablesName, 528 << 10)
+            try await guest.replicate(every: "1h")
+            let initial = try await guest.content(of: name, at: sites.dr)
+            try await sites.hq.apus("vm start web1")
+            let haveChanged = try await eventually(within: 300, every: 1_000) {
+                let current = try await guest.content(of: name, at: sites.hq)
+                return current[..<tpmOffset] != initial[..<tpmOffset] && current[tpmOffset...] != initial[tpmOffset...]
+            }
+            try #require(haveChanged)
+            try await sites.hq.apus("vm pause web1")
+            try await sites.hq.apus("replica sync web1")
+            for disk in [name, "root"] { try await guest.expectEqualContent(of: disk) }
+        }
+    }
+}
+
+extension SiteGuest {
+    /// Opens the file of the SAN at the first extent of a disk.
+    fileprivate func withExtent<Value>(
+        _ disk: String, at site: TestSite, _ body: (FileHandle, ClusterModel.Extent) throws -> Value
+    ) async throws -> Value {
+        let extent = try #require(await site.status(of: name)?.machine.extents(of: disk).first)
+        let file = try FileHandle(forUpdating: URL(filePath: site.lab.backingFile(lun: 2)))
+        defer { try? file.close() }
+        try file.seek(toOffset: extent.byteOffset)
+        return try body(file, extent)
+    }
+
+    /// Reads at most the first 16 MiB of a thick disk. Between cycles, the disks of a replica contain its newest point.
+    fileprivate func content(of disk: String, at site: TestSite) async throws -> Data {
+        try await withExtent(disk, at: site) { try $0.read(upToCount: Int(min($1.byteCount, 16 << 20))) ?? Data() }
+    }
+
+    fileprivate func expectEqualContent(of disk: String) async throws {
+        let isEqual = try await content(of: disk, at: sites.hq) == content(of: disk, at: sites.dr)
+        #expect(isEqual, "The replica of \(disk) differs.")
+    }
+}
