@@ -261,6 +261,12 @@ let package = Package(
                 logging,
             ]),
         library(
+            "Node/VMReplication",
+            [
+                "ClusterAPI", "ClusterModel", "ClusterRules", "Executors", "Membership", "NodeClient", "NodeContext", "SiteLink",
+                "VMRuntime", logging,
+            ]),
+        library(
             "Node/Failover",
             [
                 "ClusterAPI", "ClusterModel", "ClusterRules", "Executors", "FenceAgents", "Heartbeat", "Membership", "NodeClient",
@@ -292,7 +298,8 @@ let package = Package(
             "Node/NodeService",
             [
                 "ClusterAPI", "ClusterAdmin", "ClusterModel", "Executors", "Failover", "Membership", "NodeContext",
-                "NodeHost", "NodeMonitoring", "NodeStorage", "NodeUsers", "QEMU", "SharedDisks", "SiteLink", "VMBackup", "VMRuntime",
+                "NodeHost", "NodeMonitoring", "NodeStorage", "NodeUsers", "QEMU", "SharedDisks", "SiteLink", "VMBackup", "VMReplication",
+                "VMRuntime",
                 "ValidationReport", lifecycle, logging,
             ]),
 

@@ -342,7 +342,7 @@ enum Samples {
 
     /// A value for every place in the table that takes or gives one, and every case of the enums that have them.
     static let all: [any Described] =
-        values + pairing + apply + [
+        values + pairing + apply + replication + [
             VMStatus(machine: machine, state: .stopped, owner: nil, epoch: 0), FrameReply(firstFrameMilliseconds: nil),
             CreateMachineRequest(definition: definition), Firmware.bios, Firmware.uefi,
             RestartMachineRequest(force: true), ConvertDisksRequest(isThin: true, disks: ["root"]),

@@ -7,6 +7,7 @@ import NodeMonitoring
 import NodeUsers
 import SiteLink
 import VMBackup
+import VMReplication
 import VMRuntime
 
 extension NodeService {
@@ -26,6 +27,7 @@ extension NodeService {
         add(PairingService.routes) { try $0.requireCluster().sites }
         add(UserService.routes) { try $0.requireCluster().users }
         add(BackupService.routes) { try $0.requireCluster().backups }
+        add(ReplicationService.routes) { try $0.requireCluster().replication }
         add(NetworkService.routes) { try $0.requireCluster().networks }
         add(NotificationService.routes) { try $0.requireCluster().notifications }
         return routes

@@ -16,6 +16,7 @@ import ServiceLifecycle
 import SharedDisks
 import SiteLink
 import VMBackup
+import VMReplication
 import VMRuntime
 import ValidationReport
 
@@ -45,6 +46,7 @@ public struct NodeService: Service {
         let sites: PairingService
         let users: UserService
         let backups: BackupService
+        let replication: ReplicationService
         let networks: NetworkService
         let notifications: NotificationService
         let placement: PlacementService
@@ -99,12 +101,13 @@ public struct NodeService: Service {
                 environment: environment, context: context, machines: machines, storage: storage, backups: backups,
                 volumeMonitor: volumeMonitor, watchdog: watchdog, machineGroup: host.machineUser.groupID)
             let users = UserService(environment: environment, context: context)
+            let replication = ReplicationService(environment: environment, context: context, machines: machines)
             let siteHandlers: [SiteService: SiteHandler] = [
                 .replication: { [machines] in try await machines.receiveReplica($0) }
             ]
             let sites = PairingService(environment: environment, context: context, handlers: siteHandlers)
             cluster = ClusterComponents(
-                membership: membership, sites: sites, users: users, backups: backups,
+                membership: membership, sites: sites, users: users, backups: backups, replication: replication,
                 networks: NetworkService(environment: environment, context: context, host: networks, storage: storage, machines: machines),
                 notifications: NotificationService(environment: environment, context: context),
                 placement: PlacementService(environment: environment, machines: machines),
@@ -153,6 +156,7 @@ public struct NodeService: Service {
                     group.addTask { await cluster.users.run() }
                     group.addTask { await cluster.sites.run() }
                     group.addTask { await cluster.backups.run() }
+                    group.addTask { await cluster.replication.run() }
                     group.addTask { await cluster.failover.run() }
                     group.addTask { await cluster.notifier.run() }
                 }

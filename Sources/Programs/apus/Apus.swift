@@ -31,6 +31,7 @@ struct Apus: AsyncParsableCommand {
             VMCommand.self,
             MigrationCommand.self,
             BackupCommand.self,
+            ReplicaCommand.self,
             NetworkCommand.self,
             SiteCommand.self,
             ApplyCommand.self,

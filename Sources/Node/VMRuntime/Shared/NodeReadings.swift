@@ -130,7 +130,7 @@ extension MachinePart {
             status.note = "\(status.owner.map { "\($0)" } ?? "The owner node") does not respond."
             byName[name] = status
         }
-        return byName.values.map { $0.with(state?.machines[$0.machine.name]) }.sorted { $0.machine.name < $1.machine.name }
+        return byName.values.map { $0.with(state) }.sorted { $0.machine.name < $1.machine.name }
     }
 
     /// Those that this node owns or receives.
@@ -142,8 +142,10 @@ extension MachinePart {
 
 extension VMStatus {
     /// With what only the configuration knows of it.
-    func with(_ inLog: ClusterMachine?) -> VMStatus {
+    func with(_ state: ClusterState?) -> VMStatus {
+        let inLog = state?.machines[machine.name]
         var status = self
+        if let state { status.replication = inLog?.replication.map { ReplicationSummary($0, in: state) } }
         (status.policy, status.planned) = (inLog?.policy, inLog?.planned)
         (status.savedAt, status.isPausedByUser) = (inLog?.savedState?.savedAt.date, inLog?.isPaused)
         status.namedAt = inLog?.naming?.time.date

@@ -75,7 +75,8 @@ struct VMCommand: AsyncParsableCommand {
                     status.machine.name.rawValue, status.displayState, status.owner?.rawValue,
                     Units.mebibytes(definition.memoryMiB), String(definition.vcpus),
                     Units.bytes(definition.disks.reduce(0) { $0.addingReportingOverflow($1.byteCount).partialValue }), tags(of: definition),
-                    status.guest?.addresses(of: definition).first?.addressText, status.note)
+                    status.guest?.addresses(of: definition).first?.addressText,
+                    status.note ?? status.replication.map(ReplicaText.role))
             }
             return table.text(none: "There are no VMs. Create one with: apus vm create FILE")
         }
@@ -109,6 +110,7 @@ struct VMCommand: AsyncParsableCommand {
                 ("State", status.displayState),
                 ("Saved", status.savedAt.map { Units.time($0) }),
                 ("Note", status.note),
+                ("Replication", status.replication.map(ReplicaText.role)),
                 ("Node", status.owner?.rawValue ?? "none"),
                 ("Process", status.processID.map(String.init)),
                 ("Ownership", status.epoch == 1 ? "changed once" : "changed \(status.epoch) times"),

@@ -1,0 +1,84 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import Executors
+import Foundation
+import Logging
+import Membership
+import NodeContext
+import VMRuntime
+
+/// Starts, changes and stops the replication of VMs.
+extension ReplicationService {
+    static let settingsRoutes: [Route<ReplicationService>] = [
+        Route(Endpoints.addReplicas) { try await $0.add($1.body) },
+        Route(Endpoints.removeReplicas) { try await $0.remove($1.body) },
+        Route(Endpoints.replicationRules) { service, _ in
+            let state = try await service.memberView().state
+            return (state.replicationRules ?? []).map { ReplicationRuleStatus($0, in: state) }
+        },
+    ]
+
+    /// While this node is the leader, starts to replicate the VMs that get the tag of a rule.
+    func applyRules() async {
+        while await pause(about: .seconds(2)) {
+            if await context.stateToLead()?.machinesAwaitingReplication.isEmpty == false { await submit(batch: .applyRules) }
+        }
+    }
+
+    /// Proposes a change as the leader. The caller proposes it again in its next round if necessary.
+    func submit(batch: ReplicationBatch) async {
+        let outcome = await context.submit(.changeReplicas(batch: batch))
+        if case .applied = outcome { return }
+        logger.warning("failed to change the replication state, will retry", metadata: ["outcome": "\(outcome)"])
+    }
+
+    private func add(_ request: AddReplicasRequest) async throws(APIError) -> [ReplicaStatus] {
+        let options = request.options ?? ReplicationOptions()
+        if let problem = options.applied(to: nil).problem { throw error(.invalid, problem) }
+        try await requireQuorum(to: "change replication")
+        let state = try await memberView().state
+        let site = request.site.flatMap { state.sites?.peers[$0] }
+        if let name = request.site, site == nil { throw error(.notFound, "There is no paired site \(name). See: apus site list") }
+        let ids = try request.selection.resolve(in: state) { vm in
+            vm.replication.map { $0.role == .primary && $0.settings.isTemporary != true } ?? (vm.machine.isIncomplete != true)
+        }.map(\.machine.definition.id)
+        try await change(.changeReplicas(batch: .add(vms: ids, tag: request.selection.tag, site: site?.id, options: options)))
+        let after = try await memberView().state
+        return ids.compactMap { after.machine(withID: $0).flatMap { ReplicaStatus($0, in: after) } }
+    }
+
+    private func remove(_ request: RemoveReplicasRequest) async throws(APIError) -> [ReplicaStatus] {
+        try await requireQuorum(to: "change replication")
+        let (state, tag) = (try await memberView().state, request.selection.tag)
+        let selected = try request.selection.resolve(in: state) { $0.replication.map { $0.role != .test } ?? false }
+        if let tag, selected.isEmpty, state.replicationRules?.contains(where: { $0.tag == tag }) != true {
+            throw error(.notFound, "No rule and no replicated VM has the tag \(tag). See: apus replica list")
+        }
+        for vm in selected { try checkRemoval(of: vm, request, in: state) }
+        let statuses = selected.compactMap { ReplicaStatus($0, in: state) }
+        try await change(.changeReplicas(batch: .remove(vms: statuses.filter { $0.role != .replica }.map(\.id), tag: tag)))
+        for replica in statuses where replica.role == .replica {
+            guard try await memberView().state.machines[replica.name]?.replication?.role == .replica else { continue }
+            try await machines.deleteMachine(replica.name)
+        }
+        // A VM that another rule covers is still replicated.
+        let after = try await memberView().state
+        return statuses.filter { $0.role == .replica || after.machines[$0.name]?.replication == nil }
+    }
+
+    private func checkRemoval(of vm: ClusterMachine, _ request: RemoveReplicasRequest, in state: ClusterState) throws(APIError) {
+        guard let replication = vm.replication else { throw error(.refused, "\(vm.name) is not replicated. See: apus replica list") }
+        switch replication.role {
+        case .test: throw error(.refused, "\(vm.name) is a test copy. End the test with `apus replica test --stop`.")
+        case .replica where request.deletesReplicas != true:
+            throw error(.refused, "\(vm.name) is a replica. Confirm that it is deleted with its recovery points (--yes).")
+        case .superseded where request.force != true:
+            throw error(
+                .refused,
+                "Site \(state.siteName(replication.site)) took over \(vm.name). Without replication, the VM could run at both sites. "
+                    + "Run `apus replica failback \(vm.name)`, or use --force to keep this copy as an independent VM.")
+        case .primary, .replica, .superseded: return
+        }
+    }
+}

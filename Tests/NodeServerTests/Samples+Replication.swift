@@ -1,0 +1,25 @@
+import ClusterAPI
+import ClusterModel
+import Foundation
+
+extension Samples {
+    /// The requests and replies of `apus replica add`, `remove`, `list`, `points` and `sync`.
+    static var replication: [any Described] {
+        let (settings, tag) = (ReplicationSettings(bytesPerSecond: 6_250_000), MachineTag(unchecked: "shop"))
+        var vm = ClusterMachine(machine: machine, owner: fenceOrder.node, epoch: 1, desired: .running)
+        vm.replication = ReplicationState(site: id, role: .primary, generation: 1, settings: settings)
+        var status = ReplicaStatus(vm, in: ClusterState())
+        status?.site = "dr"
+        status?.health = .ok
+        status?.lagSeconds = 12.5
+        status?.progress = ReplicationProgress()
+        let statuses: [ReplicaStatus] = status.map { [$0] } ?? []
+        return [
+            statuses, [ReplicationRuleStatus(ReplicationRule(tag: tag, site: id, settings: settings), in: ClusterState())],
+            AddReplicasRequest(selection: VMSelection(tag: tag), site: SiteName(unchecked: "dr"), options: .init(intervalSeconds: 60)),
+            RemoveReplicasRequest(selection: VMSelection(names: [machine.name]), deletesReplicas: true),
+            [RecoveryPoint(id: id, capturedAt: moment, receivedAt: moment, isPinned: true)],
+            ReplicaSyncResult(point: id, capturedAt: moment, changedBytes: 65_536, sentBytes: 1_024),
+        ]
+    }
+}
