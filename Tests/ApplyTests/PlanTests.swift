@@ -102,6 +102,9 @@ struct PlanTests {
         #expect(cluster.problems("name: web", .init(prune: scope)).first?.hasPrefix("Cannot prune db") == true)
         #expect(try cluster.apply("name: web", .init(force: true, prune: scope)) == ["Stop VM db", "Delete VM db"])
         #expect(try cluster.apply("name: other", .init(prune: .all)) == ["Delete VM web", "Delete network lan"])
+        let replica = ReplicationState(site: UUID(), role: .replica, generation: 1, settings: ReplicationSettings())
+        cluster.inventory.vms[0].replication = ReplicationSummary(replica, in: ClusterState())
+        #expect(try cluster.apply("name: web\nstate: absent", .init(prune: .all)) == [])
     }
 
     @Test("A network can take the VLAN that another one releases")
