@@ -10,8 +10,12 @@ struct ReplicaTransferTests {
         let (noise, text) = ((0..<65_536).map { _ in UInt8.random(in: 0...255) }, [UInt8](repeating: 7, count: 65_536))
         #expect(BlockPayload.encode(noise).count == noise.count)
         #expect(BlockPayload.encode(noise + text).count < 70_000)
-        for bytes in [noise, text, noise + text, [1]] { #expect(try BlockPayload.decode(BlockPayload.encode(bytes), count: bytes.count) == bytes) }
-        for count in [65_535, 65_537] { #expect(throws: APIError.self) { try BlockPayload.decode(BlockPayload.encode(text), count: count) } }
+        for bytes in [noise, text, noise + text, [1]] {
+            #expect(try BlockPayload.decode(BlockPayload.encode(bytes), count: bytes.count) == bytes)
+        }
+        for count in [65_535, 65_537] {
+            #expect(throws: APIError.self) { try BlockPayload.decode(BlockPayload.encode(text), count: count) }
+        }
     }
 
     @Test("Zero blocks are separated from data, and data is split at the message limit")

@@ -22,7 +22,9 @@ struct ReplicaRulesTests {
     }
 
     @discardableResult
-    private mutating func add(_ name: String, _ number: Int, _ role: ReplicationRole?, on owner: NodeID = StateFixture.id(1)) -> ClusterMachine {
+    private mutating func add(
+        _ name: String, _ number: Int, _ role: ReplicationRole?, on owner: NodeID = StateFixture.id(1)
+    ) -> ClusterMachine {
         var vm = ClusterMachine(machine: StateFixture.machine(name, number: number), owner: owner, epoch: 1, desired: .stopped)
         vm.replication = role.map { ReplicationState(site: site.id, role: $0, generation: 2, settings: ReplicationSettings()) }
         state.machines[vm.name] = vm
@@ -55,7 +57,9 @@ struct ReplicaRulesTests {
                 #expect(used + minimum > site.grant.quotaBytes)
                 continue
             }
-            vm.machine = vm.machine.adding([VirtualMachine.journalName: Extent(disk: StateFixture.dataDisk, byteOffset: used, byteCount: size)])
+            vm.machine = vm.machine.adding([
+                VirtualMachine.journalName: Extent(disk: StateFixture.dataDisk, byteOffset: used, byteCount: size)
+            ])
             state.machines[vm.name] = vm
             used += size
             #expect(size >= minimum && size.isMultiple(of: 1 << 20) && used <= site.grant.quotaBytes)
@@ -65,7 +69,9 @@ struct ReplicaRulesTests {
 
     @Test("Replicas are spread evenly, and leave only a node that accepts no VMs")
     mutating func placement() throws {
-        for number in 1...9 { add("vm\(number)", number, .replica, on: try #require(ReplicaAdmission.node(for: StateFixture.uuid(number), in: state))) }
+        for number in 1...9 {
+            add("vm\(number)", number, .replica, on: try #require(ReplicaAdmission.node(for: StateFixture.uuid(number), in: state)))
+        }
         #expect(state.nodes.keys.map { state.machines(ownedBy: $0).count } == [3, 3, 3])
         state.nodes[StateFixture.id(2)]?.service = .draining
         for vm in state.machines.values {

@@ -162,6 +162,8 @@ enum Snapshots {
     /// Removes what broke off, also of a machine that nobody gives orders for.
     static func finishInterrupted(_ vm: isolated some VMHandle) async {
         guard vm.stored.machine.partialSnapshot != nil, vm.stored.machine.isIncomplete != true, !vm.isMigrating else { return }
+        // Replication may be writing to the images.
+        if await vm.registry.state?.machines[vm.name]?.isStandby == true { return }
         do throws(APIError) {
             try await vm.withOperationLock(for: .change) { () async throws(APIError) in
                 do { _ = try await finishSnapshots(vm) } catch { throw vm.translate(error, while: "Removing an incomplete snapshot") }

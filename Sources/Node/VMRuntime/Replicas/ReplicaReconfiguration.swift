@@ -37,6 +37,7 @@ struct ReplicaReconfiguration: MachinePart {
 
     var isNeeded: Bool {
         wanted != entry.machine.definition || !obsolete.isEmpty || entry.planned != nil || entry.withoutLooseRoom != entry.machine
+            || entry.machine.reverting != nil || entry.machine.origin != nil
     }
 
     /// The caller holds the operation lock of the VM, and the store is closed.
@@ -60,6 +61,8 @@ struct ReplicaReconfiguration: MachinePart {
         machine.detached?.removeAll { obsolete.contains($0.name) }
         machine = machine.redefined(as: wanted)
         machine.definition.name = name
+        // A snapshot revert or a restore that the former primary left incomplete would replace replicated data at the next start.
+        (machine.reverting, machine.origin) = (nil, nil)
         try await disks.commit(machine)
         if wanted.name != name { try await Reconfiguration.rename(disks.vm, to: wanted.name) }
         try await disks.freeUnusedExtents()
