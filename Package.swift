@@ -250,7 +250,7 @@ let package = Package(
                 "DurableFiles",
                 "Executors", "Heartbeat", "MachineRules", "Membership", "MigrationRules", "NBDClient", "NodeClient", "NodeContext",
                 "NodeHost", "NodeStorage", "Processes", "QEMU", "QMP", "RecoveryPoints", "Restic", "SCSI", "SharedDisks", "SiteLink",
-                "SwitchoverFrames", "VMDefinitions",
+                "ByteStreams", "SwitchoverFrames", "UnixSockets", "VMDefinitions",
                 "VMMigration", "VMProcess", "Validation", "Watchdog", crypto, logging, systemPackage,
             ]),
         library(

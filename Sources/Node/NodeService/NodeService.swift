@@ -103,7 +103,9 @@ public struct NodeService: Service {
             let users = UserService(environment: environment, context: context)
             let replication = ReplicationService(environment: environment, context: context, machines: machines)
             let siteHandlers: [SiteService: SiteHandler] = [
-                .replication: { [machines] in try await machines.receiveReplica($0) }
+                .move: { [machines] in try await SiteMoveService(machines).serve($0) },
+                .moveStream: { [machines] in try await SiteMoveService(machines).serveStream($0) },
+                .replication: { [machines] in try await machines.receiveReplica($0) },
             ]
             let sites = PairingService(environment: environment, context: context, handlers: siteHandlers)
             cluster = ClusterComponents(

@@ -11,8 +11,8 @@ extension ClusterTask {
         let sent = progress.totalBytes > 0 ? 1 - Double(progress.remainingBytes) / Double(progress.totalBytes) : 0
         let hasFailed = record.map { $0.outcome != .completed } ?? false
         self.init(
-            id: migration.id, kind: .migration, subject: order.vm.rawValue, node: order.destination,
-            title: "Migrating \(order.vm) to \(order.destination)", step: record == nil ? progress.phase.words : nil,
+            id: migration.id, kind: .migration, subject: order.vm.rawValue, node: order.site == nil ? order.destination : migration.source,
+            title: "Migrating \(order.vm) to \(order.target)", step: record == nil ? progress.phase.words : nil,
             fraction: record == nil ? min(max(sent, 0), 1) : nil,
             startedAt: record?.startedAt ?? now.addingTimeInterval(-progress.elapsedMilliseconds / 1_000),
             endedAt: record.map { $0.startedAt.addingTimeInterval($0.totalMilliseconds / 1_000) }, outcome: record?.outcome.ofTask,

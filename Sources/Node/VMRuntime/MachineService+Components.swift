@@ -23,6 +23,7 @@ extension MachineService {
         let migrations = (try? await ownMigrations()) ?? []
         var users: [UUID: String] = [:]
         for runner in tools.departures.runners { users[runner.id] = await runner.requestedBy }
+        for job in tools.siteMoves.all { users[job.id] = job.requestedBy }
         let backups = await roster.askActive { await $0.copies.backups }.values.joined()
         return await migrations.map { ClusterTask($0, requestedBy: users[$0.id], now: now) }
             + maker.creations.map { ClusterTask($0.value, of: $0.key, on: node) }

@@ -7,6 +7,7 @@ extension MachineService {
         operatorRoutes,
         placementRoutes,
         ownerRoutes,
+        SiteMoveService.routes,
         peerRoutes,
         powerRoutes,
         Route.channels { try await $0.openChannel($1, of: $2, isPassedOn: $3) },

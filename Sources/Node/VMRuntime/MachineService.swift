@@ -74,6 +74,7 @@ package struct MachineService: MachinePart, NodeComponent {
     /// Lets go of the machines, which run on.
     package func close() async {
         tools.departures.close()
+        tools.siteMoves.close()
         await maker.close()
         _ = await roster.askAll { await $0.close() }
     }
@@ -200,6 +201,7 @@ extension MachineService: MachineOperations {
 
     public func followMigration(_ id: UUID) async throws(APIError) -> AsyncThrowingStream<MigrationStatus, any Error> {
         if let runner = tools.departures[id] { return await runner.follow() }
+        if let job = tools.siteMoves.all.first(where: { $0.id == id }) { return job.follow() }
         if let record = tools.departures.history.record(id) {
             return AsyncThrowingStream { continuation in
                 continuation.yield(record.asStatus)

@@ -31,6 +31,8 @@ struct StoredMachine: Codable, Hashable, Sendable {
     var replicaBaseline: ReplicaBaseline?
     /// The folder that it is being backed up to. nil for none.
     var backup: String?
+    /// Set while it moves to or from another site.
+    var siteMove: StoredSiteMove?
 
     struct IncomingMigration: Codable, Hashable, Sendable {
         var migration: UUID

@@ -7,7 +7,7 @@ import QEMU
 import VMProcess
 
 /// The interface of ``VMController``, which documents each member. The roster hands out only this, so the controller's state is private.
-protocol ManagedVM: MigrationHandle, PowerHandle {
+protocol ManagedVM: SiteMoveHandle {
     // MARK: Requests
 
     func start() async throws(APIError) -> Bool
@@ -24,7 +24,6 @@ protocol ManagedVM: MigrationHandle, PowerHandle {
     var awaitsDependencies: Bool { get }
     func isDue(by inLog: ClusterMachine) -> Bool
     func mustSettle(isKnown: Bool) -> Bool
-    func reconcile() async
     func tidy(_ inLog: ClusterMachine?) async
     func report(_ inLog: ClusterMachine, overlap: String?) async -> (order: ClusterCommand?, finding: ReconciliationFinding?)
 

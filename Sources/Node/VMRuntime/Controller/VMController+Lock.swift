@@ -183,6 +183,10 @@ extension VMController {
             local = nil
         }
         guard purpose.isRequest else { return }
+        // Other requests would also clear away the export of a replication cycle.
+        if isMovingBetweenSites, !purpose.overtakes {
+            throw error(.refused, "\(name) is being moved between sites. Wait, or run at its source: apus vm migrate \(name) --cancel")
+        }
         if [.change, .delete].contains(purpose) { copies.revision += 1 }
         // Whoever ends it needs no monitor, and must not wait for one that does not answer.
         if !purpose.overtakes, local == nil {

@@ -62,8 +62,8 @@ extension VMController {
             standing: standing, log: registry.nodeID.map { MachineLife.Log(machine: view?.state.machines[name], node: $0) },
             record: .unreadable, qemu: await knownCondition(of: local), epoch: stored.epoch ?? record?.epoch)
         life.isHeldForQuorum = quorum.isHeld
-        life.isLeaving = isMigrating || stored.outgoing != nil
-        life.isArriving = stored.incoming != nil
+        life.isLeaving = isMigrating && siteMove.stage != .copyingDisks || stored.outgoing != nil
+        life.isArriving = isReceiving
         do { try await carryOut(life.next, local) } catch {
             logger.error(
                 "failed to apply a quorum change to a VM", metadata: ["vm": "\(name)", "step": "\(life.next)", "reason": "\(error)"])
@@ -108,7 +108,7 @@ extension VMController {
 
     /// What QEMU said last, without asking: it may be silent.
     private func knownCondition(of local: LocalMachine) async -> QEMUCondition {
-        if stored.incoming != nil { return .receiving }
+        if isReceiving { return .receiving }
         switch await local.state {
         // A guest that crashed stands still, too, and must not be resumed.
         case .paused, .crashed: return .paused
@@ -137,7 +137,7 @@ extension VMController {
     /// The definition of a guest that is running here, or will be again without quorum. A QEMU that does not answer counts as running.
     var runningGuest: VMDefinition? {
         get async {
-            guard let process, !process.hasEnded, stored.incoming == nil else { return nil }
+            guard let process, !process.hasEnded, !isReceiving else { return nil }
             guard let local else { return stored.machine.definition }
             // Fencing would destroy the memory of a paused guest, too.
             if await logEntry?.isPaused == true, !isMigrating, stored.outgoing == nil { return stored.machine.definition }
@@ -149,7 +149,7 @@ extension VMController {
     /// Whether the guest's vCPUs may be running. They are known to be stopped only after QEMU has reported it.
     var mayBeExecuting: Bool {
         get async {
-            guard let process, !process.hasEnded, stored.incoming == nil else { return false }
+            guard let process, !process.hasEnded, !isReceiving else { return false }
             guard let guest = await local?.guest else { return true }
             return !guest.isHalted && guest.state != .paused && guest.state != .crashed
         }

@@ -24,7 +24,8 @@ extension VMController {
 
     /// Performs one round of reconciliation, unless an operation or a migration is in progress.
     func reconcile() async {
-        if isMigrating { return await growDisksWhileQueued() }
+        if isMovingBetweenSites, siteMove.stage != .copyingDisks { return await growDisksDuringSiteMove() }
+        if departure != nil { return await growDisksWhileQueued() }
         guard stored.machine.isIncomplete != true else { return }
         await ifFree(for: .reconcile) { await reconcileLocked() }
     }

@@ -35,6 +35,7 @@ actor VMController: ManagedVM {
     var departure: SourceRunner?
     /// The migration that brings it here, or brought it a moment ago.
     var arrival: IncomingMachine?
+    var siteMove = SiteMoveActivity()
     var copies = DiskCopies()
 
     /// What the node remembers of it, also over restarts of its service.
@@ -92,7 +93,7 @@ actor VMController: ManagedVM {
 
     /// Another one, or none, has its name now.
     var isForgotten: Bool { roster[name] !== self }
-    var isMigrating: Bool { departure != nil }
+    var isMigrating: Bool { departure != nil || isMovingBetweenSites }
     var isHeldForQuorum: Bool { quorum.isHeld }
     var currentOperation: OperationLock.Purpose? { queue.lock.current?.purpose }
 
@@ -194,6 +195,7 @@ actor VMController: ManagedVM {
     /// Whether the VM is stopped as the log wants it, and neither ``reconcile()`` nor ``tidy(_:)`` has work left.
     func isIdle(_ inLog: ClusterMachine) -> Bool {
         guard local == nil, rest.state == .stopped, queue.lock.isFree, isSettled, since.nextRound > clock.now else { return false }
+        guard !isMovingBetweenSites, !SiteMoveCompletion.isPending(inLog.replication) else { return false }
         let isStopped = inLog.desired == .stopped && inLog.problem == nil && !stored.shouldRun && stored.isConfirmed == true
         let isBusy = arrival != nil || stored.outgoing != nil || stored.awaitsNode == true || awaitsDependencies || !copies.backups.isEmpty
         let machine = inLog.machine
@@ -210,6 +212,7 @@ actor VMController: ManagedVM {
         await retireArrival()
         await followLog()
         if stored.machine.isIncomplete == true { return await finishIncomplete() }
+        if stored.siteMove != nil || SiteMoveCompletion.isPending(inLog?.replication) { await SiteMoveCompletion.recover(self) }
         guard let inLog, inLog.owner == registry.nodeID else { return }
         if queue.lock.isFree { await Snapshots.finishInterrupted(self) }
         await tidyRoom(inLog)

@@ -143,6 +143,7 @@ extension MigrationHandle {
                 throw translate(error, while: "Canceling the migration of \(name)")
             }
         }
+        if let job = tools.siteMoves.all.first(where: { $0.id == stored.siteMove?.id }) { return try job.cancel() }
         // One that has its record has ended, and only waits for late frames.
         guard let departure, await departure.record == nil else { throw error(.refused, "\(name) is not being migrated.") }
         if await departure.isCancelled { return await departure.status }

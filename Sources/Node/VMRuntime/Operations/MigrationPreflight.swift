@@ -73,6 +73,7 @@ enum MigrationPreflight {
 
     /// Checks this node, the destination, the shared disk and the migration network, cheapest first.
     static func refusals(_ vm: isolated some VMHandle, of order: MigrationOrder) async throws(APIError) -> [String] {
+        if order.site != nil { return ["To move \(order.vm) to another site, use POST /v1/machines/\(order.vm)/site-move."] }
         if order.destination == vm.node { return ["\(order.vm) is already on \(vm.node). Specify another node with --to."] }
         if let refusal = LiveRestore.restoringRefusal(vm) { return [refusal] }
         guard vm.peers.address(of: order.destination) != nil, let peer = vm.peers.client(of: order.destination) else {

@@ -20,6 +20,7 @@ struct MachineTools: Sendable {
     let launcher: any VMLauncher
     let clock: any NodeClock
     let replication = ReplicationSender()
+    let siteMoves = SiteMoveJobs()
     let certificateWarning = CertificateWarning()
     let replicaTable = ReplicaTable()
     let readiness = ReadinessMonitor()

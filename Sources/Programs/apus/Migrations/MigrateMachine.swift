@@ -5,7 +5,7 @@ import NodeClient
 
 struct MigrateMachine: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "migrate", abstract: "Migrate a VM to another node.",
+        commandName: "migrate", abstract: "Migrate a VM to another node or site.",
         discussion: """
             A live migration copies the memory while the VM runs, and pauses the VM only to copy the last changes. A quick migration \
             pauses the VM first and copies the memory once. Neither loses network packets. If a migration fails before its last step, the \
@@ -14,6 +14,11 @@ struct MigrateMachine: RemoteCommand {
             Ctrl-C cancels the migration and waits until it has stopped. Press Ctrl-C again to exit without waiting. With --plan, the \
             exit code is 1 if the migration would be rejected or would not converge.
 
+            With --to SITE/NODE, the VM moves to a paired site with its disks. A replicated VM sends only its latest changes, and \
+            replication then runs in reverse. A VM without a replica is copied, and then deleted at this site. Packets that arrive \
+            during the switchover are lost, but TCP connections survive if the sites share the VM's layer 2 network. If they do not, \
+            or if their CPUs differ, use --restart.
+
             EXAMPLES
               apus vm migrate web                      select the best node
               apus vm migrate web --to n2
@@ -21,14 +26,18 @@ struct MigrateMachine: RemoteCommand {
               apus vm migrate web --to n2 --max-downtime 100ms --bandwidth 1Gbit
               apus vm migrate web --to n2 --quick
               apus vm migrate web --to n2 --detach     do not wait; see apus migration list
+              apus vm migrate web --to dr/n2           move to node n2 of site dr
+              apus vm migrate web --to dr/ --restart   shut down, and start on any node of site dr
               apus vm migrate web --cancel
             """)
     @Argument(help: "The name of the VM.", completion: Completions.machines, transform: VMName.parse) var name: VMName
     @Option(
-        name: .customLong("to"), help: ArgumentHelp("The destination node. (default: the best node for the VM)", valueName: "node"),
+        name: .customLong("to"),
+        help: ArgumentHelp("The destination: NODE, SITE/NODE or SITE/. (default: the best node for the VM)", valueName: "node"),
         completion: Completions.nodes,
-        transform: NodeName.parse)
-    var destination: NodeName?
+        transform: MigrationTarget.parse)
+    var destination: MigrationTarget?
+    @Flag(help: "Shut the VM down and start it at the other site, instead of migrating its memory.") var restart = false
     @Flag(help: "Use quick migration: pause the VM, copy its memory once, and resume it.") var quick = false
     @Flag(help: "Estimate the duration and downtime without migrating the VM.") var plan = false
     @Option(
@@ -61,10 +70,17 @@ struct MigrateMachine: RemoteCommand {
 
     func validate() throws {
         if cancel {
-            guard destination == nil, !quick, !plan, !detach else {
+            guard destination == nil, !quick, !plan, !detach, !restart else {
                 throw ValidationError("--cancel cannot be combined with other options.")
             }
             return
+        }
+        if restart, destination?.site == nil { throw ValidationError("--restart needs another site: --to SITE/NODE") }
+        if destination?.site != nil, quick || postCopy || compression != nil {
+            throw ValidationError("--quick, --post-copy and --compression are not available for a move to another site.")
+        }
+        if restart, noAutoConverge || bandwidth != nil || maxDowntime != nil || maxBlackout != nil {
+            throw ValidationError("--restart cannot be combined with live migration options, because it transfers no memory.")
         }
         if plan, detach { throw ValidationError("--plan cannot be combined with --detach, because it starts no migration.") }
         if quick, postCopy || noAutoConverge || compression != nil || maxDowntime != nil || maxBlackout != nil {
@@ -78,35 +94,45 @@ struct MigrateMachine: RemoteCommand {
             let status = try await client.cancelMigration(of: name)
             return try show(status) { status.record?.message ?? "The migration of \(name) is being canceled." }
         }
+        if let site = destination?.site { return try await move(to: site, with: client) }
         let destination = try await selectDestination(with: client)
         var order = MigrationOrder(
             vm: name, destination: destination, kind: quick ? .quick : .live, bandwidthBitsPerSecond: bandwidth,
             autoConverge: !noAutoConverge, postCopy: postCopy)
         if let limit = maxDowntime ?? maxBlackout { order.maxBlackoutMilliseconds = limit }
         order.compression = compression
-        if plan { return try await showPlan(for: order, from: client) }
-        if detach {
-            let status = try await client.startMigration(order)
-            return try show(status) { "\(name) is being migrated to \(destination). See: apus migration list" }
+        if plan { return try await showPlan(client.planMigration(order)) }
+        try await carryOut(with: client) { [order] () async throws(APIError) in try await client.startMigration(order) }
+    }
+
+    private func move(to site: SiteName, with client: NodeClient) async throws {
+        var request = SiteMoveRequest(site: site, node: destination?.node, restart: restart)
+        request.maxBlackoutMilliseconds = maxDowntime ?? maxBlackout
+        (request.bandwidthBitsPerSecond, request.autoConverge) = (bandwidth, !noAutoConverge)
+        if plan { return try await showPlan(client.call(Endpoints.planSiteMove, name, body: request)) }
+        try await carryOut(with: client) { [name, request] () async throws(APIError) in
+            try await client.call(Endpoints.startSiteMove, name, body: request)
         }
-        try await carryOut(order, with: client)
     }
 
     private func selectDestination(with client: NodeClient) async throws -> NodeName {
-        if let destination { return destination }
+        if let node = destination?.node { return node }
         let best = try await client.call(Endpoints.bestNode, name)
         if !connection.json { Console.print(Table.list([("Best node:", best.reason)])) }
         return best.node
     }
 
-    private func showPlan(for order: MigrationOrder, from client: NodeClient) async throws {
-        let plan = try await client.planMigration(order)
+    private func showPlan(_ plan: MigrationPlan) throws {
         try show(plan) { MigrationText.plan(plan) }
         guard plan.refusals.isEmpty, plan.willConverge else { throw CommandFailure() }
     }
 
-    private func carryOut(_ order: MigrationOrder, with client: NodeClient) async throws {
-        let ended = try await MigrationFollower(client: client, order: order, display: display).run()
+    private func carryOut(with client: NodeClient, begin: @escaping MigrationFollower.Begin) async throws {
+        if detach {
+            let status = try await begin()
+            return try show(status) { "\(name) is being migrated to \(status.order.target). See: apus migration list" }
+        }
+        let ended = try await MigrationFollower(client: client, vm: name, begin: begin, display: display).run()
         guard let record = ended.record else { throw CommandFailure(message: "The migration of \(name) ended without a result.") }
         try show(ended) { MigrationText.result(record) }
         guard record.outcome == .completed else { throw CommandFailure(message: record.message) }

@@ -35,8 +35,8 @@ struct MigrationCommand: AsyncParsableCommand {
             for migration in migrations {
                 let record = migration.record
                 table.add(
-                    migration.order.vm.rawValue, migration.order.kind.rawValue, migration.source.rawValue,
-                    migration.order.destination.rawValue, record?.outcome.rawValue ?? migration.progress.phase.rawValue,
+                    migration.order.vm.rawValue, MigrationText.kind(of: migration.order), migration.source.rawValue,
+                    migration.order.target, record?.outcome.rawValue ?? migration.progress.phase.rawValue,
                     record.map { "\(Units.milliseconds(max(0, now.timeIntervalSince($0.startedAt)) * 1_000)) ago" } ?? "now",
                     Units.milliseconds(record?.totalMilliseconds ?? migration.progress.elapsedMilliseconds),
                     record?.blackoutMilliseconds.map(Units.milliseconds), record?.visibleGapMilliseconds.map(Units.milliseconds),

@@ -6,8 +6,11 @@ import NodeClient
 
 /// Orders a migration and follows it to its end, cancels it at Ctrl-C, and survives a restart of the node service.
 struct MigrationFollower {
+    typealias Begin = @Sendable () async throws(APIError) -> MigrationStatus
+
     let client: NodeClient
-    let order: MigrationOrder
+    let vm: VMName
+    let begin: Begin
     var display: any ProgressDisplay
     /// How long to look for a node service that went away.
     var patience = Duration.seconds(30)
@@ -20,12 +23,6 @@ struct MigrationFollower {
         case cancelAnswered(APIError?)
         /// The stream ended; nil after its last status.
         case ended(APIError?)
-    }
-
-    init(client: NodeClient, order: MigrationOrder, display: any ProgressDisplay) {
-        self.client = client
-        self.order = order
-        self.display = display
     }
 
     /// - Returns: The status that has a record.
@@ -70,7 +67,7 @@ struct MigrationFollower {
                 case .cancelAnswered(let error):
                     if let error { display.say("The migration was not canceled: \(error.message)") }
                     let fate = error == nil ? "which is being canceled" : "which might still be running"
-                    let left = CommandFailure(message: "Stopped following the migration of \(order.vm), \(fate). See: apus migration list")
+                    let left = CommandFailure(message: "Stopped following the migration of \(vm), \(fate). See: apus migration list")
                     if interruptions > 1 { throw left }
                     farewell = left
                 case .ended(let error):
@@ -79,17 +76,17 @@ struct MigrationFollower {
                             + " The migration might still be running. See: apus migration list")
                 }
             }
-            throw CommandFailure(message: "Cannot follow the progress of the migration of \(order.vm). See: apus migration list")
+            throw CommandFailure(message: "Cannot follow the progress of the migration of \(vm). See: apus migration list")
         }
     }
 
     private func start(into events: AsyncStream<Event>.Continuation) async {
-        do throws(APIError) { events.yield(.started(try await client.startMigration(order))) } catch { events.yield(.refused(error)) }
+        do throws(APIError) { events.yield(.started(try await begin())) } catch { events.yield(.refused(error)) }
     }
 
     private func cancel(into events: AsyncStream<Event>.Continuation) async {
         do throws(APIError) {
-            _ = try await client.waiting(.seconds(10)).cancelMigration(of: order.vm)
+            _ = try await client.waiting(.seconds(10)).cancelMigration(of: vm)
             events.yield(.cancelAnswered(nil))
         } catch { events.yield(.cancelAnswered(error)) }
     }

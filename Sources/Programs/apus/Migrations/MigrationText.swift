@@ -1,9 +1,12 @@
 import ClusterModel
+import Foundation
 
 /// Migrations in words.
 enum MigrationText {
+    static func kind(of order: MigrationOrder) -> String { order.isOffline == true ? "offline" : order.kind.rawValue }
+
     static func plan(_ plan: MigrationPlan) -> String {
-        let move = "\(plan.order.vm) from \(plan.source) to \(plan.order.destination), \(plan.order.kind.rawValue) migration"
+        let move = "\(plan.order.vm) from \(plan.source) to \(plan.order.target), \(kind(of: plan.order)) migration"
         let refusals = plan.refusals.map { "  - \($0)" }
         // Refused before anything was measured: a table of zeros would only look like an answer.
         if plan.memoryBytes == 0, !refusals.isEmpty {
@@ -11,8 +14,8 @@ enum MigrationText {
         }
         let head = Table.list([
             ("Migration", move),
-            ("Memory to send", Units.bytes(plan.memoryBytes)),
-            ("Dirty rate", Units.rate(plan.dirtyBytesPerSecond)),
+            ("Memory to send", plan.order.isOffline == true ? nil : Units.bytes(plan.memoryBytes)),
+            ("Dirty rate", plan.order.isOffline == true ? nil : Units.rate(plan.dirtyBytesPerSecond)),
             ("Link speed", Units.rate(plan.linkBytesPerSecond)),
             ("Total", plan.predictedTotalMilliseconds.map { "about \(Units.milliseconds($0))" }),
             ("Downtime", plan.predictedBlackoutMilliseconds.map { "about \(Units.milliseconds($0))" }),
@@ -25,7 +28,7 @@ enum MigrationText {
 
     /// What it cost. Why it failed, if it did, is for standard error.
     static func result(_ record: MigrationRecord) -> String {
-        let kind = record.order.kind == .live ? "Live migration" : "Quick migration"
+        let kind = "\(kind(of: record.order).capitalized) migration"
         let outcome =
             switch record.outcome {
             case .completed: "completed"
@@ -35,14 +38,15 @@ enum MigrationText {
             }
         // QEMU counts its looks at the dirty bits. In a quick migration the guest is paused, so whatever it counts, memory is sent once.
         let passes = record.passes == 1 || record.order.kind == .quick ? "1 pass" : "\(record.passes) passes"
-        return "\(kind) of \(record.order.vm) from \(record.source) to \(record.order.destination) \(outcome).\n"
+        let owner = record.order.site != nil && record.outcome == .completed ? record.order.target : record.owner?.rawValue
+        return "\(kind) of \(record.order.vm) from \(record.source) to \(record.order.target) \(outcome).\n"
             + Table.list([
                 ("  Total", Units.milliseconds(record.totalMilliseconds)),
                 ("  Downtime", record.blackoutMilliseconds.map(Units.milliseconds)),
                 ("  Visible gap", record.visibleGapMilliseconds.map(Units.milliseconds)),
                 ("  Sent", record.transferredBytes > 0 ? "\(Units.bytes(record.transferredBytes)) in \(passes)" : nil),
-                ("  Frames forwarded", record.outcome == .completed ? String(record.forwardedFrames) : nil),
-                ("  Owner", record.owner.map { "\($0)\(record.isRunning ? ", running" : ", not running")" } ?? "unknown"),
+                ("  Frames forwarded", record.outcome == .completed && record.order.site == nil ? String(record.forwardedFrames) : nil),
+                ("  Owner", owner.map { "\($0)\(record.isRunning ? ", running" : ", not running")" } ?? "unknown"),
             ]) + (record.outcome == .completed && !record.message.isEmpty ? "\n\(record.message)" : "")
     }
 

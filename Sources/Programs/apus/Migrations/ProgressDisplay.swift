@@ -31,7 +31,7 @@ struct ProgressBar: ProgressDisplay {
     mutating func finish() { Console.progress("\r\u{1B}[K") }
 
     static func line(_ status: MigrationStatus, width: Int) -> String {
-        let head = "\(status.order.vm) \(status.source) > \(status.order.destination) "
+        let head = "\(status.order.vm) \(status.source) > \(status.order.target) "
         let words = MigrationText.line(status.progress)
         guard let fraction = MigrationText.fraction(status.progress) else { return String((head + words).prefix(width)) }
         let cells = 20

@@ -1,0 +1,62 @@
+import ClusterAPI
+import ClusterModel
+import Foundation
+import MigrationRules
+import SiteLink
+
+/// A request on the `.move` service. Cases and labels are a wire format: add, never rename.
+enum SiteMoveMessage: Codable, Sendable {
+    /// Asks whether the VM can run at the site. The reply is a ``SiteMoveVerdict``.
+    case check(definition: VMDefinition, site: SiteName, node: NodeName?, guest: RunningGuest?, starts: Bool)
+    /// Announces one frame of bytes that the receiver drops, to measure the link.
+    case padding
+    /// Asks for a reply when all earlier messages have arrived.
+    case echo
+    /// Asks for the ``SiteMoveRecovery/PeerState`` of a VM.
+    case state(vm: UUID)
+    case keepAlive
+    /// The replica has almost caught up. The destination prepares to take the VM.
+    case offer(offer: SiteMoveOffer)
+    /// The guest is stopped, and this recovery point has its last write.
+    case disksSent(point: UUID)
+    /// QEMU has sent the device state.
+    case memorySent
+    /// The source's log has the release.
+    case released(starts: Bool)
+    /// The source is ready for replication in reverse.
+    case done
+
+    /// How long the destination waits for the next message. The source sends one every two seconds.
+    static let silenceLimit = Duration.seconds(20)
+}
+
+/// The destination's response to a check.
+struct SiteMoveVerdict: Codable, Sendable {
+    var node: NodeName
+    var refusals: [String]
+    /// Whether the refusals apply only to a live move.
+    var allowsRestart: Bool
+}
+
+/// What the destination needs to receive a VM. It also identifies the move on the `.moveStream` service.
+struct SiteMoveOffer: Codable, Sendable {
+    var id: UUID
+    var vm: UUID
+    var generation: UInt64
+    /// nil if no memory is sent.
+    var guest: RunningGuest?
+    /// The ``VMDefinition/hardware`` that the memory needs.
+    var hardware: [String: String]
+    var startedAt: Date?
+}
+
+/// The reply to a request that succeeded and has no result.
+struct SiteMoveAcknowledgement: Codable, Sendable {}
+
+extension SiteMoveMessage {
+    /// Sends the request and waits until the destination has executed it.
+    func perform(on channel: SiteChannel, within timeout: Duration = .seconds(20)) async throws {
+        try await channel.send(self)
+        _ = try await channel.receive(SiteMoveAcknowledgement.self, within: timeout)
+    }
+}
