@@ -29,7 +29,8 @@ struct SiteChannelTests {
 
     @Test("A slow reader blocks the sender, and receives everything that was sent before the close")
     func backPressure() async throws {
-        let (count, sent) = (100, Mutex(0))
+        let count = 100
+        let sent = Mutex(0)
         try await LoopbackSite.withPair { channel in
             let block = [UInt8](repeating: 1, count: 1 << 20)
             for _ in 0..<count {
@@ -37,7 +38,7 @@ struct SiteChannelTests {
                 sent.withLock { $0 += 1 }
             }
         } test: { hq, dr in
-            try await hq.connector.withChannel(to: dr.id, service: .move) { channel in
+            try await hq.connector.withChannel(to: dr.id, service: .move) { channel throws in
                 await pause(for: .seconds(2))
                 #expect(sent.withLock { $0 } < count / 2)
                 for _ in 0..<count { #expect(try await channel.receiveBytes(within: Self.timeout).count == 1 << 20) }
@@ -60,7 +61,7 @@ struct SiteChannelTests {
 
     @Test("A channel reaches the named node, and avoids a node without quorum")
     func routing() async throws {
-        try await LoopbackSite.withPair { hq, dr in
+        try await LoopbackSite.withPair { hq, dr throws in
             for node in LoopbackSite.nodes { #expect(try await hq.reach(.node(node)) == node) }
             await expectError(.notFound, "no node n9") { try await hq.reach(.node(NodeName(unchecked: "n9"))) }
             await expectError(.notFound, "no replica") { try await hq.reach(.owner(of: UUID())) }
