@@ -70,7 +70,10 @@ struct SiteMovePreflight: Sendable {
             (plan.predictedPasses, plan.predictedBlackoutMilliseconds) = (prediction.passes, prediction.blackout.milliseconds)
         }
         var lines = [prediction.explanation]
-        if entry.replication == nil { lines.append("\(order.vm) has no replica. After the move, it is deleted at this site.") }
+        lines.append(
+            entry.replication == nil
+                ? "\(order.vm) has no replica. After the move, it is deleted at this site."
+                : "The move discards the recovery points at site \(site.name), except pinned ones.")
         if guest != nil, !entry.machine.definition.interfaces.isEmpty {
             lines.append("The guest keeps its IP addresses. If the sites share no layer 2 network, " + Self.restartAdvice(for: order))
         }
