@@ -36,6 +36,11 @@ struct ConsoleCoverageTests {
         "tasks": "Task history", "apply": "Apply YAML…", "export": "Export as YAML", "cluster what-if": "What if nodes fail…",
         "vm restart": "Restart…", "vm reset": "Reset…", "vm pause": "Pause", "vm resume": "Resume", "vm save": "Save state…",
         "vm convert-disks": "Convert disks…",
+        "site token": "Create pairing token…", "site add": "Pair with a site…", "site list": "Paired sites", "site set": "Edit site…",
+        "site remove": "Revoke pairing…", "replica add": "Replicate VMs…", "replica remove": "Stop replication…",
+        "replica list": "Replicated VMs", "replica points": "Recovery points of", "replica sync": "Replicate now",
+        "replica test": "Test failover…", "replica failover": "Fail over…", "replica failback": "Fail back…",
+        "replica confirm": "Confirm ownership…",
     ]
 
     /// Maps a command alias to the name that `places` uses.

@@ -3,6 +3,7 @@ import { go, pageOf } from '../state/address.js'
 import { route } from '../state/calls.js'
 import { isOn, nameOf } from '../state/machines.js'
 import { order } from '../state/orders.js'
+import { mayRunHere } from '../state/replication.js'
 import { machineRefusal, refusal } from '../state/session.js'
 import { counted, some } from '../words/numbers.js'
 import { copyActions } from './copies.js'
@@ -18,12 +19,13 @@ export function machineActions(machines, session) {
   const names = machines.map(nameOf)
   const on = machines.filter(isOn)
   // Starting a VM that waits for its dependencies skips the wait.
-  const off = machines.filter(machine => !isOn(machine) || (machine.state === 'starting' && machine.policy?.startAfter))
+  const off = machines.filter(mayRunHere).filter(machine => !isOn(machine) || (machine.state === 'starting' && machine.policy?.startAfter))
   const isOne = machines.length === 1
   const mayNot = machineRefusal(session, 'operator')
   const mayNotHere = refusal(session, 'operator')
   const mayNotIfOff = mayNot ?? (on.length ? undefined : isOne ? 'The VM is not running.' : 'None of the VMs is running.')
-  const mayNotIfOn = mayNot ?? (off.length ? undefined : isOne ? 'The VM is already running.' : 'All VMs are already running.')
+  const mayNotIfOn = mayNot ?? (off.length ? undefined : !machines.every(mayRunHere) ? 'A VM that another site owns cannot start here.'
+    : isOne ? 'The VM is already running.' : 'All VMs are already running.')
   const power = powerActions(machines, mayNot)
   const query = names.map(name => `machines=${encodeURIComponent(name)}`).join('&')
   return [

@@ -82,6 +82,7 @@ const pages = [
   { label: 'Tasks', icon: 'tasks', to: pageOf('tasks'), isForSome: true },
   { label: 'Events', icon: 'events', to: pageOf('events'), isForSome: true },
   { label: 'Backups', icon: 'storage', to: pageOf('backups') },
+  { label: 'Replication', icon: 'cluster', to: pageOf('replication') },
   { label: 'Maintenance', icon: 'maintenance', to: pageOf('maintenance') },
   { label: 'Notifications', icon: 'receiver', to: pageOf('receivers'), role: 'administrator' },
   { label: 'Users', icon: 'user', to: pageOf('users'), role: 'administrator' },

@@ -35,6 +35,7 @@ export function Tree() {
   if (session.seesSomeMachines) return h('nav.tree', { 'aria-label': 'Cluster' }, h('ul',
     h(Branch, { icon: 'machine', label: 'Your VMs' }, ofMachines),
     leaf(pageOf('what-if'), 'node', 'What if nodes fail'),
+    machines.some(machine => machine.replication) && leaf(pageOf('replication'), 'cluster', 'Replication'),
     leaf(pageOf('tasks'), 'tasks', 'Tasks'),
     leaf(pageOf('events'), 'events', 'Events')))
   return h('nav.tree', { 'aria-label': 'Cluster' }, h('ul',
@@ -54,6 +55,7 @@ export function Tree() {
     leaf(pageOf('tasks'), 'tasks', 'Tasks'),
     leaf(pageOf('events'), 'events', 'Events'),
     leaf(pageOf('backups'), 'storage', 'Backups'),
+    leaf(pageOf('replication'), 'cluster', 'Replication'),
     leaf(pageOf('maintenance'), 'maintenance', 'Maintenance'),
     !mayNot && leaf(pageOf('receivers'), 'receiver', 'Notifications'),
     !mayNot && leaf(pageOf('users'), 'user', 'Users')))

@@ -7,6 +7,7 @@ import { diskBytes, guestAddresses, machineLoads, memoryOf, movesUnderWay, nameO
 import { tagsOf } from '../state/tags.js'
 import { machineCondition } from '../words/conditions.js'
 import { bytes, mebibytes, percent } from '../words/numbers.js'
+import { roleText } from '../words/replication.js'
 import { moment } from '../words/times.js'
 
 /**
@@ -73,7 +74,7 @@ export function machineColumns(cluster, hasTags) {
     }] : [],
     {
       title: 'Note', className: 'less quiet', cell: machine => {
-        const note = moves.get(nameOf(machine))?.step ?? machine.note
+        const note = moves.get(nameOf(machine))?.step ?? machine.note ?? (machine.replication && roleText(machine.replication))
         return h('bdi', { title: note }, note)
       },
     },

@@ -18,6 +18,7 @@ import { machineCondition } from '../words/conditions.js'
 import { afterCrash, firmwareOf, sendersOf } from '../words/machine-fields.js'
 import { bandwidth, bytes, counted, listed, mebibytes, percent } from '../words/numbers.js'
 import { drainActionOf, drainActions, readinessLabel } from '../words/policy.js'
+import { roleText } from '../words/replication.js'
 import { Guest } from './guest.js'
 import { History } from './load-history.js'
 import { RecentBackups } from './machine-backups.js'
@@ -121,7 +122,9 @@ function Loads({ load }) {
 const priorities = { high: 'High', normal: 'Normal', low: 'Low' }
 
 /** @param {{ machine: VMStatus, failover: string }} props */
-const Settings = ({ machine: { machine: { definition }, policy }, failover }) => h('dl.facts',
+const Settings = ({ machine: { machine: { definition }, policy, replication }, failover }) => h('dl.facts',
+  replication && together(
+    h('dt', 'Replication'), h('dd', h('a', { href: `${pageOf('replication')}?vm=${definition.name}` }, roleText(replication)))),
   h('dt', 'CPU model'), h('dd', definition.cpuModel),
   h('dt', 'Machine type'), h('dd', `${definition.machineType}, ${firmwareOf(definition)}`),
   h('dt', 'On crash'), h('dd', afterCrash(definition)),

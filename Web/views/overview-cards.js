@@ -7,6 +7,7 @@ import { planSummary, withoutPlan } from '../state/backup-summary.js'
 import { route, useAnswer } from '../state/calls.js'
 import { volumesOf } from '../state/disks.js'
 import { nameOf, sortedMachines } from '../state/machines.js'
+import { mayRunHere } from '../state/replication.js'
 import { machineCondition } from '../words/conditions.js'
 import { bytes, grouped, outOf, percent, some } from '../words/numbers.js'
 import { moment } from '../words/times.js'
@@ -55,7 +56,7 @@ function BackupState({ cluster }) {
 
 /** @param {{ cluster: Cluster }} props */
 function StoppedVMs({ cluster }) {
-  const stopped = sortedMachines(cluster).filter(machine => machine.state === 'stopped')
+  const stopped = sortedMachines(cluster).filter(machine => machine.state === 'stopped' && mayRunHere(machine))
   return h('section',
     h('h2.subhead', 'Stopped VMs',
       h('a', { href: `${pageOf('machines')}?state=stopped` }, `${grouped(stopped.length)} of ${grouped(cluster.machines.size)}`)),

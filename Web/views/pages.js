@@ -21,9 +21,13 @@ import { OwnPassword } from '../wizards/own-password.js'
 import { Policy } from '../wizards/policy.js'
 import { Quorum } from '../wizards/quorum.js'
 import { AddReceiver, ChangeReceiver } from '../wizards/receiver.js'
+import { Replicate } from '../wizards/replicate.js'
 import { Restore } from '../wizards/restore.js'
 import { RestoreFiles, RestoreVM } from '../wizards/restore-backup.js'
 import { OwnSecondFactor } from '../wizards/second-factor.js'
+import { AddSite, CreateSiteToken, EditSite } from '../wizards/site.js'
+import { SiteFailover } from '../wizards/site-failover.js'
+import { SiteMove } from '../wizards/site-move.js'
 import { UpdateHosts } from '../wizards/update-hosts.js'
 import { AddUser, ChangeUser } from '../wizards/user.js'
 import { MakeToken } from '../wizards/user-token.js'
@@ -44,6 +48,7 @@ import { Node } from './node.js'
 import { Nodes } from './nodes.js'
 import { Overview } from './overview.js'
 import { Receivers } from './receivers.js'
+import { Replication } from './replication.js'
 import { Report } from './report.js'
 import { Reports } from './reports.js'
 import { ScreenPage } from './screen-page.js'
@@ -79,6 +84,13 @@ const guarded = {
   'machines/restore': ['administrator', 'restore VMs from backups'],
   'machines/restore-files': ['administrator', 'restore files from backups'],
   balancing: ['administrator', 'configure automatic balancing'],
+  'site-token': ['administrator', 'create pairing tokens'],
+  'add-site': ['administrator', 'pair sites'],
+  sites: ['administrator', 'edit sites'],
+  replicate: ['administrator', 'configure replication'],
+  'site-move': ['administrator', 'move VMs to another site'],
+  'site-failover': ['administrator', 'fail over VMs from another site'],
+  'test-failover': ['operator', 'test failovers'],
   apply: ['operator', 'apply configuration files'],
   'machines/convert-disks': ['operator', 'convert VM disks'],
   'create-machine': ['operator', 'create VMs'],
@@ -95,7 +107,7 @@ const guarded = {
 /** All that there is for users whose role holds for some machines only; the first page is that of the machines then. */
 const forSomeMachines = [
   'machines', 'machines/change', 'machines/screen', 'machines/serial', 'deleted-machines', 'move', 'events', 'password', 'second-factor',
-  'tasks', 'apply', 'what-if',
+  'tasks', 'apply', 'what-if', 'replication',
 ]
 
 /**
@@ -156,6 +168,14 @@ export function pageAt([place = '', name, part], query) {
     case 'backups': return part === 'edit' ? h(PlanEditor, { key, name }) : h(Backups)
     case 'create-backup-plan': return h(PlanEditor, { key })
     case 'backup-key': return h(EncryptionKeys)
+    case 'replication': return h(Replication)
+    case 'replicate': return h(Replicate, { key, scope: name })
+    case 'site-token': return h(CreateSiteToken)
+    case 'add-site': return h(AddSite)
+    case 'sites': return name ? h(EditSite, { key, name }) : h(Replication)
+    case 'site-move': return h(SiteMove, { key, name })
+    case 'site-failover': return h(SiteFailover, { key, name, isTest: false })
+    case 'test-failover': return h(SiteFailover, { key, name, isTest: true })
     case 'balance': return h(Balance)
     case 'balancing': return h(AutomaticBalancing)
     case 'what-if': return h(WhatIf)

@@ -37,7 +37,11 @@ const machineStates = {
  */
 export const machineCondition = (machine, order) =>
   order ? moving(order) : machine.machine.isIncomplete ? waiting('Incomplete')
-    : machine.savedAt && machine.state === 'stopped' ? stopped('Saved') : machineStates[machine.state]
+    : machine.state === 'stopped' ? stoppedCondition(machine) : machineStates[machine.state]
+
+/** @param {VMStatus} machine */
+const stoppedCondition = ({ replication, savedAt }) => replication?.role === 'replica' ? waiting('Replica')
+  : replication?.role === 'superseded' ? warning('Superseded') : savedAt ? stopped('Saved') : machineStates.stopped
 
 /** @type {Record<NodeState, Condition>} */
 const nodeStates = {

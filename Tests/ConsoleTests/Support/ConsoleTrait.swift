@@ -53,7 +53,7 @@ extension Trait where Self == ConsoleTrait {
 
 extension LabNode {
     /// Of the certificate that the console of a member shows: the SHA-256 of its public key, base64.
-    fileprivate func publicKey() async throws -> String {
+    func publicKey() async throws -> String {
         let key = "openssl x509 -in /var/lib/apus/cluster/identity/node-cert.pem -pubkey -noout | openssl pkey -pubin -outform der"
         let result = try await exec(["sh", "-c", "\(key) | openssl dgst -sha256 -binary | openssl base64"])
         try #require(result.isSuccess, "\(result.errors)")
@@ -63,7 +63,7 @@ extension LabNode {
 
 extension Lab {
     /// Connects the client with the network of the nodes, as an administrator's computer is.
-    fileprivate func plugInClient() async throws {
+    func plugInClient() async throws {
         // Names the client's network to ip(8).
         let sleeper = try client.start(["sleep", "60"])
         defer { sleeper.terminate() }

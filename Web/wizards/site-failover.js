@@ -1,0 +1,92 @@
+import { h, together, useState } from '../parts/element.js'
+import { CheckField, ChoiceField } from '../parts/fields.js'
+import { heads } from '../parts/heading.js'
+import { ConditionText } from '../parts/sign.js'
+import { pageOf } from '../state/address.js'
+import { call, reasonOf, route, useAnswer } from '../state/calls.js'
+import { sortedMachines } from '../state/machines.js'
+import { scopeOptions, selectionOf } from '../state/replication.js'
+import { useCluster } from '../state/store.js'
+import { bad, good } from '../words/conditions.js'
+import { ageText } from '../words/replication.js'
+import { clock, day } from '../words/times.js'
+import { Close, Problem, Wizard, useStep } from './wizard.js'
+
+const back = pageOf('replication')
+const primaryStates = { running: 'VM is running', stopped: 'VM is stopped', unreachable: 'unreachable', unpaired: 'no longer paired' }
+
+/**
+ * A disaster failover, which shows the data loss first, or a test failover.
+ * @param {{ name?: string, isTest: boolean }} props name: the initially selected replica
+ */
+export function SiteFailover({ name, isTest }) {
+  const { at, goTo } = useStep()
+  const replicas = sortedMachines(useCluster()).filter(({ replication }) => replication?.role === 'replica')
+  const [scope, setScope] = useState(name ? `vm:${name}` : 'all')
+  const [point, setPoint] = useState('')
+  const [force, setForce] = useState(false)
+  const [isAccepted, setAccepted] = useState(false)
+  const [outcome, setOutcome] = useState(/** @type {Answer<SiteFailoverResult[]>} */ ({}))
+  const vms = selectionOf(scope)
+  const request = { vms, point: point || undefined, force }
+  const { answer: points = [] } = /** @type {Answer<RecoveryPoint[]>} */ (useAnswer(vms.names && route('machines', vms.names[0], 'recovery-points')))
+  const { answer: plans, problem } = /** @type {Answer<SiteFailoverPlan[]>} */ (
+    useAnswer(!isTest && at === 2 ? route('site-failover', 'plan') : undefined, undefined, request))
+  const eligible = plans?.filter(plan => !plan.problem).map(plan => plan.vm) ?? []
+  const start = () => {
+    setOutcome({})
+    goTo(at + 1)
+    // Only the VMs whose data loss was shown fail over.
+    call('POST', route('site-failover', isTest ? 'test' : 'start'), isTest ? request : { ...request, vms: { names: eligible } })
+      .then(answer => setOutcome({ answer }), problem => setOutcome({ problem: reasonOf(problem) }))
+  }
+  const review = {
+    title: 'Data loss', word: 'Fail over', next: start, isReady: isAccepted && eligible.length > 0,
+    show: () => !plans ? h('p.quiet', problem ?? 'Checking the recovery points and the other site…') : together(
+      h('p', 'The VMs start here in this order. They lack all writes after their recovery points.'),
+      h(Plans, { plans }),
+      plans.some(plan => plan.primary === 'running') && h(CheckField, {
+        label: 'Also take over VMs that are running', hint: 'A planned move from the other site loses no data.', isOn: force, set: setForce,
+      }),
+      h(CheckField, { label: 'I accept the data loss', isOn: isAccepted, set: setAccepted })),
+  }
+  return h(Wizard, { title: isTest ? 'Test failover' : 'Fail over', cancel: back, steps: [
+    {
+      title: 'Replicas', word: isTest ? 'Start test' : 'Show data loss', isReady: replicas.length > 0,
+      next: isTest ? start : () => { setAccepted(false); goTo(2) },
+      show: () => together(
+        h('p', isTest ? 'Copies of the replicas start in an isolated network. Replication continues.'
+          : 'This site takes over the VMs. Use a failover only if the other site has failed.'),
+        h('div.fields',
+          h(ChoiceField, {
+            label: 'VM or tag', value: scope, set: scope => { setScope(scope); setPoint('') },
+            options: [['all', 'All replicas'], ...scopeOptions(replicas)],
+          }),
+          vms.names && h(ChoiceField, { label: 'Recovery point', value: point, set: setPoint, options: [['', 'Newest'], ...points.map(pointOption)] }))),
+    },
+    ...isTest ? [] : [review],
+    {
+      title: 'Result', buttons: () => h(Close, { to: back }),
+      show: () => outcome.answer ? h(Results, { results: outcome.answer })
+        : outcome.problem ? h(Problem, { text: outcome.problem }) : h('p.quiet', 'Keep this browser tab open. Starting the VMs…'),
+    },
+  ] })
+}
+
+/** @param {RecoveryPoint} point @returns {[string, string]} */
+const pointOption = ({ id, capturedAt, isPinned }) => [id, `${day(capturedAt)}, ${clock(capturedAt)}${isPinned ? ' (pinned)' : ''}`]
+
+/** @param {{ plans: SiteFailoverPlan[] }} props */
+const Plans = ({ plans }) => h('table',
+  heads({ VM: '', 'Data loss': '', 'Primary site': '', State: '' }),
+  h('tbody', plans.map(({ vm, dataLossSeconds, site, primary, problem }) => h('tr', { key: vm },
+    h('th', { scope: 'row' }, vm), h('td', h('b', dataLossSeconds === undefined ? '-' : `Up to ${ageText(dataLossSeconds)}`)),
+    h('td', `${site}: ${primaryStates[primary]}`),
+    h('td', h(ConditionText, { is: problem ? bad('Skipped') : good('Ready') }), problem && h('p.small.quiet', h('bdi', problem)))))))
+
+/** @param {{ results: SiteFailoverResult[] }} props */
+const Results = ({ results }) => h('table',
+  heads({ VM: '', Node: '', 'Age of the data': '', Result: '' }),
+  h('tbody', results.map(({ vm, node, dataLossSeconds, problem }) => h('tr', { key: vm },
+    h('th', { scope: 'row' }, h('a', { href: pageOf('machines', vm) }, vm)), h('td', node ?? '-'), h('td', ageText(dataLossSeconds)),
+    h('td', h(ConditionText, { is: problem ? bad('Failed') : good('Done') }), problem && h('p.small.quiet', h('bdi', problem)))))))
