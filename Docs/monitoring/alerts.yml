@@ -118,6 +118,14 @@ groups:
           summary: '{{ $labels.machine }} has had no backup for {{ $value | humanizeDuration }}.'
           description: Run `apus backup list` and `apus events` to find the cause.
 
+      - alert: ApusReplicationLate
+        expr: max by (job, machine, peer) (apus_replication_late) == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Replication of {{ $labels.machine }} with site {{ $labels.peer }} is late.'
+          description: A failover would lose more data than planned. Run `apus replica list` at the primary site to find the cause.
+
       - alert: ApusNodeMemoryLow
         expr: apus_node_memory_available_bytes / apus_node_memory_bytes < 0.05
         for: 10m

@@ -22,15 +22,17 @@ package struct MonitoringService: NodeComponent {
     /// The last inventory of the shared disks. The storage layer logs why it cannot be read.
     let disksSeen = RefreshingCache<[SharedDiskStatus]>()
     private let clusterStatus: @Sendable () async throws -> ClusterStatusReport?
+    private let replicas: @Sendable () async -> [ReplicaStatus]
     private let hypervisor: Hypervisor
 
     package init(
         environment: NodeEnvironment, context: ClusterContext?, clusterStatus: @escaping @Sendable () async throws -> ClusterStatusReport?,
-        machines: MachineService, storage: StorageAccess, hypervisor: Hypervisor, otherWork: OtherWork
+        replicas: @escaping @Sendable () async -> [ReplicaStatus], machines: MachineService, storage: StorageAccess, hypervisor: Hypervisor, otherWork: OtherWork
     ) {
         self.environment = environment
         self.context = context
         self.clusterStatus = clusterStatus
+        self.replicas = replicas
         self.machines = machines
         self.storage = storage
         self.hypervisor = hypervisor
@@ -66,6 +68,7 @@ package struct MonitoringService: NodeComponent {
         metrics.load = try? await sampler.own()
         // Its source tells of one that is on its way here.
         metrics.machines = try await machines.ownMachines().filter { $0.state != .incoming }
+        metrics.replicas = await replicas()
         metrics.isKVMWorking = hypervisor.status.isKVMWorking
         metrics.dataPath = storage.dataPath?.status
         metrics.volumes = state?.volumes ?? [:]

@@ -15,6 +15,8 @@ struct NodeMetrics {
     var load: LoadAccount?
     /// Those that this node answers for.
     var machines: [VMStatus] = []
+    /// The replicated VMs that this node owns.
+    var replicas: [ReplicaStatus] = []
     /// nil where machines reach the SAN by themselves.
     var dataPath: DataPathStatus?
     /// What volumes are called.
@@ -47,6 +49,7 @@ struct NodeMetrics {
         addGuests(to: &text)
         addDataPath(to: &text)
         addMigrations(to: &text)
+        addReplication(to: &text)
         if let cluster { cluster.add(to: &text) }
         return text.page
     }
@@ -146,6 +149,22 @@ struct NodeMetrics {
         text.add(
             .gauge, "apus_disk_fenced", "Whether this node is fenced from a shared disk that its VMs use.",
             used.map { (labels($0), $0.state == .refused ? 1 : 0) })
+    }
+
+    private func addReplication(to text: inout MetricsText) {
+        func add(_ kind: MetricsText.Kind, _ name: String, _ help: String, _ value: (ReplicaStatus) -> Double?) {
+            let samples = replicas.filter { $0.health != .inactive }.compactMap { vm -> (MetricsText.Labels, Double)? in
+                value(vm).map { (["machine": vm.name.rawValue, "peer": vm.site, "role": vm.role.rawValue], $0) }
+            }
+            text.add(kind, "apus_replication_" + name, help, samples)
+        }
+        add(.gauge, "lag_seconds", "Age of the newest recovery point of a VM.") { $0.lagSeconds }
+        add(.gauge, "interval_seconds", "Configured replication interval of a VM.") { Double($0.settings.intervalSeconds) }
+        add(.gauge, "late", "Whether the replication of a VM exceeds its lag limit.") { $0.health == .late ? 1 : 0 }
+        add(.gauge, "recovery_points", "Number of recovery points of a replica.") { $0.pointCount.map { Double($0) } }
+        add(.counter, "cycles_total", "Completed replication cycles of a VM.") { $0.progress.map { Double($0.cycles) } }
+        add(.counter, "changed_bytes_total", "Size of the changed blocks of a VM.") { $0.progress.map { Double($0.changedBytes) } }
+        add(.counter, "sent_bytes_total", "Bytes sent for a VM, after compression.") { $0.progress.map { Double($0.sentBytes) } }
     }
 
     private func addMigrations(to text: inout MetricsText) {

@@ -106,6 +106,7 @@ public struct NodeService: Service {
                 .move: { [machines] in try await SiteMoveService(machines).serve($0) },
                 .moveStream: { [machines] in try await SiteMoveService(machines).serveStream($0) },
                 .replication: { [machines] in try await machines.receiveReplica($0) },
+                .recoveryPoints: { try await replication.servePoints($0) },
             ]
             let sites = PairingService(environment: environment, context: context, handlers: siteHandlers)
             cluster = ClusterComponents(
@@ -123,6 +124,7 @@ public struct NodeService: Service {
         }
         monitoring = MonitoringService(
             environment: environment, context: context, clusterStatus: { [cluster] in try await cluster?.membership.clusterStatus() },
+            replicas: { [cluster] in await cluster?.replication.ownStatuses() ?? [] },
             machines: machines, storage: storage, hypervisor: host.hypervisor, otherWork: otherWork)
         packages = HostPackages(configuration)
         support = SupportService(environment: environment)

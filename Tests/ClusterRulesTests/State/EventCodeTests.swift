@@ -54,7 +54,8 @@ struct EventCodeTests {
         let events = try finalState().history.dropFirst() + placementEvents() + PairingRulesTests.events() + TwoSiteStormTests.events()
         // A cluster is created at level 1.
         #expect(
-            Set(EventCode.allCases.map(\.rawValue)).subtracting(PowerTests.codes.map(\.rawValue)).subtracting(events.compactMap(\.code))
+            Set(EventCode.allCases.map(\.rawValue)).subtracting(PowerTests.codes.map(\.rawValue))
+.subtracting(ReplicationRuleTests.codes.map(\.rawValue)).subtracting(events.compactMap(\.code))
                 == [EventCode.clusterCreated.rawValue])
         for event in events {
             let text = event.sentence + (event.cause ?? "")

@@ -26,6 +26,11 @@ struct MetricsTests {
             definition: Measured.definition("web"), extents: [:], firmwareVariables: nil, ownershipSlot: OwnershipSlot(disk: disk, index: 0)
         )
         metrics.machines = [VMStatus(machine: machine, state: .ioError, owner: n1, epoch: 1)]
+        var entry = ClusterMachine(machine: machine, owner: id, epoch: 1, desired: .running)
+        entry.replication = ReplicationState(site: UUID(), role: .primary, generation: 1, settings: ReplicationSettings())
+        var replica = try #require(ReplicaStatus(entry, in: ClusterState()))
+        (replica.site, replica.lagSeconds, replica.pointCount, replica.progress) = ("dr", 12.5, 3, ReplicationProgress())
+        metrics.replicas = [replica]
         var dataPath = DataPathStatus()
         dataPath.session = 7
         dataPath.disks = [
@@ -80,6 +85,7 @@ struct MetricsTests {
         #expect(page["apus_disk_free_bytes", ["disk": Self.disk.rawValue, "volume": "csv1"]] == Double(1 << 30))
         #expect(page["apus_disk_size_bytes", ["disk": "raw"]] == 512)
         #expect(page["apus_machine_last_backup_timestamp_seconds", ["machine": "web"]] == 90.5)
+        #expect(page["apus_replication_lag_seconds", ["machine": "web", "peer": "dr", "role": "primary"]] == 12.5)
         #expect(page.kinds["apus_disk_oldest_request_seconds"] == "gauge")
         #expect(!page.values.keys.contains { $0.labels["disk"] == "unused" })
     }

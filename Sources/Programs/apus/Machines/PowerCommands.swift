@@ -108,5 +108,9 @@ struct SaveMachine: RemoteCommand {
 
 extension VMStatus {
     /// The state for display. The API reports a saved VM as stopped, which older clients understand.
-    var displayState: String { state == .stopped && savedAt != nil ? "saved" : state.rawValue }
+    var displayState: String {
+        guard state == .stopped else { return state.rawValue }
+        if let role = replication?.role, !role.mayRun { return role.rawValue }
+        return savedAt != nil ? "saved" : state.rawValue
+    }
 }

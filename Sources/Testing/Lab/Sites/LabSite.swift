@@ -15,9 +15,9 @@ public enum LabSite: String, Hashable, Sendable, Codable, CaseIterable {
     var index: Int { self == .hq ? 0 : 1 }
 
     /// The cluster network, which is routed to the other site.
-    var subnet: String { "10.71.\(index).0/24" }
+    public var subnet: String { "10.71.\(index).0/24" }
     /// The router's address on the cluster network.
-    var gateway: String { "10.71.\(index).254" }
+    public var gateway: String { "10.71.\(index).254" }
     /// The router's address on the link.
     var linkAddress: String { "10.75.0.\(index + 1)" }
     func routerMAC(on network: LabNetwork) -> String { network.hardwareAddress(ofNode: 254, at: self) }

@@ -1,0 +1,148 @@
+import BrowserTesting
+import ClusterAPI
+import ClusterModel
+import Foundation
+import Lab
+import LabTesting
+import NodeClient
+import Testing
+
+/// The Replication page, in a lab with two sites.
+@Suite(.enabled(if: geteuid() == 0, "The lab needs root."))
+struct SecondSiteTests {
+    @Test("Two sites are paired, and a VM is replicated, tested, failed over, failed back and moved", .timeLimit(.minutes(14)))
+    func disasterAndReturn() async throws {
+        try await withSites { hq, dr in
+            try await pair(hq, dr)
+            try await replicate(hq)
+            try await testFailover(dr)
+            try await failOver(dr)
+            try await failBack(hq)
+            try await move(from: dr, to: hq)
+        }
+    }
+
+    private func pair(_ hq: ConsoleStage, _ dr: ConsoleStage) async throws {
+        let browser = hq.browser
+        try await dr.visit("replication")
+        try await browser.click(.link, "Create pairing token…")
+        try await grantResources(browser)
+        try await browser.click(.button, "Create token")
+        try await browser.see("It works once")
+        let token: String = try await browser.value("document.querySelector('.shell-line code').textContent")
+        try await hq.visit("add-site")
+        try await browser.write("dr", into: "Site name")
+        try await browser.write(dr.lab.clusterAddresses[0], into: "Addresses")
+        try await browser.write(token, into: "Pairing token")
+        try await grantResources(browser)
+        try await browser.picture("pair with a site")
+        try await browser.click(.button, "Pair")
+        try await browser.click(.link, "Edit site…", within: .seconds(60))
+        try await browser.write("5", into: "Quota (GiB)")
+        try await browser.click(.button, "Save")
+        try await browser.see(row: "dr", "5 GiB", "br0=br0")
+    }
+
+    private func grantResources(_ browser: Browser) async throws {
+        try await browser.write("4", into: "Quota (GiB)")
+        try await browser.write("br0=br0", into: "Network mappings")
+        try await browser.write("csv1=csv1", into: "Volume mappings")
+    }
+
+    private func replicate(_ hq: ConsoleStage) async throws {
+        let definition = VMDefinition(
+            name: VMName(unchecked: "web1"), id: UUID(), memoryMiB: 64, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2",
+            firmware: .bios, disks: [VMDisk(name: "root", byteCount: 8 << 20)], interfaces: [])
+        _ = try await hq.client("n1").createMachine(CreateMachineRequest(definition: definition))
+        _ = try await hq.client("n1").startMachine(definition.name)
+        try await hq.browser.click(.link, "Replicate VMs…")
+        try await hq.browser.choose("web1", from: "VM or tag")
+        try await hq.browser.write("10", into: "Interval (seconds)")
+        try await hq.browser.click(.button, "Start replication")
+        try await hq.browser.click(.button, "Replicate now")
+        try await hq.browser.see("Automatic", within: .seconds(90))
+        try await hq.browser.see(row: "web1", "Replicated to dr", "OK", "Every 10 s")
+        try await hq.browser.picture("replication")
+    }
+
+    private func testFailover(_ dr: ConsoleStage) async throws {
+        try await dr.visit("machines")
+        try await dr.browser.see("Replica from hq")
+        try await dr.open("replication")
+        try await dr.browser.click(.link, "Test failover…")
+        try await dr.browser.click(.button, "Start test")
+        try await expectResult(for: "web1-test", at: dr)
+        try await dr.browser.click(.radio, "web1-test")
+        try await dr.browser.click(.button, "End test…")
+        try await dr.browser.click(.button, "Delete copy")
+        try await dr.browser.see("Recovery points of web1", within: .seconds(60))
+    }
+
+    private func failOver(_ dr: ConsoleStage) async throws {
+        try await dr.browser.click(.link, "Fail over…")
+        try await dr.browser.click(.button, "Show data loss")
+        try await dr.browser.see(row: "web1", "VM is running", "Skipped")
+        try await dr.browser.click(.checkbox, "Also take over VMs that are running")
+        try await dr.browser.see(row: "web1", "Up to", "Ready")
+        try await dr.browser.click(.checkbox, "I accept the data loss")
+        try await dr.browser.picture("site failover")
+        try await dr.browser.click(.button, "Fail over")
+        try await expectResult(for: "web1", at: dr)
+    }
+
+    private func expectResult(for name: String, at site: ConsoleStage) async throws {
+        try await site.browser.see("Age of the data", within: .seconds(90))
+        try await site.browser.see(row: name, "n1", "Done")
+        #expect(try await site.client("n1").machine(VMName(unchecked: name)).processID != nil)
+        try await site.browser.click(.link, "Close")
+    }
+
+    private func failBack(_ hq: ConsoleStage) async throws {
+        try await hq.visit("replication")
+        try await hq.browser.click(.button, "Fail back…", within: .seconds(60))
+        try await hq.browser.click(.button, "Start failback")
+        try await hq.browser.see("Automatic", within: .seconds(120))
+        try await hq.browser.picture("pinned recovery point")
+        try await hq.browser.click(.button, "Delete point…")
+        try await hq.browser.click(.button, "Delete")
+        let client = try hq.client("n1")
+        #expect(try await eventually(within: 60) { try await !client.call(Endpoints.recoveryPoints, "web1").contains { $0.isPinned } })
+    }
+
+    private func move(from dr: ConsoleStage, to hq: ConsoleStage) async throws {
+        try await dr.visit("replication")
+        try await dr.browser.click(.link, "Move to hq…")
+        try await dr.browser.click(.button, "Check")
+        try await dr.browser.click(.button, "Move", within: .seconds(90))
+        try await dr.browser.see("Completed", within: .seconds(120))
+        try await dr.browser.picture("site move")
+        #expect(try await hq.client("n1").machine(VMName(unchecked: "web1")).replication?.role == .primary)
+    }
+
+    /// Builds two unpaired clusters of one node, and a browser that reaches both.
+    private func withSites(_ body: @Sendable (_ hq: ConsoleStage, _ dr: ConsoleStage) async throws -> Void) async throws {
+        let prefix = LabPrefix(letter: "w")
+        try await prefix.takeDownOrphans()
+        let description = try LabDescription(prefix: prefix.own, nodeCount: 1, owner: getpid())
+        let lab = try await TwoSiteLab.up(hq: description, dr: description, tools: .find())
+        do {
+            var keys: [String] = []
+            for site in lab.sites {
+                let user = UserRequest(role: .administrator, password: Secret(ConsoleStage.password))
+                try await NodeClient(socketPath: site.node("n1").apiSocket).call(Endpoints.setUser, ConsoleStage.user, body: user)
+                try await site.formCluster(witness: .none)
+                try await site.makeVolume()
+                keys.append(try await site.node("n1").publicKey())
+            }
+            try await lab.hq.plugInClient()
+            try #require(try await lab.hq.client.exec(["ip", "route", "add", LabSite.dr.subnet, "via", LabSite.hq.gateway]).isSuccess)
+            try await Chromium.run(by: lab.hq.client.entering([]), trusting: keys, seconds: 840) { browser in
+                try await ConsoleStage.$current.withValue(ConsoleStage(lab: lab.hq, browser: browser)) {
+                    try await story { hq, _ in try await body(hq, ConsoleStage(lab: lab.dr, browser: browser)) }
+                }
+            }
+        } catch { Issue.record(error) }
+        // A separate task also cleans up after the time limit has canceled the test.
+        _ = try await Task { try await LabBuilder.down(prefix: prefix.own) }.value
+    }
+}
