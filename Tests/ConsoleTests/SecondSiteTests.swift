@@ -47,6 +47,7 @@ struct SecondSiteTests {
         try await browser.write("4", into: "Quota (GiB)")
         try await browser.write("br0=br0", into: "Network mappings")
         try await browser.write("csv1=csv1", into: "Volume mappings")
+        try await browser.click(.checkbox, "Allow the other site to move VMs here")
     }
 
     private func replicate(_ hq: ConsoleStage) async throws {

@@ -1,5 +1,5 @@
 import { h, together, useState } from '../parts/element.js'
-import { ChoiceField, TextField } from '../parts/fields.js'
+import { CheckField, ChoiceField, TextField } from '../parts/fields.js'
 import { go, pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
 import { order } from '../state/orders.js'
@@ -19,13 +19,14 @@ const addressField = { label: 'Addresses', hint: 'Nodes of the other site, separ
  * @param {SiteGrant} [current]
  */
 function useGrant(current) {
-  const [typed, setTyped] = useState(/** @type {{ quota?: string, networks?: string, volumes?: string }} */ ({}))
+  const [typed, setTyped] = useState(/** @type {{ quota?: string, networks?: string, volumes?: string, allowsMoves?: boolean }} */ ({}))
   const {
     quota = current ? String(current.quotaBytes / gibibyte) : '', networks = mappingText(current?.networks), volumes = mappingText(current?.volumes),
+    allowsMoves = current?.allowsMoves ?? false,
   } = typed
   const grant = {
     quotaBytes: Math.round(Number(quota) * gibibyte), networks: typedMappings(networks, current?.networks),
-    volumes: typedMappings(volumes, current?.volumes),
+    volumes: typedMappings(volumes, current?.volumes), allowsMoves,
   }
   const fields = together(
     h(TextField, {
@@ -40,13 +41,17 @@ function useGrant(current) {
       label: 'Volume mappings', hint: 'REMOTE=LOCAL, separated by commas. Example: csv1=csv2', value: volumes,
       set: volumes => setTyped({ ...typed, volumes }),
     }))
-  return { grant, fields, isValid: Boolean(quota && grant.quotaBytes >= 0 && grant.networks && grant.volumes) }
+  const moves = h(CheckField, {
+    label: 'Allow the other site to move VMs here', hint: 'A move starts the VM here and discards its older recovery points.',
+    isOn: allowsMoves, set: allowsMoves => setTyped({ ...typed, allowsMoves }),
+  })
+  return { grant, fields, moves, isValid: Boolean(quota && grant.quotaBytes >= 0 && grant.networks && grant.volumes) }
 }
 
 /** Creates a one-time pairing token, and shows it once. */
 export function CreateSiteToken() {
   const { goTo } = useStep()
-  const { grant, fields, isValid } = useGrant()
+  const { grant, fields, moves, isValid } = useGrant()
   const [problem, setProblem] = useState('')
   const [reply, setReply] = useState(/** @type {SiteTokenReply | undefined} */ (undefined))
   const create = async () => {
@@ -57,7 +62,7 @@ export function CreateSiteToken() {
   return h(Wizard, { title: 'Create pairing token', cancel: back, steps: [
     { title: 'Resources', word: 'Create token', next: create, isReady: isValid, show: () => together(
       h('p', 'The cluster that uses the token can store replicas here, within these limits. It gets no other access.'),
-      h('div.fields', fields), h(Problem, { text: problem })) },
+      h('div.fields', fields), moves, h(Problem, { text: problem })) },
     { title: 'Token', buttons: () => h(Close, { to: back }), show: () => reply && together(
       h('p', `At the other site, select "Pair with a site" and enter this token. It works once, until ${moment(reply.expires)}.`),
       h('p.shell-line', 'Token', h('code', reply.token),
@@ -67,7 +72,7 @@ export function CreateSiteToken() {
 
 /** Pairs with the cluster that has created a token. */
 export function AddSite() {
-  const { grant, fields, isValid } = useGrant()
+  const { grant, fields, moves, isValid } = useGrant()
   const [name, setName] = useState('')
   const [addresses, setAddresses] = useState('')
   const [token, setToken] = useState('')
@@ -82,6 +87,7 @@ export function AddSite() {
         h(TextField, { ...addressField, value: addresses, set: setAddresses }),
         h(TextField, { label: 'Pairing token', hint: 'Create it at the other site.', value: token, set: setToken }),
         fields),
+      moves,
       h(Problem, { text: problem })),
   }] })
 }
@@ -90,7 +96,7 @@ export function AddSite() {
 export function EditSite({ name }) {
   const { answer: sites, problem: loadProblem } = /** @type {Answer<SiteStatus[]>} */ (useAnswer(route('sites')))
   const site = sites?.find(site => site.name === name)
-  const { grant, fields, isValid } = useGrant(site?.grant)
+  const { grant, fields, moves, isValid } = useGrant(site?.grant)
   const [addresses, setAddresses] = useState(/** @type {string | undefined} */ (undefined))
   const [ifUnreachable, setPolicy] = useState(/** @type {string | undefined} */ (undefined))
   const [problem, setProblem] = useState('')
@@ -108,6 +114,7 @@ export function EditSite({ name }) {
           hint: 'Whether replicated VMs start while the site cannot confirm that it has not taken them over.',
           options: [['auto', 'Start, except after a full outage'], ['start', 'Always start'], ['wait', 'Wait for confirmation']],
         })),
+      moves,
       h(Problem, { text: problem })),
   }] })
 }

@@ -27,7 +27,8 @@ package struct MonitoringService: NodeComponent {
 
     package init(
         environment: NodeEnvironment, context: ClusterContext?, clusterStatus: @escaping @Sendable () async throws -> ClusterStatusReport?,
-        replicas: @escaping @Sendable () async -> [ReplicaStatus], machines: MachineService, storage: StorageAccess, hypervisor: Hypervisor, otherWork: OtherWork
+        replicas: @escaping @Sendable () async -> [ReplicaStatus], machines: MachineService, storage: StorageAccess, hypervisor: Hypervisor,
+        otherWork: OtherWork
     ) {
         self.environment = environment
         self.context = context

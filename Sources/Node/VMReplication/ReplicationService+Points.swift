@@ -90,7 +90,8 @@ extension ReplicationService {
         }
         if let owner = try ownerClient(state.nodes[vm.owner]?.name, in: state) { return try await owner.call(Endpoints.syncReplica, name) }
         let cycle = try await machines.replication.replicateNow(vm.machine.definition.id)
-        return ReplicaSyncResult(point: cycle.point, capturedAt: cycle.capturedAt, changedBytes: cycle.changedBytes, sentBytes: cycle.sentBytes)
+        return ReplicaSyncResult(
+            point: cycle.point, capturedAt: cycle.capturedAt, changedBytes: cycle.changedBytes, sentBytes: cycle.sentBytes)
     }
 
     private func replicated(_ name: VMName, in state: ClusterState) throws(APIError) -> (ClusterMachine, ReplicationState) {

@@ -55,7 +55,7 @@ struct EventCodeTests {
         // A cluster is created at level 1.
         #expect(
             Set(EventCode.allCases.map(\.rawValue)).subtracting(PowerTests.codes.map(\.rawValue))
-.subtracting(ReplicationRuleTests.codes.map(\.rawValue)).subtracting(events.compactMap(\.code))
+                .subtracting(ReplicationRuleTests.codes.map(\.rawValue)).subtracting(events.compactMap(\.code))
                 == [EventCode.clusterCreated.rawValue])
         for event in events {
             let text = event.sentence + (event.cause ?? "")

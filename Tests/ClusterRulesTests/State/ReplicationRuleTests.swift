@@ -28,7 +28,9 @@ struct ReplicationRuleTests {
         state.history = []
     }
 
-    private mutating func run(_ batch: ReplicationBatch) throws { try apply(.changeReplicas(batch: batch), at: StateFixture.place(), to: &state) }
+    private mutating func run(_ batch: ReplicationBatch) throws {
+        try apply(.changeReplicas(batch: batch), at: StateFixture.place(), to: &state)
+    }
     private mutating func tag(_ number: Int) { state.machines[VMName(unchecked: "vm\(number)")]?.machine.definition.tags = [shop] }
     private func replication(_ number: Int) -> ReplicationState? { state.machine(withID: ids[number])?.replication }
     private func sentences(_ code: EventCode) -> [String] { state.history.filter { $0.code == code.rawValue }.map(\.sentence) }

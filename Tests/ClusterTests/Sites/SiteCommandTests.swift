@@ -41,7 +41,9 @@ struct SiteCommandTests {
 
     private func expectWarning(_ isLate: Bool, at site: TestSite) async throws {
         let client = try site.client()
-        let hasChanged = try await eventually(within: 180, every: 2_000) { try await client.machines().first?.replication?.isLate == isLate }
+        let hasChanged = try await eventually(within: 180, every: 2_000) {
+            try await client.machines().first?.replication?.isLate == isLate
+        }
         let list = try await site.apus("replica list")
         try #require(hasChanged, "\(site.name): \(list)")
         #expect(try await site.apus("cluster status").contains("Replication of web1") == isLate)
