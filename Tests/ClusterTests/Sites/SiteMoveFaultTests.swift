@@ -68,6 +68,9 @@ struct SiteMoveFaultTests {
                 try await guest.expectJournal(at: sites.dr, boots: 2)
             }
             #expect(guest.processes(at: sites.hq).isEmpty)
+            try await sites.hq.apus("replica failback web1")
+            try await guest.move(from: sites.dr, to: sites.hq)
+            try await guest.expectJournal(at: sites.hq, boots: 2)
         }
     }
 

@@ -50,6 +50,45 @@ struct SiteMoveTests {
         }
     }
 
+    @Test("A thin disk grows at the destination while its QEMU waits for the memory")
+    func growingDisk() async throws {
+        try await TwoSites.run { sites in
+            let guest = try await sites.guest(1) { $0.disks.append(VMDisk(name: "bulk", byteCount: 1 << 30, isThin: true)) }
+            try await guest.replicate()
+            try await guest.run("yes apus | head -c 1048576 >/mib; for i in $(seq 220); do cat /mib; done >/dev/vdc", at: sites.hq)
+            var before: UInt64 = 0
+            try await guest.holdMove(at: "site-prepared", options: "--bandwidth 100Mbit") {
+                before = try #require(try await sites.dr.status(of: guest.name)).machine.room(of: "bulk")
+                try await guest.run("dd if=/dev/vdc of=/dev/vdc bs=1M count=60 seek=220 iflag=direct oflag=direct", at: sites.hq)
+            }
+            #expect(try #require(try await sites.dr.status(of: guest.name)).machine.room(of: "bulk") > before)
+            try await guest.run("dd if=/dev/vdc bs=1M skip=279 count=1 iflag=direct | grep -q apus", at: sites.dr)
+            try await guest.expectJournal(at: sites.dr, boots: 1)
+        }
+    }
+
+    @Test("VMs with UEFI, cloud-init and a TPM move live, and a paused or saved VM is rejected")
+    func firmware() async throws {
+        try await TwoSites.run { sites in
+            let guest = try await sites.guest(1, firmware: .uefi) { $0.cloudInit = CloudInit() }
+            try await guest.move(from: sites.hq, to: sites.dr)
+            try await guest.expectJournal(at: sites.dr, boots: 1)
+            for (command, reason) in [("pause", "is paused"), ("save", "has a saved state")] {
+                try await sites.dr.apus("vm \(command) web1")
+                #expect(try await sites.dr.attempt("vm migrate web1 --to hq/").errors.contains(reason))
+            }
+            // Secure Boot rejects the test guest, so only the firmware runs.
+            let trusted = try await sites.guest(2, starts: false) { ($0.firmware, $0.guest) = (.uefi, .windows) }
+            try await sites.hq.apus("vm start web2")
+            try await trusted.replicate()
+            for (source, destination) in [(sites.hq, sites.dr), (sites.dr, sites.hq)] {
+                try await source.apus("vm migrate web2 --to \(destination.name)/")
+                #expect(try await destination.status(of: trusted.name)?.state == .running)
+                try await destination.apus("replica sync web2")
+            }
+        }
+    }
+
     @Test("--restart shuts the guest down and boots it at the other site, and a stopped VM stays stopped")
     func offline() async throws {
         try await TwoSites.run { sites in
@@ -99,6 +138,16 @@ extension SiteGuest {
         let written = try await waitForWrites(at: site)
         let journal = try await verifyDisks(at: site)
         #expect(journal.last >= written && journal.boots == boots, "\(journal)")
+    }
+
+    /// Runs a shell command on the serial console, and waits for its success.
+    fileprivate func run(_ command: String, at site: TestSite) async throws {
+        let console = GuestConsole(try #require(node(at: site)).folder(of: name) + "/serial.log")
+        let (channel, mark) = (try await site.client().openChannel(.serial, of: name, isPassedOn: false), UUID().uuidString.prefix(6))
+        try await channel.send(Array("\(command); echo \(mark)=$?\n".utf8))
+        let succeeded = try await eventually(within: 180, every: 200) { console.text.contains("\(mark)=0") }
+        await channel.close()
+        try #require(succeeded, "\(command)")
     }
 
     /// Waits until the VM exists only at one site, without replication.

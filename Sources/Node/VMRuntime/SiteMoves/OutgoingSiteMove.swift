@@ -113,6 +113,7 @@ struct OutgoingSiteMove: MachinePart {
     }
 
     private func transfer(over channel: SiteChannel) async throws {
+        try await preservePinnedPoints()
         let last = try await tools.replication.withExclusiveCycles(offer.vm, node: job.order.destination) { cycles in
             try await catchUp(cycles)
             try await enter(memory == nil ? .exclusive : .copyingMemory)
@@ -138,6 +139,18 @@ struct OutgoingSiteMove: MachinePart {
         try await SiteMoveMessage.done.perform(on: channel)
     }
 
+    private func preservePinnedPoints() async throws {
+        guard await vm.logEntry?.replication?.settings.isTemporary != true else { return }
+        job.update { $0.progress.note = "Preparing the replica." }
+        do {
+            try await SiteConnector(environment: environment).withChannel(to: move.site, service: .move, target: .owner(of: offer.vm)) {
+                try await SiteMoveMessage.preservePinnedPoints(vm: offer.vm).perform(on: $0, within: .seconds(86_400))
+            }
+        } catch let error as APIError where error.code == .notFound {
+            // The first cycle creates the replica.
+        }
+    }
+
     private static func store(_ point: RecoveryPoint, in vm: isolated some VMHandle) throws { try vm.update { $0.siteMove?.point = point } }
 
     /// Changes the stage, and waits for a reconciliation that began before.
@@ -156,8 +169,8 @@ struct OutgoingSiteMove: MachinePart {
 
     private func catchUp(_ cycles: ReplicationCycles) async throws {
         var durations: [Duration] = []
-        repeat { durations.append(try await run(cycles).duration) } while memory != nil && SiteMoveRules.catchUp(after: durations) == .again
-        guard SiteMoveRules.catchUp(after: durations) == .diverges else { return }
+        repeat { durations.append(try await run(cycles).duration) } while local != nil && SiteMoveRules.catchUp(after: durations) == .again
+        guard memory != nil, SiteMoveRules.catchUp(after: durations) == .diverges else { return }
         throw error(.failed, "\(name) changes its disks faster than they are replicated. Raise the bandwidth limit, or use --restart.")
     }
 

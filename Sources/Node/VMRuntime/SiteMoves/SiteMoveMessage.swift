@@ -14,6 +14,8 @@ enum SiteMoveMessage: Codable, Sendable {
     case echo
     /// Asks for the ``SiteMoveRecovery/PeerState`` of a VM.
     case state(vm: UUID)
+    /// Makes the replica's pinned recovery points independent of its disks. This copy is too slow for the switchover.
+    case preservePinnedPoints(vm: UUID)
     case keepAlive
     /// The replica has almost caught up. The destination prepares to take the VM.
     case offer(offer: SiteMoveOffer)

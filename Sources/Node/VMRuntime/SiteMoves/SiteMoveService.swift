@@ -37,6 +37,12 @@ package struct SiteMoveService: MachinePart, NodeComponent {
             case .state(let id):
                 let entry = try await currentState().machine(withID: id)
                 return try await channel.send(entry.map { SiteMoveRecovery.PeerState($0.replication) } ?? .notOwner)
+            case .preservePinnedPoints(let id):
+                _ = try await replica(id, of: channel.site)
+                if try await replicas.points(id).contains(where: \.isPinned) {
+                    try await replicas.promote(id, to: nil, holdsUploads: false)
+                }
+                return try await channel.send(SiteMoveAcknowledgement())
             case .offer(let offer):
                 let vm = try await replica(offer.vm, of: channel.site)
                 return try await IncomingSiteMove.run(vm, offer, over: channel)
