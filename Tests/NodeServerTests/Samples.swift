@@ -5,6 +5,7 @@ import Validation
 
 /// A value of every type that crosses the API, with every optional member set. Dates are whole milliseconds, which is what JSON keeps.
 enum Samples {
+    static let siteFailover = SiteFailoverResult(vm: VMName(unchecked: "web"), point: UUID(), dataLossSeconds: 12)
     static let n1 = NodeName(unchecked: "n1")
     static let n2 = NodeName(unchecked: "n2")
     static let web = VMName(unchecked: "web")
@@ -345,6 +346,10 @@ enum Samples {
         values + pairing + apply + replication + [
             VMStatus(machine: machine, state: .stopped, owner: nil, epoch: 0), FrameReply(firstFrameMilliseconds: nil),
             CreateMachineRequest(definition: definition), Firmware.bios, Firmware.uefi,
+            SiteFailoverRequest(vms: VMSelection(names: [siteFailover.vm]), point: "1f", force: true),
+            SiteFailoverStep(.failBack, vm: UUID()),
+            siteFailover, [siteFailover], [SiteFailoverPlan(siteFailover, site: "hq", primary: .unreachable)],
+            SiteClearance(sites: [UUID()], vms: [UUID()]),
             RestartMachineRequest(force: true), ConvertDisksRequest(isThin: true, disks: ["root"]),
             Firmware.kernel(path: "/k", initrd: nil, commandLine: ""), DiskContent.empty, DiskContent.foreign("ext4 file system"),
             DiskContent.damaged("both headers are unreadable"),

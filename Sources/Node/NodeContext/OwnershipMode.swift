@@ -43,6 +43,7 @@ extension MachineRegistry {
         guard let nodeID, let view = await view, view.standing.isCurrent || hasLease(), let inLog = view.state.machines[machine.name],
             inLog.machine.definition.id == machine.definition.id
         else { return false }
+        guard inLog.replication?.role.mayRun != false else { return false }
         // A guest that ran now would change the disks under its saved state.
         guard inLog.savedState == nil else { return false }
         return epoch.map { inLog.belongs(to: nodeID, since: $0) } ?? (inLog.owner == nodeID)

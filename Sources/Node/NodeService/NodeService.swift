@@ -107,6 +107,7 @@ public struct NodeService: Service {
                 .moveStream: { [machines] in try await SiteMoveService(machines).serveStream($0) },
                 .replication: { [machines] in try await machines.receiveReplica($0) },
                 .recoveryPoints: { try await replication.servePoints($0) },
+                .ownership: { [machines] in try await machines.serveOwnership($0) },
             ]
             let sites = PairingService(environment: environment, context: context, handlers: siteHandlers)
             cluster = ClusterComponents(

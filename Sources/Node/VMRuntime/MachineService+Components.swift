@@ -30,6 +30,9 @@ extension MachineService {
             + backups.map { ClusterTask($0, on: node) }
     }
 
+    /// Handles the `ownership` service for a paired site.
+    package func serveOwnership(_ channel: SiteChannel) async throws { try await ClaimExchange(tools: tools).serve(channel) }
+
     /// The memory that a new VM can have on this node.
     package func availableMemoryMiB() async throws(APIError) -> Int { try await memory().available }
 

@@ -6,6 +6,7 @@ extension MachineService {
     package static let routes: [Route<MachineService>] = [
         operatorRoutes,
         placementRoutes,
+        Route.group(SiteFailover.routes) { SiteFailover(service: $0) },
         ownerRoutes,
         SiteMoveService.routes,
         peerRoutes,

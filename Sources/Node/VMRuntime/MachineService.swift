@@ -62,6 +62,8 @@ package struct MachineService: MachinePart, NodeComponent {
     package func run() async {
         await withTaskGroup(of: Void.self) { group in
             group.addTask { await replicas.run() }
+            group.addTask { await ClaimExchange(tools: tools).run() }
+            group.addTask { await OwnershipEnforcer(tools: tools).run() }
             group.addTask { await follower.run() }
             group.addTask { await tools.replication.run(with: tools) }
             group.addTask { await tools.readiness.run(on: self) }

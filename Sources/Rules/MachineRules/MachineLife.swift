@@ -119,6 +119,7 @@ public struct MachineLife: Hashable, Sendable {
 
     /// Its log and its record name this node.
     private var asOwner: MachineStep {
+        if belongsToOtherSite { return .rest }
         if isSaved { return whileSaved }
         let isStartedAgain = shouldRun && crashPolicy == .restart
         if isFirstLook, !isWanted, !isArriving, !isLeaving, qemu != nil { return .rest }
@@ -150,7 +151,8 @@ public struct MachineLife: Hashable, Sendable {
 
     private var isPaused: Bool { log?.machine?.isPaused == true }
     var isSaved: Bool { log?.machine?.savedState != nil }
-    private var mayExecute: Bool { !isPaused && !isSaved }
+    private var belongsToOtherSite: Bool { log?.machine?.replication?.role.mayRun == false }
+    private var mayExecute: Bool { !isPaused && !isSaved && !belongsToOtherSite }
 
     /// They name another node.
     private var asStranger: MachineStep {

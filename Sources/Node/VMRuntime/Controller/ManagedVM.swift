@@ -11,6 +11,7 @@ protocol ManagedVM: SiteMoveHandle {
     // MARK: Requests
 
     func start() async throws(APIError) -> Bool
+    func startElsewhere(because exclusion: String) async throws(APIError)
     func stop(force: Bool) async throws(APIError)
     func reboot(force: Bool) async throws(APIError)
     func openChannel(_ kind: MachineChannelKind) async throws(APIError) -> any MachineChannel
@@ -34,6 +35,7 @@ protocol ManagedVM: SiteMoveHandle {
     var mayBeExecuting: Bool { get async }
     var ownSessions: [DiskID] { get }
     func follow(_ standing: NodeStanding.Phase) async
+    func stopSuperseded() async
     func endIfForeign(_ known: [UUID: ClusterMachine], in state: ClusterState, on id: NodeID) async throws -> UUID?
 }
 

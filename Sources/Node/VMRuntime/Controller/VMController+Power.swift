@@ -16,6 +16,7 @@ extension VMController {
             guard process != nil, entry.savedState == nil else {
                 throw error(.refused, "\(name) is not running. Start it with: apus vm start \(name)")
             }
+            try await requireSiteOwnership()
             if !force, let local { try await shutDownForRestart(local) }
             do {
                 // A client that read "stopped" in between would start the VM.

@@ -17,6 +17,7 @@ extension VMController {
     func launch(_ machine: VirtualMachine) async throws {
         since.restartDeadline = nil
         if let entry = await logEntry {
+            try await cancelSiteMove(of: entry)
             if let image = entry.savedState { return try await launch(from: image) }
             if entry.isPaused == true { try await commit(.boot, basedOn: entry) }
         }

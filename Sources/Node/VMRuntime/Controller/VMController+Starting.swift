@@ -14,6 +14,7 @@ extension VMController {
     func start() async throws(APIError) -> Bool {
         try await withOperationLock(for: .start) { () async throws(APIError) in
             if let local {
+                if await logEntry?.replication?.role.mayRun == false { try await requireSiteOwnership() }
                 try await goOn(local)
             } else if let exclusion = await exclusion {
                 try await startElsewhere(because: exclusion)
@@ -64,6 +65,7 @@ extension VMController {
 
     func boot() async throws(APIError) {
         _ = try await unlessEnded { () async throws(APIError) in try await ownedRecord() }
+        try await requireSiteOwnership()
         // This also releases the memory that is reserved for a waiting VM.
         endDependencyWait()
         let memory = try await memory()

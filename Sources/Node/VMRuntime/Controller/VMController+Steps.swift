@@ -22,7 +22,7 @@ extension VMController {
         let step = life.next
         let isUsual =
             [.wait, .care, .retryDisk, .rest, .awaitSource, .forget].contains(step) || step == .leaveCrashed && rest.state == .crashed
-        if !isUsual, !awaitsDependencies {
+        if !isUsual, !awaitsDependencies, !(rest.awaitsSite && step == .start) {
             logger.notice(
                 "next", metadata: ["vm": "\(name)", "step": "\(step)", "qemu": "\(life.qemu.map { "\($0)" } ?? "none")"])
         }
@@ -131,6 +131,7 @@ extension VMController {
                 + "It does not start VMs automatically until you resume it: apus node resume \(node)"
             return
         }
+        if await deferStartForSite() { return }
         if try await deferStartForDependencies() { return }
         // Whoever reads "stopped" meanwhile would start it.
         rest.state = .starting

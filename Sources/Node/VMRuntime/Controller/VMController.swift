@@ -55,6 +55,8 @@ actor VMController: ManagedVM {
         var note: String?
         /// A QEMU that is there and whose monitor does not answer.
         var silentProcess: Int32?
+        /// Whether the last automatic start had to wait for the VM's other site.
+        var awaitsSite = false
     }
 
     /// Since when something is not as it should be, and when it is looked at next.

@@ -59,7 +59,7 @@ struct QEMULauncher: VMLauncher, NodeComponent {
         do {
             var settings = MachineHostSettings(
                 acceleration: launch.acceleration, folder: folder, attachments: attachments.disks,
-                firmwareVariables: attachments.firmwareVariables, taps: definition.taps, seed: CloudInitSeed(of: definition)?.image,
+                firmwareVariables: attachments.firmwareVariables, taps: definition.taps, seed: await seed(of: definition)?.image,
                 kernelNetworkFeatures: host.kernelNetworkFeatures, isIncoming: launch.isIncoming)
             settings.vhostNet = host.hypervisor.vhostNet
             settings.loadsMemory = launch.loadsMemory
@@ -71,6 +71,13 @@ struct QEMULauncher: VMLauncher, NodeComponent {
             await removeAdapters(of: machine)
             throw error
         }
+    }
+
+    /// A test copy gets the seed of its original. With another instance ID, cloud-init would set the guest up again.
+    private func seed(of definition: VMDefinition) async -> CloudInitSeed? {
+        let state = await registry.state
+        let original = state?.machines[definition.name]?.replication?.original.flatMap { state?.machine(withID: $0) }
+        return CloudInitSeed(of: original?.machine.definition ?? definition)
     }
 
     func applyScope(to process: MachineProcess, of machine: VirtualMachine) async {

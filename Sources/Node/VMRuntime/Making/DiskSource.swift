@@ -15,6 +15,8 @@ enum DiskSource: Sendable {
     case thin(ThinImage, byteCount: UInt64)
     /// In a backup that is open as long as the machine is made.
     case backup(PiecedDisk)
+    /// A disk of a replica at one of its recovery points.
+    case recoveryPoint(any ImageBytes)
 
     var byteCount: UInt64 {
         switch self {
@@ -22,6 +24,7 @@ enum DiskSource: Sendable {
         case .stored(let bytes): bytes.byteCount
         case .thin(_, let byteCount): byteCount
         case .backup(let disk): disk.byteCount
+        case .recoveryPoint(let disk): disk.byteCount
         }
     }
 
@@ -31,6 +34,8 @@ enum DiskSource: Sendable {
         case .file(let image): ThinRoom.first(for: disk.byteCount, used: try await image.thinByteCount())
         case .stored(let bytes): ThinRoom.first(for: disk.byteCount, used: bytes.byteCount)
         case .backup(let disk): ThinRoom.first(for: disk.byteCount, used: disk.thinByteCount)
+        case .recoveryPoint(let source):
+            ThinRoom.first(for: disk.byteCount, used: try await ThinImage.neededByteCount(for: source) { _ in })
         // With its snapshots.
         case .thin(let image, _): max(image.room.byteCount, ThinRoom.first(for: disk.byteCount))
         }
@@ -48,6 +53,7 @@ enum DiskSource: Sendable {
         case .stored(let bytes):
             let total = Double(bytes.byteCount)
             try await disk.copy(bytes, isBlank: true) { progress(Double($0) / total) }
+        case .recoveryPoint(let source): try await disk.copy(source, isBlank: true) { progress(Double($0) / Double(source.byteCount)) }
         case .thin(let image, _): try await image.write(to: disk, progress: progress)
         case .backup(let source):
             let total = Double(source.byteCount)
@@ -64,6 +70,7 @@ enum DiskSource: Sendable {
         case .stored(let bytes):
             let total = Double(bytes.byteCount)
             try await disk.fill(from: bytes) { progress(Double($0) / total) }
+        case .recoveryPoint(let source): try await disk.fill(from: source) { progress(Double($0) / Double(source.byteCount)) }
         case .thin(let image, _): try await image.copy(to: disk, progress: progress)
         case .backup(let source):
             let total = Double(source.byteCount)

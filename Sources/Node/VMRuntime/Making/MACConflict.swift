@@ -1,4 +1,5 @@
 import ClusterModel
+import ClusterRules
 import Foundation
 import VMDefinitions
 
@@ -18,11 +19,18 @@ package struct MACConflict: Hashable, Sendable, CustomStringConvertible {
 /// The first address of a definition that another machine has; nil when there is none.
 package func macConflict(of definition: VMDefinition, among machines: [VirtualMachine]) -> MACConflict? {
     for machine in machines where machine.definition.id != definition.id {
-        for interface in definition.interfaces where machine.definition.interfaces.contains(where: { $0.mac == interface.mac }) {
+        for interface in definition.interfaces where machine.definition.interfaces.contains(where: interface.conflicts) {
             return MACConflict(address: interface.mac, adapter: interface.name, other: machine.name)
         }
     }
     return nil
+}
+
+extension VMInterface {
+    /// A test copy has the addresses of its original, which is harmless while it is in the test network.
+    fileprivate func conflicts(with other: VMInterface) -> Bool {
+        mac == other.mac && (network == TestCopy.network.name) == (other.network == TestCopy.network.name)
+    }
 }
 
 /// New MAC addresses for the adapters of a definition whose address another VM has, by adapter name; nil if there is no conflict.

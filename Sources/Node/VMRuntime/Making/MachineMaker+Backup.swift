@@ -12,6 +12,8 @@ struct BackupParts: Sendable {
     var variables: [UInt8]?
     /// Its disks are left empty, and read from there; nil when they are copied at once.
     var origin: BackupOrigin?
+    /// The UUID of the replica, if the VM is a test copy of a recovery point.
+    var testOf: UUID?
 }
 
 /// A machine that is made of a backup.

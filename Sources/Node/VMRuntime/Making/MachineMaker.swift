@@ -125,6 +125,10 @@ actor MachineMaker: MachinePart {
         machine.origin = parts?.origin
         let controller = VMController(StoredMachine(machine: machine, shouldRun: false, isConfirmed: true), making: progress, tools: tools)
         try await controller.make { [machine] () async throws in
+            if let replica = parts?.testOf {
+                let command = ClusterCommand.changeReplication(vm: machine.definition.id, change: .createTest(original: replica))
+                try await self.registry.settle(command, requestedBy: nil) { $0.machines[machine.name]?.replication?.role == .test }
+            }
             try await self.fill(machine, machine.origin == nil ? sources : [:], original, parts?.variables, progress)
         }
         return await controller.status

@@ -21,6 +21,7 @@ struct MachineTools: Sendable {
     let clock: any NodeClock
     let replication = ReplicationSender()
     let siteMoves = SiteMoveJobs()
+    let sites = SiteContacts()
     let certificateWarning = CertificateWarning()
     let replicaTable = ReplicaTable()
     let readiness = ReadinessMonitor()

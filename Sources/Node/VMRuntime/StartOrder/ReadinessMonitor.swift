@@ -42,7 +42,7 @@ final class ReadinessMonitor: Sendable {
     }
 
     /// Asks the owner according to the log. A failed node can still report a VM that is about to restart elsewhere.
-    private static func check(_ name: VMName, in state: ClusterState, from local: some MachinePart) async -> ReadinessStatus {
+    static func check(_ name: VMName, in state: ClusterState, from local: some MachinePart) async -> ReadinessStatus {
         guard let owner = state.machines[name].flatMap({ state.nodes[$0.owner] }), owner.presence == .up else {
             return ReadinessStatus(.notReady, "The node of \(name) is down or isolated.")
         }

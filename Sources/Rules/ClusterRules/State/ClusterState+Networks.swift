@@ -15,6 +15,11 @@ extension ClusterState {
         if network.uplink == nil, machineNetworks?[network.name]?.uplink != nil, let user = users(of: network.name).first {
             throw .invalidSetting("\(user) uses network \(network.name) and needs its uplink. Connect the VM to another network first.")
         }
+        if network.uplink != nil, network.name == TestCopy.network.name, machines.values.contains(where: { $0.replication?.role == .test })
+        {
+            throw .invalidSetting(
+                "Network \(network.name) isolates test copies and cannot have an uplink. First run: apus replica test --all --stop")
+        }
         all[network.name] = network
         machineNetworks = all
         recordEvent(

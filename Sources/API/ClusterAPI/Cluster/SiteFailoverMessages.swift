@@ -1,0 +1,116 @@
+import ClusterModel
+import Foundation
+
+/// Selects the VMs of a failover, a failback, a test or a confirmation.
+public struct SiteFailoverRequest: Hashable, Sendable, Codable, Described {
+    public var vms: VMSelection
+    public var point: String?
+    public var force: Bool?
+
+    /// Creates the request.
+    public init(vms: VMSelection, point: String? = nil, force: Bool? = nil) {
+        (self.vms, self.point, self.force) = (vms, point, force)
+    }
+
+    /// Why the request is invalid; nil if it is valid.
+    public var problem: String? {
+        if !vms.isValid { return "Select VMs in exactly one way: by name, by tag, or all." }
+        if point != nil, vms.names?.count != 1 { return "A recovery point belongs to one VM. Specify exactly one VM with --point." }
+        return point?.isEmpty == true ? "The ID of the recovery point is empty." : nil
+    }
+
+    public static var notes: [String: Note] {
+        [
+            "point": "For a failover or test of one VM, the ID of a recovery point or a unique prefix. Absent for the newest point.",
+            "force": "Fail over although the primary site responds and runs the VM.",
+        ]
+    }
+}
+
+/// What a disaster failover would do to one VM. Plans are listed in start order.
+public struct SiteFailoverPlan: Hashable, Sendable, Codable, Described {
+    /// The state of the VM at its primary site.
+    public enum Primary: String, Hashable, Sendable, Codable, CaseIterable, Described {
+        case running, stopped, unreachable, unpaired
+    }
+
+    public var vm: VMName
+    public var site: String
+    public var primary: Primary
+    public var point: UUID?
+    public var dataLossSeconds: Int?
+    public var problem: String?
+
+    /// Creates the plan from the result of ``SiteFailoverStep/Action/inspect``.
+    public init(_ found: SiteFailoverResult, site: String, primary: Primary) {
+        (vm, point, dataLossSeconds, problem) = (found.vm, found.point, found.dataLossSeconds, found.problem)
+        (self.site, self.primary) = (site, primary)
+    }
+
+    public static var notes: [String: Note] {
+        SiteFailoverResult.pointNotes.merging([
+            "site": "The name of the primary site, or its ID if the pairing was revoked.",
+            "primary": "The state of the VM at the primary site.", "problem": "Why the VM cannot fail over. Absent if it can.",
+        ]) { $1 }
+    }
+}
+
+/// The result of a ``SiteFailoverRequest`` for one VM. A VM that fails does not stop the others.
+public struct SiteFailoverResult: Hashable, Sendable, Codable, Described {
+    public var vm: VMName
+    public var node: NodeName?
+    public var point: UUID?
+    public var dataLossSeconds: Int?
+    public var problem: String?
+
+    /// Creates the result.
+    public init(vm: VMName, node: NodeName? = nil, point: UUID? = nil, dataLossSeconds: Int? = nil, problem: String? = nil) {
+        (self.vm, self.node, self.point, self.dataLossSeconds, self.problem) = (vm, node, point, dataLossSeconds, problem)
+    }
+
+    static var pointNotes: [String: Note] {
+        ["point": "The ID of the recovery point.", "dataLossSeconds": "The age of the recovery point. It lacks all later writes."]
+    }
+
+    public static var notes: [String: Note] {
+        pointNotes.merging(["vm": "The VM, or its test copy.", "problem": "Why the operation failed for this VM. Absent on success."]) {
+            $1
+        }
+    }
+}
+
+/// The part of a ``SiteFailoverRequest`` that the owner of a VM performs.
+public struct SiteFailoverStep: Hashable, Sendable, Codable, Described {
+    /// What the owner does. `inspect` only finds the recovery point.
+    public enum Action: String, Hashable, Sendable, Codable, CaseIterable, Described {
+        case inspect, promote, start, confirm
+        case failBack = "fail-back"
+        case createCopy = "create-copy"
+        case removeCopy = "remove-copy"
+    }
+
+    public var action: Action
+    public var vm: UUID
+    public var point: String?
+
+    /// Creates the step.
+    public init(_ action: Action, vm: UUID, point: String? = nil) { (self.action, self.vm, self.point) = (action, vm, point) }
+
+    public static var notes: [String: Note] { ["point": "The ID of a recovery point or a unique prefix. Absent for the newest point."] }
+}
+
+/// What the running nodes know about the ownership of replicated VMs. A complete outage of the cluster erases it.
+public struct SiteClearance: Hashable, Sendable, Codable, Described {
+    public var sites: [UUID]
+    public var vms: [UUID]
+
+    /// Creates the clearance, without duplicates.
+    public init(sites: [UUID] = [], vms: [UUID] = []) { (self.sites, self.vms) = (Set(sites).sorted(), Set(vms).sorted()) }
+
+    public static var notes: [String: Note] {
+        [
+            "sites": "The sites that have responded since the last complete outage of this cluster.",
+            "vms": "The VMs whose ownership an administrator has confirmed since their other site last responded.",
+        ]
+    }
+}

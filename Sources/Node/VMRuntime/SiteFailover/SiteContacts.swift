@@ -1,0 +1,50 @@
+import ClusterAPI
+import ClusterModel
+import Executors
+import Foundation
+import Synchronization
+
+/// What this node has last heard from each paired site. Times come from the node's monotonic clock.
+final class SiteContacts: Sendable {
+    struct Contact {
+        var claims: [UUID: SiteClaim] = [:]
+        /// The primaries that the site runs or is about to start.
+        var running: Set<UUID> = []
+        /// When the latest request that got a response was sent.
+        var respondedAt: Duration?
+        /// When a request last failed; nil after a response.
+        var failedAt: Duration?
+        /// The same for probes, which are short. A poll can time out after the link has returned.
+        var probeFailedAt: Duration?
+
+        func hasResponded(since time: Duration) -> Bool { respondedAt.map { $0 >= time } ?? false }
+        func hasFailed(since time: Duration) -> Bool { failedAt.map { $0 >= time } ?? false }
+    }
+
+    private let contacts = Mutex<[UUID: Contact]>([:])
+    /// The cache of ``ClearanceFile``; nil until it is read.
+    let clearance = Mutex<SiteClearance?>(nil)
+    /// Wakes ``OwnershipEnforcer``.
+    let changes = Inbox<Void>(keepsLast: true)
+
+    subscript(site: UUID) -> Contact { contacts.withLock { $0[site] } ?? Contact() }
+
+    /// The latest claim of a site. Only the site that a VM is replicated with has a say in it.
+    func claim(of vm: UUID, at site: UUID) -> SiteClaim? { self[site].claims[vm] }
+
+    /// Stores a report, unless a newer one has overtaken it.
+    func record(_ report: OwnershipReport, of site: UUID, at time: Duration) {
+        let contact = Contact(claims: Dictionary(report.claims.map { ($0.vm, $0) }) { $1 }, running: report.running, respondedAt: time)
+        contacts.withLock { if $0[site]?.hasResponded(since: time) != true { $0[site] = contact } }
+        changes.put(())
+    }
+
+    func recordFailure(of site: UUID, at time: Duration, isProbe: Bool) {
+        contacts.withLock {
+            $0[site, default: Contact()].failedAt = time
+            if isProbe { $0[site]?.probeFailedAt = time }
+        }
+    }
+
+    func forget(_ site: UUID) { contacts.withLock { $0[site] = nil } }
+}

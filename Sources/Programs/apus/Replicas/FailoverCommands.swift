@@ -1,0 +1,182 @@
+import ArgumentParser
+import ClusterAPI
+import ClusterModel
+import Foundation
+import NodeClient
+
+struct TestReplicas: RemoteCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "test", abstract: "Start copies of replicas in an isolated network.",
+        discussion: """
+            Run this command at the site that stores the replicas. Each copy is named VM-test and needs its own volume space. The copies \
+            start in start order on one node, in the network failover-test, where they reach only each other. Replication continues.
+
+            EXAMPLES
+              apus replica test --tag shop
+              apus replica test web1 --point 3f2a91c0
+              apus replica test --all --stop
+            """)
+
+    @OptionGroup var selection: VMSelectionOptions
+    @Option(help: VMSelectionOptions.pointHelp) var point: String?
+    @Flag(help: "Power off the test copies and delete them with their disks.") var stop = false
+    @OptionGroup var connection: ConnectionOptions
+
+    func validate() throws {
+        if stop, point != nil { throw ValidationError("Specify --point or --stop, not both.") }
+        _ = try selection.request(point: point)
+    }
+
+    func run(asking client: NodeClient) async throws {
+        try await perform(stop ? Endpoints.stopTestFailover : Endpoints.startTestFailover, selection.request(point: point), on: client) {
+            stop ? "\($0.vm) was deleted." : "\($0.startText) Remove it with: apus replica test \($0.vm) --stop"
+        }
+    }
+}
+
+struct FailOverReplicas: RemoteCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "failover", abstract: "Take over replicated VMs after a disaster at their primary site.",
+        discussion: """
+            Run this command as an administrator at the site that stores the replicas. It shows the data loss, asks for confirmation and \
+            starts the VMs in start order. If only the link has failed, the VMs run at both sites until the link returns. While both sites \
+            work, use `apus vm migrate`, which loses no data.
+
+            EXAMPLES
+              apus replica failover --all --plan
+              apus replica failover --tag shop
+              apus replica failover web1 --point 3f2a91c0 --yes
+            """)
+
+    @OptionGroup var selection: VMSelectionOptions
+    @Option(help: VMSelectionOptions.pointHelp) var point: String?
+    @Flag(help: "Show the data loss and the start order, and change nothing.") var plan = false
+    @Flag(help: "Skip the confirmation prompt.") var yes = false
+    @Flag(help: "Fail over although the primary site runs the VM. That site powers the VM off.") var force = false
+    @OptionGroup var connection: ConnectionOptions
+
+    func validate() throws { _ = try selection.request(point: point) }
+
+    func run(asking client: NodeClient) async throws {
+        var request = try selection.request(point: point)
+        request.force = force
+        let plans = try await client.call(Endpoints.planSiteFailover, body: request)
+        let text = Self.text(of: plans) + (point == nil ? "" : "\nThe failover deletes all newer recovery points that are not pinned.")
+        if plan { return try show(plans) { text } }
+        if connection.json { Console.progress(text + "\n") } else { Console.print(text) }
+        let ready = plans.count { $0.problem == nil }
+        if let blocked = plans.first(where: { ready == 0 || $0.primary == .running && !force }) {
+            throw CommandFailure(message: "No VM has failed over. \(blocked.problem ?? "")")
+        }
+        if !yes {
+            try Question(text: "Fail over \(Units.count(ready, "VM"))?", refusal: "No VM has failed over.", warning: text)
+                .confirmExplicitly()
+        }
+        // The confirmation applies only to the VMs that were shown.
+        request = SiteFailoverRequest(vms: VMSelection(names: plans.map(\.vm)), point: point, force: force)
+        try await perform(Endpoints.failOverReplicas, request, on: client) { $0.startText }
+    }
+
+    private static func text(of plans: [SiteFailoverPlan]) -> String {
+        var table = Table("VM", "FROM SITE", "PRIMARY", "POINT", ">DATA LOSS")
+        for plan in plans {
+            table.add(plan.vm.rawValue, plan.site, plan.primary.rawValue, plan.point?.short, plan.dataLossSeconds.map { "\($0) s" })
+        }
+        var lines = [table.text(none: ""), ""] + plans.compactMap(\.problem)
+        if let loss = plans.compactMap(\.dataLossSeconds).max() {
+            lines.append("A failover loses up to \(Units.count(loss, "second")) of data.")
+        }
+        if plans.contains(where: { [.unreachable, .unpaired].contains($0.primary) }) {
+            lines.append("Make sure that the VMs are off at the primary site. Otherwise they will run at both sites.")
+        }
+        return lines.joined(separator: "\n")
+    }
+}
+
+struct FailBackReplicas: RemoteCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "failback", abstract: "Replicate VMs back to this site after a failover.",
+        discussion: """
+            Run this command at the original site. Each superseded VM becomes a replica, and the other site sends only the differences. \
+            The writes that were never replicated are kept in a pinned recovery point. To move a VM back, run `apus vm migrate` at the \
+            other site afterward.
+
+            EXAMPLES
+              apus replica failback web1
+              apus replica failback --all
+            """)
+
+    @OptionGroup var selection: VMSelectionOptions
+    @OptionGroup var connection: ConnectionOptions
+
+    func run(asking client: NodeClient) async throws {
+        try await perform(Endpoints.failBackReplicas, selection.request(), on: client) {
+            "\($0.vm) is now a replica. Its previous content is kept in the pinned recovery point \($0.point?.short ?? "")."
+        }
+    }
+}
+
+struct ConfirmReplicas: RemoteCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "confirm", abstract: "Allow replicated VMs to start while the other site is unreachable.",
+        discussion: """
+            First make sure that the VMs have not failed over. Otherwise they run at both sites until the link returns. VMs that are \
+            waiting start automatically. The confirmation lasts until the other site responds or this cluster has a complete outage.
+
+            EXAMPLES
+              apus replica confirm web1 db1
+              apus replica confirm --all
+            """)
+
+    @OptionGroup var selection: VMSelectionOptions
+    @OptionGroup var connection: ConnectionOptions
+
+    func run(asking client: NodeClient) async throws {
+        try await perform(Endpoints.confirmReplicas, selection.request(), on: client) { "\($0.vm) may start without the other site." }
+    }
+}
+
+extension VMSelectionOptions {
+    fileprivate static var pointHelp: ArgumentHelp {
+        ArgumentHelp("Use this recovery point from `apus replica points`. (default: the newest)", valueName: "id")
+    }
+
+    fileprivate func request(point: String? = nil) throws -> SiteFailoverRequest {
+        let request = SiteFailoverRequest(vms: selection, point: point)
+        if let problem = request.problem { throw ValidationError(problem) }
+        return request
+    }
+}
+
+extension RemoteCommand {
+    /// Sends the request and prints one line for each VM. Fails if any VM has a problem.
+    fileprivate func perform(
+        _ endpoint: Endpoint<SiteFailoverRequest, [SiteFailoverResult]>, _ request: SiteFailoverRequest, on client: NodeClient,
+        line: (SiteFailoverResult) -> String
+    ) async throws {
+        let progress = { @Sendable () async throws -> String? in
+            let vms = try await client.waiting(.seconds(5)).machines()
+            if let copy = vms.first(where: { $0.machine.isIncomplete == true }), let note = copy.note {
+                return "\(copy.machine.name): \(note)"
+            }
+            return "\(Units.count(vms.count { $0.state == .running }, "VM")) running at this site."
+        }
+        let results = try await OrderProgress.showing(progress, farewell: "Stopped waiting. To see the result, run: apus replica list") {
+            try await client.call(endpoint, body: request)
+        }
+        let lines = results.filter { $0.problem == nil }.map(line)
+        if connection.json || !lines.isEmpty { try show(results) { lines.joined(separator: "\n") } }
+        let problems = results.compactMap { result in result.problem.map { "\(result.vm): \($0)" } }
+        guard problems.isEmpty else { throw CommandFailure(message: problems.joined(separator: "\n")) }
+    }
+}
+
+extension SiteFailoverResult {
+    fileprivate var startText: String {
+        "\(vm) started on \(node?.rawValue ?? "its node") from recovery point \(point?.short ?? "") (\(dataLossSeconds ?? 0) s old)."
+    }
+}
+
+extension UUID {
+    fileprivate var short: String { uuidString.prefix(8).lowercased() }
+}
