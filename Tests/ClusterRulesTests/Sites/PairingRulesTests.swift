@@ -103,6 +103,15 @@ struct PairingRulesTests {
             grant.reversed(unlessSetIn: SiteUpdate(quotaBytes: 0, networks: ["x": "y"])) == SiteGrant(quotaBytes: 0, networks: ["x": "y"]))
     }
 
+    @Test("Incoming moves need a grant, which other updates keep")
+    func moves() throws {
+        var log = try Log()
+        #expect(log.state.obstacle(toMoveFrom: Self.peer)?.hasSuffix("apus site set hq --allow-moves") == true)
+        try log.run(.update(name: Self.hq, update: SiteUpdate(allowsMoves: true)))
+        try log.run(.update(name: Self.hq, update: SiteUpdate(quotaBytes: 1)))
+        #expect(log.state.obstacle(toMoveFrom: Self.peer) == nil && log.state.obstacle(toMoveFrom: Self.rebuilt) != nil)
+    }
+
     @Test("A configuration backup has the peers but not the site key")
     func backup() throws {
         var log = try Log()

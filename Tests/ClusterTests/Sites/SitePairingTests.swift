@@ -42,11 +42,13 @@ struct SitePairingTests {
         }
     }
 
-    @Test("A replica survives a revocation and the restore of its cluster from a backup", .timeLimit(.minutes(15)))
+    @Test("A replica survives a denied move, a revocation and the restore of its cluster from a backup", .timeLimit(.minutes(15)))
     func restore() async throws {
         try await TwoSites.run { sites in
             let (hq, dr) = (sites.hq, sites.dr)
             try await sites.guest(1, starts: false).replicate(every: "1h")
+            try await dr.apus("site set hq --no-allow-moves")
+            #expect(try await hq.attempt("vm migrate web1 --to dr/n1").errors.contains("apus site set hq --allow-moves"))
             try await hq.apus("site remove dr --yes")
             #expect(try await !hq.attempt("replica sync web1").isSuccess)
             #expect(try await !dr.json("replica points web1", as: [RecoveryPoint].self).isEmpty)

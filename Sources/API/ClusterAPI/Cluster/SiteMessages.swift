@@ -26,15 +26,17 @@ public struct SiteTokenRequest: Hashable, Sendable, Codable {
     public var quotaBytes: UInt64?
     public var networks: [String: String]?
     public var volumes: [String: String]?
+    public var allowsMoves: Bool?
     public var name: SiteName?
     public var replaces: SiteName?
     public var validMinutes: Int?
 
     public init(
-        quotaBytes: UInt64?, networks: [String: String]? = nil, volumes: [String: String]? = nil, name: SiteName? = nil,
+        quotaBytes: UInt64?, networks: [String: String]? = nil, volumes: [String: String]? = nil, allowsMoves: Bool? = nil,
+        name: SiteName? = nil,
         replaces: SiteName? = nil, validMinutes: Int? = nil
     ) {
-        (self.quotaBytes, self.networks, self.volumes) = (quotaBytes, networks, volumes)
+        (self.quotaBytes, self.networks, self.volumes, self.allowsMoves) = (quotaBytes, networks, volumes, allowsMoves)
         (self.name, self.replaces, self.validMinutes) = (name, replaces, validMinutes)
     }
 }

@@ -8,6 +8,7 @@ extension SiteGrant: Described {
             "quotaBytes": "Volume space that the peer's replicas and their recovery points can use in this cluster.",
             "networks": "Local network or bridge names, by their names at the peer.",
             "volumes": "Local volume labels, by their labels at the peer.",
+            "allowsMoves": "Whether the peer can migrate VMs to this cluster, which discards their older recovery points here.",
         ]
     }
 }
@@ -50,7 +51,7 @@ extension AddSiteRequest: Described {
     public static var notes: [String: Note] {
         [
             "name": "Local name for the peer.",
-            "settings": "Must contain addresses. The quota and the mappings default to the reverse of what the token grants.",
+            "settings": "Must contain addresses. By default, the grant mirrors that of the token.",
         ]
     }
 }

@@ -38,7 +38,8 @@ extension PairingService {
         guard let base = replaced?.grant ?? request.quotaBytes.map({ SiteGrant(quotaBytes: $0) }) else {
             throw error(.invalid, "Specify a quota for the replicas of the other site.")
         }
-        let update = SiteUpdate(quotaBytes: request.quotaBytes, networks: request.networks, volumes: request.volumes)
+        let update = SiteUpdate(
+            quotaBytes: request.quotaBytes, networks: request.networks, volumes: request.volumes, allowsMoves: request.allowsMoves)
         try checkMappings(of: update, in: state)
         try await renewKeyIfDue(in: state)
         let key = try await memberView().state.sites?.key

@@ -33,6 +33,7 @@ package struct SiteMoveService: MachinePart, NodeComponent {
             case .padding: _ = try await channel.receiveBytes(within: SiteMoveMessage.silenceLimit)
             case .echo: try await channel.send(SiteMoveAcknowledgement())
             case .check(let definition, let label, let node, let guest, let starts):
+                try await requireGrant(of: channel.site)
                 return try await channel.send(check(definition, from: channel.site, to: label, on: node, as: guest, starts: starts))
             case .state(let id):
                 let entry = try await currentState().machine(withID: id)
@@ -68,8 +69,13 @@ package struct SiteMoveService: MachinePart, NodeComponent {
         return state
     }
 
+    private func requireGrant(of site: PeerSite) async throws {
+        if let obstacle = try await currentState().obstacle(toMoveFrom: site.id) { throw error(.refused, obstacle) }
+    }
+
     /// Waits briefly, because the replica may have been assigned to this node a moment ago.
     private func replica(_ id: UUID, of site: PeerSite) async throws -> any ManagedVM {
+        try await requireGrant(of: site)
         for _ in 0..<100 {
             guard let entry = try await currentState().machine(withID: id), entry.replication?.site == site.id,
                 entry.replication?.role == .replica

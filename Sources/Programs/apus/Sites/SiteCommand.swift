@@ -28,13 +28,15 @@ struct SiteGrantOptions: ParsableArguments {
     var network: [String] = []
     @Option(help: ArgumentHelp("Map a volume of the other site to a local one. Can be repeated.", valueName: "remote=local"))
     var volume: [String] = []
+    @Flag(inversion: .prefixedNo, help: "Let the other site migrate VMs to this cluster, which discards their older recovery points here.")
+    var allowMoves: Bool?
 
     func validate() throws { _ = try update() }
 
     /// - Parameter addresses: A comma-separated list.
     func update(addresses: String? = nil, ifUnreachable: UnreachableSitePolicy? = nil) throws -> SiteUpdate {
         try SiteUpdate(
-            quotaBytes: quota.map(Self.bytes), networks: Self.mapping(network), volumes: Self.mapping(volume),
+            quotaBytes: quota.map(Self.bytes), networks: Self.mapping(network), volumes: Self.mapping(volume), allowsMoves: allowMoves,
             addresses: addresses?.split(separator: ",").map { text in
                 guard let address = SiteAddress(String(text)) else { throw ValidationError("\"\(text)\" \(SiteAddress.mistake)") }
                 return address
@@ -66,10 +68,11 @@ struct CreateSiteToken: RemoteCommand {
         commandName: "token", abstract: "Create a one-time token that lets another cluster pair with this one.",
         discussion: """
             Enter the token at the other site with `apus site add`. Keep it secret until then. If the other site was rebuilt as a new \
-            cluster, use --replace to give that cluster the settings and replicas of the original site.
+            cluster, use --replace to give that cluster the settings and replicas of the original site. Without \
+            --allow-moves, the other site can replicate VMs, but only an administrator of this cluster can start them.
 
             EXAMPLES
-              apus site token --quota 500G --network office=office --volume csv1=replicas
+              apus site token --quota 500G --network office=office --volume csv1=replicas --allow-moves
               apus site token --replace hq
             """)
     @OptionGroup var grant: SiteGrantOptions
@@ -86,7 +89,8 @@ struct CreateSiteToken: RemoteCommand {
     func run(asking client: NodeClient) async throws {
         let update = try grant.update()
         let request = SiteTokenRequest(
-            quotaBytes: update.quotaBytes, networks: update.networks, volumes: update.volumes, name: name, replaces: replace,
+            quotaBytes: update.quotaBytes, networks: update.networks, volumes: update.volumes, allowsMoves: update.allowsMoves, name: name,
+            replaces: replace,
             validMinutes: minutes)
         let reply = try await client.call(Endpoints.createSiteToken, body: request)
         try show(reply) {
@@ -100,9 +104,9 @@ struct AddSite: RemoteCommand {
     static let configuration = CommandConfiguration(
         commandName: "add", abstract: "Pair with the cluster that has created a token.",
         discussion: """
-            One address is enough, because the sites learn the addresses of each other's nodes. By default, the other site gets the quota \
-            that its token grants you, and the reverse mappings, so that VMs can move back. If you do not administer the other site, \
-            specify --quota, --network and --volume.
+            One address is enough, because the sites learn the addresses of each other's nodes. By default, the other site gets the same \
+            permissions that its token grants you, with the reverse mappings. If you do not administer the other site, specify --quota, \
+            --network, --volume and --no-allow-moves.
 
             EXAMPLES
               apus site add dr --address 192.0.2.10 --token -
@@ -141,13 +145,13 @@ struct ListSites: RemoteCommand {
 
     static func text(_ sites: [SiteStatus]) -> String {
         func list(_ items: [String]) -> String? { items.isEmpty ? nil : items.sorted().joined(separator: ",") }
-        var table = Table("SITE", "LINK", "NODES", "USED", "QUOTA", "NETWORKS", "VOLUMES", "IF UNREACHABLE")
+        var table = Table("SITE", "LINK", "NODES", "USED", "QUOTA", "NETWORKS", "VOLUMES", "MOVES", "IF UNREACHABLE")
         for site in sites {
             table.add(
                 site.name.rawValue, site.problem != nil ? "down" : site.lastContact == nil ? "connecting" : "up",
                 list(Array(site.nodes.keys)),
                 Units.bytes(site.usedBytes), Units.bytes(site.grant.quotaBytes), list(site.grant.networks.map { "\($0)=\($1)" }),
-                list(site.grant.volumes.map { "\($0)=\($1)" }), site.ifUnreachable.rawValue)
+                list(site.grant.volumes.map { "\($0)=\($1)" }), site.grant.allowsMoves ? "allowed" : "denied", site.ifUnreachable.rawValue)
         }
         let problems = sites.compactMap { site in site.problem.map { "\n\n\(site.name): \($0)" } }
         return table.text(none: "This cluster is not paired with another site. See: apus site --help") + problems.joined()
@@ -182,7 +186,8 @@ struct SetSite: RemoteCommand {
 
     func validate() throws {
         guard try update != SiteUpdate() else {
-            throw ValidationError("Specify a setting to change: --quota, --network, --volume, --address or --if-unreachable.")
+            throw ValidationError(
+                "Specify a setting to change: --quota, --network, --volume, --allow-moves, --address or --if-unreachable.")
         }
     }
 

@@ -35,9 +35,11 @@ public struct SiteGrant: Hashable, Sendable, Codable {
     public var networks: [String: String]
     /// Local volume labels, by their labels at the peer.
     public var volumes: [String: String]
+    /// Whether the peer may move VMs to this cluster. A move starts a guest here, which discards the replica's older recovery points.
+    public var allowsMoves: Bool
 
-    public init(quotaBytes: UInt64, networks: [String: String] = [:], volumes: [String: String] = [:]) {
-        (self.quotaBytes, self.networks, self.volumes) = (quotaBytes, networks, volumes)
+    public init(quotaBytes: UInt64, networks: [String: String] = [:], volumes: [String: String] = [:], allowsMoves: Bool = false) {
+        (self.quotaBytes, self.networks, self.volumes, self.allowsMoves) = (quotaBytes, networks, volumes, allowsMoves)
     }
 }
 

@@ -74,14 +74,16 @@ public struct SiteUpdate: Hashable, Sendable, Codable {
     public var networks: [String: String]?
     /// Mappings to add or replace. An empty value removes a mapping.
     public var volumes: [String: String]?
+    public var allowsMoves: Bool?
     public var addresses: [SiteAddress]?
     public var ifUnreachable: UnreachableSitePolicy?
 
     public init(
-        quotaBytes: UInt64? = nil, networks: [String: String]? = nil, volumes: [String: String]? = nil, addresses: [SiteAddress]? = nil,
+        quotaBytes: UInt64? = nil, networks: [String: String]? = nil, volumes: [String: String]? = nil, allowsMoves: Bool? = nil,
+        addresses: [SiteAddress]? = nil,
         ifUnreachable: UnreachableSitePolicy? = nil
     ) {
-        (self.quotaBytes, self.networks, self.volumes) = (quotaBytes, networks, volumes)
+        (self.quotaBytes, self.networks, self.volumes, self.allowsMoves) = (quotaBytes, networks, volumes, allowsMoves)
         (self.addresses, self.ifUnreachable) = (addresses, ifUnreachable)
     }
 
@@ -89,7 +91,7 @@ public struct SiteUpdate: Hashable, Sendable, Codable {
     public func applied(to grant: SiteGrant) -> SiteGrant {
         SiteGrant(
             quotaBytes: quotaBytes ?? grant.quotaBytes, networks: grant.networks.merging(networks ?? [:]) { $1 }.filter { !$1.isEmpty },
-            volumes: grant.volumes.merging(volumes ?? [:]) { $1 }.filter { !$1.isEmpty })
+            volumes: grant.volumes.merging(volumes ?? [:]) { $1 }.filter { !$1.isEmpty }, allowsMoves: allowsMoves ?? grant.allowsMoves)
     }
 
     /// Returns the peer with these changes.

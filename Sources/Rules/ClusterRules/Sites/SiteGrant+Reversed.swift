@@ -11,6 +11,6 @@ extension SiteGrant {
         return update.applied(
             to: SiteGrant(
                 quotaBytes: quotaBytes, networks: update.networks == nil ? reverse(networks) : [:],
-                volumes: update.volumes == nil ? reverse(volumes) : [:]))
+                volumes: update.volumes == nil ? reverse(volumes) : [:], allowsMoves: allowsMoves))
     }
 }

@@ -70,6 +70,13 @@ extension ClusterState {
         return lineage.contains(known.fingerprint)
     }
 
+    /// Why a peer may not move a VM to this cluster; nil if it may.
+    public func obstacle(toMoveFrom id: UUID) -> String? {
+        guard site(id)?.grant.allowsMoves != true else { return nil }
+        return "Cluster \(identity?.name.rawValue ?? "") does not accept VM migrations from site \(siteName(id)). To allow them, run "
+            + "this command in that cluster: apus site set \(siteName(id)) --allow-moves"
+    }
+
     /// Throws if the peer cannot be stored in place of the site with the ID `replaced`.
     public func checkPairing(with site: PeerSite, replacing replaced: UUID) throws(CommandRejection) {
         let others = (sites?.peers ?? [:]).filter { $1.id != replaced && $1.id != site.id }
