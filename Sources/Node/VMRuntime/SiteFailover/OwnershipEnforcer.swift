@@ -31,7 +31,10 @@ struct OwnershipEnforcer: MachinePart {
             let reported = problems
             problems = [:]
             for entry in replicated where step(for: entry) != nil && (entry.owner == registry.nodeID || peers.isCoordinator) {
-                do { try await followClaim(to: entry.name) } catch {
+                do {
+                    if let obstacle = await handoverObstacle(entry) { throw error(.refused, obstacle) }
+                    try await followClaim(to: entry.name)
+                } catch {
                     problems[entry.name] = "\(error)"
                     guard problems[entry.name] != reported[entry.name] else { continue }
                     logger.warning("failed to apply the claim of a paired site", metadata: ["vm": "\(entry.name)", "reason": "\(error)"])
@@ -67,12 +70,18 @@ struct OwnershipEnforcer: MachinePart {
         return SiteOwnership.step(local: local, remote: remote)
     }
 
+    /// Why a VM that the other site has released must not be acquired; nil if it may be, or was not released.
+    private func handoverObstacle(_ entry: ClusterMachine) async -> String? {
+        guard case .acquire = step(for: entry), let site = entry.replication?.site else { return nil }
+        return await (registry.state ?? ClusterState()).obstacle(toMoveFrom: site)
+    }
+
     /// Takes a VM that the other site has released, after its move was interrupted and its incoming QEMU is gone.
     private func completeHandover(_ vm: isolated some ManagedVM) async throws {
         var result = Result<Void, any Error>.success(())
         await vm.ifFree(for: .change) {
             guard vm.process == nil, !vm.isMigrating, let entry = await vm.logEntry, let change = step(for: entry), case .acquire = change,
-                let handover = claim(to: entry)?.handover
+                let handover = claim(to: entry)?.handover, await handoverObstacle(entry) == nil
             else { return }
             result = await Result { () async throws in
                 _ = try await replicas.promote(entry.machine.definition.id, to: handover.point)
