@@ -69,6 +69,7 @@ test-hosts: setup
 	Lab/hosts/isolation.sh
 	Lab/hosts/volumes.sh
 	Lab/hosts/kvm.sh
+	Lab/hosts/sites.sh
 
 storm: setup
 	$(SWIFT) build --build-tests

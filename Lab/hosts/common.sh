@@ -17,8 +17,8 @@ eventually() {
   until output=$("$@" 2>&1); do [ $SECONDS -lt $end ] || die "$what: not in time${output:+. Last output: $output}"; sleep 1; done
 }
 
-# form_cluster [--nvme|--kvm] [PACKAGE.deb...] - the hosts of `nodes` with these packages, a cluster of them, and the volumes vms and more.
-form_cluster() {
+# install_nodes [--nvme|--kvm] [PACKAGE.deb...] - starts the hosts of `nodes` as standalone nodes with these packages.
+install_nodes() {
   protocol=()
   case ${1:-} in --nvme | --kvm) protocol=("$1"); shift ;; esac
   packages=("$@")
@@ -30,6 +30,14 @@ form_cluster() {
   step "installing"
   "$hosts" install "${packages[@]}"
   for host in "${nodes[@]}"; do deadline=60 run "$host" "apus node setup --address 10.90.0.${host#n}" >/dev/null; done
+}
+
+# init_volume HOST LUN LABEL - creates a volume.
+init_volume() { run "$1" "apus disk init $(run "$1" "apus disk list" | awk -v lun="$2" '$1 == lun {print $2}') --label $3"; }
+
+# form_cluster [--nvme|--kvm] [PACKAGE.deb...] - the hosts of `nodes` with these packages, a cluster of them, and the volumes vms and more.
+form_cluster() {
+  install_nodes "$@"
   step "forming a cluster"
   tokens=
   for host in "${nodes[@]:1}"; do
@@ -38,10 +46,8 @@ form_cluster() {
   done
   eventually 180 "n1's node service" run n1 "apus disk list"
   deadline=300 run n1 "apus cluster create hosts --nodes $(IFS=,; echo "${nodes[*]}") $tokens --skip-validation"
-  for volume in 2:vms 3:more; do
-    disk=$(run n1 "apus disk list" | awk -v lun=${volume%:*} '$1 == lun {print $2}')
-    run n1 "apus disk init $disk --label ${volume#*:}"
-  done
+  init_volume n1 2 vms
+  init_volume n1 3 more
 }
 
 # start_tick - the machine tick, of guest/ticks.S, on n1.
