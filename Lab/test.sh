@@ -48,6 +48,8 @@ busy=(
   'ClusterTests\.FailoverTests'
   'ClusterTests\.(Windows|Restore|DisasterRecovery)Tests'
   'ClusterTests\.FailureStorm'
+  'ClusterTests\.SiteMove'
+  'ClusterTests\.Site'
   'ClusterTests\.'
   'MigrationTests\.MigrationTests/(Adoption/(crash|shutdown)|HostCapabilities|Switchovers/thinDisk)'
 )
