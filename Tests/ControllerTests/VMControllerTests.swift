@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import ClusterRules
+import Executors
 import Foundation
 import MachineRules
 import NodeContext
@@ -39,6 +40,40 @@ struct VMControllerTests {
             #expect(try await rig.controller.start())
             #expect(try await rig.inLog.desired == .running)
             #expect(await rig.node.launched.map(\.isRunning) == [false, true])
+        }
+    }
+
+    @Test("after a complete outage, a replicated VM stays on its node and waits until it is confirmed")
+    func unreachableSite() async throws {
+        try await withController { rig in
+            let (vm, _) = try await rig.replicateToUnreachableSite(policy: .auto)
+            await rig.reconcile()
+            await #expect { try await rig.controller.start() } throws: { "\($0)".contains("apus replica confirm web") }
+            #expect(await rig.node.launched.isEmpty)
+            ClearanceFile(tools: rig.controller.tools).add(SiteClearance(vms: [vm]))
+            _ = try await rig.boot()
+        }
+    }
+
+    @Test("a superseded guest is powered off without quorum, and does not start again before or after the log has the failover")
+    func superseded() async throws {
+        try await withController { rig in
+            let (vm, site) = try await rig.replicateToUnreachableSite(policy: .start)
+            let (qemu, tools) = (try await rig.boot(), rig.controller.tools)
+            var remote = await rig.log.state
+            remote.machines[Rig.web]?.replication?.generation = 2
+            await rig.loseQuorum(.isolated)
+            tools.sites.record(OwnershipReport(of: remote, for: site), of: site, at: rig.clock.now)
+            tools.sites.changes.finish()
+            await OwnershipEnforcer(tools: tools).run()
+            #expect(qemu.process.hasEnded)
+
+            await rig.open(epoch: 2)
+            await rig.reconcile()
+            try await rig.log.commit(.changeReplication(vm: vm, change: .supersede(generation: 2)))
+            await rig.reconcile()
+            #expect(await rig.node.launched.count == 1)
+            #expect(await !rig.controller.stored.shouldRun)
         }
     }
 
@@ -317,6 +352,17 @@ private struct Rig {
         let machine = try await inLog
         let change = OwnerChange(machine: Self.web, from: machine.owner, to: owner.id, epoch: machine.epoch + 1, cause: cause)
         try await log.commit(.changeOwner(change: change))
+    }
+
+    func replicateToUnreachableSite(policy: UnreachableSitePolicy) async throws -> (vm: UUID, site: UUID) {
+        var site = PeerSite(id: UUID(), name: SiteName(unchecked: "dr"), grant: SiteGrant(quotaBytes: 1))
+        site.ifUnreachable = policy
+        let vm = try await inLog.machine.definition.id
+        try await log.commit(
+            .raiseLevel(level: ClusterState.siteLevel), .changeSites(change: .pair(site: site)),
+            .changeReplication(vm: vm, change: .configure(site: site.id, settings: ReplicationSettings())))
+        controller.tools.sites.recordFailure(of: site.id, at: clock.now, isProbe: false)
+        return (vm, site.id)
     }
 
     /// Ends the controller, and creates a new one from the state directory.
