@@ -45,6 +45,23 @@ struct ReplicaRulesTests {
         }
     }
 
+    @Test("A peer cannot make a permanent replica temporary")
+    mutating func temporary() throws {
+        var vm = add("web", 7, .replica)
+        let temporary = ReplicationSettings(isTemporary: true)
+        #expect(throws: ReplicaRejection.self) { try ReplicaAdmission.check(temporary, for: vm) }
+        vm.replication?.settings = temporary
+        for settings in [temporary, ReplicationSettings()] { try ReplicaAdmission.check(settings, for: vm) }
+    }
+
+    @Test("Only replicas are reassigned from a node that was shut down")
+    mutating func stoppedOwner() {
+        let replica = add("web", 7, .replica)
+        add("own", 8, .primary)
+        state.nodes[replica.owner]?.presence = .stopped
+        #expect(FailoverDuties(in: state, at: StateFixture.place().time).orphans == [replica])
+    }
+
     @Test("Journal growth never exceeds the quota, and is rejected only if it does not fit", arguments: UInt64(0)..<20)
     mutating func quota(seed: UInt64) {
         var random = SeededGenerator(seed: seed)

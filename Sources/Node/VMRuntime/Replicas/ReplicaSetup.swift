@@ -45,6 +45,7 @@ struct ReplicaSetup: MachinePart {
         let disks = try await access.disks()
         let (entry, state) = (try await disks.entry(), try await replicas.currentState())
         try ReplicaAdmission.check(entry, from: site, generation: offer.generation)
+        try ReplicaAdmission.check(offer.settings, for: entry)
         let definition = try await definition(in: state, current: entry.machine.definition)
         let change = try await ReplicaReconfiguration(disks, following: definition)
         if change.isNeeded {

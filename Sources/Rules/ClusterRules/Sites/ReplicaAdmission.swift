@@ -27,6 +27,14 @@ public enum ReplicaAdmission {
         }
     }
 
+    /// Checks that a peer may apply settings to a replica. A temporary replica is deleted with its points when its move fails.
+    public static func check(_ settings: ReplicationSettings, for vm: ClusterMachine) throws(ReplicaRejection) {
+        guard settings.isTemporary == true, vm.replication?.settings.isTemporary != true else { return }
+        throw ReplicaRejection(
+            "The other site keeps a replica of \(vm.name) from earlier replication. Resume replication with `apus replica add`, or run "
+                + "there: apus replica remove \(vm.name)")
+    }
+
     /// The volume space of a peer's replicas, including their journals.
     public static func usedBytes(of site: UUID, in state: ClusterState) -> UInt64 {
         let replicas = state.machines.values.filter { $0.replication?.site == site && $0.replication?.role == .replica }
