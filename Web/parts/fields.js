@@ -38,6 +38,9 @@ export const ChoiceField = ({ label, hint, value, set, options }) =>
   h(Field, { label, hint, field: id => h('select.input', { id, value, onChange: event => set(event.target.value) },
     options.map(([value, title]) => h('option', { key: value, value }, title))) })
 
+/** @param {string[]} names @returns {[string, string][]} options whose titles are their values */
+export const optionsOf = names => names.map(name => [name, name])
+
 /** @param {{ label: string, hint?: string, isOn: boolean, set: (isOn: boolean) => void }} props */
 export const CheckField = ({ label, hint, isOn, set }) => h('p',
   h('label', h('input', { type: 'checkbox', checked: isOn, onChange: event => set(event.target.checked) }), ' ', label),

@@ -345,7 +345,7 @@ interface MigrationPlan {
   dirtyBytesPerSecond: number
   linkBytesPerSecond: number
   memoryBytes: number
-  order: { autoConverge: boolean, bandwidthBitsPerSecond?: number, compression?: boolean, destination: string, kind: MigrationKind, maxBlackoutMilliseconds: number, postCopy: boolean, source?: string, vm: string }
+  order: { autoConverge: boolean, bandwidthBitsPerSecond?: number, compression?: boolean, destination: string, isOffline?: boolean, kind: MigrationKind, maxBlackoutMilliseconds: number, postCopy: boolean, site?: string, source?: string, vm: string }
   predictedBlackoutMilliseconds?: number
   predictedPasses?: number
   predictedTotalMilliseconds?: number
@@ -375,7 +375,7 @@ interface MigrationRecord {
   id: string
   isRunning: boolean
   message: string
-  order: { autoConverge: boolean, bandwidthBitsPerSecond?: number, compression?: boolean, destination: string, kind: MigrationKind, maxBlackoutMilliseconds: number, postCopy: boolean, source?: string, vm: string }
+  order: { autoConverge: boolean, bandwidthBitsPerSecond?: number, compression?: boolean, destination: string, isOffline?: boolean, kind: MigrationKind, maxBlackoutMilliseconds: number, postCopy: boolean, site?: string, source?: string, vm: string }
   outcome: MigrationOutcome
   owner?: string  // Node that is now allowed to run the VM.
   passes: number
@@ -389,7 +389,7 @@ interface MigrationRecord {
 
 interface MigrationStatus {
   id: string
-  order: { autoConverge: boolean, bandwidthBitsPerSecond?: number, compression?: boolean, destination: string, kind: MigrationKind, maxBlackoutMilliseconds: number, postCopy: boolean, source?: string, vm: string }
+  order: { autoConverge: boolean, bandwidthBitsPerSecond?: number, compression?: boolean, destination: string, isOffline?: boolean, kind: MigrationKind, maxBlackoutMilliseconds: number, postCopy: boolean, site?: string, source?: string, vm: string }
   progress: MigrationProgress
   record?: MigrationRecord  // Set when the migration has finished.
   source: string
@@ -495,6 +495,51 @@ interface ReceiverStatus {
   sentUpTo: number  // Events up to this ID were sent, or occurred before the receiver was added.
 }
 
+interface RecoveryPoint {
+  capturedAt: string  // Instant that the point contains.
+  id: string
+  isPinned: boolean  // Whether the point is kept until an administrator deletes it.
+  receivedAt: string  // When the point was complete at the site that stores it.
+}
+
+interface ReplicaStatus {
+  generation: number  // Counter of ownership changes between the sites.
+  health: ReplicationHealth
+  id: string
+  lagSeconds?: number  // Age of the newest recovery point. Absent if none is known.
+  name: string
+  owner?: string
+  pointCount?: number  // Number of recovery points. Only for a replica.
+  problem?: string
+  progress?: { activity?: string, changedBytes: number, cycles: number, fraction?: number, newestPointAt?: string, problem?: string, sentBytes: number }  // Only for a primary.
+  role: ReplicationRole
+  settings: ReplicationSettings
+  site: string  // Name of the other site, or its ID if the pairing was revoked.
+}
+
+type ReplicationHealth = 'ok' | 'syncing' | 'failing' | 'late' | 'unknown' | 'inactive'
+
+interface ReplicationOptions {
+  bytesPerSecond?: number  // At least 100000, or 0 for no limit.
+  intervalSeconds?: number  // From 1 to 86400. The default is 30.
+  keepHours?: number  // From 0 to 168. The default is 24.
+}
+
+type ReplicationRole = 'primary' | 'replica' | 'superseded' | 'test'
+
+interface ReplicationRuleStatus {
+  settings: ReplicationSettings
+  site: string
+  tag: string
+}
+
+interface ReplicationSettings {
+  bytesPerSecond?: number  // Bandwidth limit of the VM. Absent for no limit.
+  intervalSeconds: number  // Time between the starts of two cycles.
+  isTemporary?: boolean  // True if the replica exists only for one migration.
+  keepHours: number  // How long hourly recovery points are kept.
+}
+
 interface RepositoryStatus {
   checkedAt?: string
   checkedPart?: number  // The part of the data, out of 28, that the last check read. Absent if it read all data.
@@ -536,6 +581,52 @@ interface SharedDiskStatus {
   serial: string
   vendor: string
   volumeState?: 'active' | 'draining' | 'unused'
+}
+
+interface SiteFailoverPlan {
+  dataLossSeconds?: number  // The age of the recovery point. It lacks all later writes.
+  point?: string  // The ID of the recovery point.
+  primary: 'running' | 'stopped' | 'unreachable' | 'unpaired'  // The state of the VM at the primary site.
+  problem?: string  // Why the VM cannot fail over. Absent if it can.
+  site: string  // The name of the primary site, or its ID if the pairing was revoked.
+  vm: string
+}
+
+interface SiteFailoverResult {
+  dataLossSeconds?: number  // The age of the recovery point. It lacks all later writes.
+  node?: string
+  point?: string  // The ID of the recovery point.
+  problem?: string  // Why the operation failed for this VM. Absent on success.
+  vm: string  // The VM, or its test copy.
+}
+
+interface SiteGrant {
+  allowsMoves: boolean  // Whether the peer can migrate VMs to this cluster, which discards their older recovery points here.
+  networks: Record<string, string>  // Local network or bridge names, by their names at the peer.
+  quotaBytes: number  // Volume space that the peer's replicas and their recovery points can use in this cluster.
+  volumes: Record<string, string>  // Local volume labels, by their labels at the peer.
+}
+
+interface SiteRemoval {
+  peerProblem?: string  // Why the peer could not be notified. Absent if the peer has also removed the pairing.
+}
+
+interface SiteStatus {
+  addresses: string[]  // Addresses that an administrator has specified.
+  fingerprint: string  // SHA-256 fingerprint of the peer's site certificate.
+  grant: SiteGrant
+  id: string  // Cluster ID of the peer.
+  ifUnreachable: 'auto' | 'start' | 'wait'
+  lastContact?: string  // Time of the last successful link check by the responding node.
+  name: string
+  nodes: Record<string, string>  // Addresses from which the peer's nodes connect, by node name.
+  problem?: string  // Why the last link check failed. Absent if it succeeded.
+  usedBytes: number  // Volume space that counts against the quota.
+}
+
+interface SiteTokenReply {
+  expires: string
+  token: string  // One-time token for POST /v1/sites at the other site. Keep it secret.
 }
 
 type TestState = 'waiting' | 'running' | 'ended'
@@ -607,6 +698,12 @@ interface VMInterface {
 
 type VMRunState = 'stopped' | 'starting' | 'running' | 'paused' | 'io-error' | 'migrating' | 'incoming' | 'crashed' | 'lost' | 'unknown'
 
+interface VMSelection {
+  all?: boolean  // Selects all eligible VMs. Specify exactly one of names, tag and all.
+  names?: string[]
+  tag?: string
+}
+
 interface VMStatus {
   backedUpAt?: string  // Point in time of the newest backup that a backup plan created.
   epoch: number  // Counter of ownership changes.
@@ -619,6 +716,7 @@ interface VMStatus {
   planned?: VMDefinition  // Definition that takes effect at the next start.
   policy?: MachinePolicy  // High availability policy. Absent for the default policy.
   processID?: number
+  replication?: { isLate: boolean, role: ReplicationRole, site: string }  // Role in replication. Absent if the VM has no counterpart at another site.
   savedAt?: string  // Time of the saved state that the next start continues from. The state of a saved VM is `stopped`.
   state: VMRunState
 }
@@ -654,6 +752,7 @@ interface VirtualMachine {
   detached?: VMDisk[]  // Detached disks, which keep their data.
   extents: Record<string, { byteCount: number, byteOffset: number, disk: string }>  // First extent of each disk, by disk name. Most disks have only one extent.
   firmwareVariables?: { byteCount: number, byteOffset: number, disk: string }
+  hasJournal?: boolean  // Whether the VM has a journal with recovery points of replication.
   isIncomplete?: boolean  // True while the VM is being created or deleted. Otherwise absent.
   moreExtents?: Record<string, { byteCount: number, byteOffset: number, disk: string }[]>  // Additional extents of disks that have grown.
   moves?: Record<string, { extents: { byteCount: number, byteOffset: number, disk: string }[], isDone: boolean }>  // Disks that are being moved to another volume, by disk name.

@@ -1,5 +1,5 @@
 import { h, together, useState } from '../parts/element.js'
-import { ChoiceField, TextField } from '../parts/fields.js'
+import { ChoiceField, TextField, optionsOf } from '../parts/fields.js'
 import { go, pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
 import { sortedMachines } from '../state/machines.js'
@@ -39,7 +39,7 @@ export function Replicate({ scope: initial = '' }) {
             label: 'VM or tag', hint: 'A tag also covers VMs that get it later.', value: scope, set: setScope,
             options: [['', 'Select a VM or a tag'], ...scopeOptions(machines, rules.answer.map(({ tag }) => tag))],
           }),
-          h(ChoiceField, { label: 'Site', value: site, set: setSite, options: sites.answer.map(({ name }) => [name, name]) }),
+          h(ChoiceField, { label: 'Site', value: site, set: setSite, options: optionsOf(sites.answer.map(({ name }) => name)) }),
           h(TextField, {
             label: 'Interval (seconds)', hint: '1 to 86400.', value: settings.intervalSeconds, attributes: { min: 1, max: 86_400 },
             set: text => setOptions({ ...options, intervalSeconds: Number(text) }),

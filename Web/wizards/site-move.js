@@ -1,5 +1,5 @@
 import { h, together, useState } from '../parts/element.js'
-import { CheckField, ChoiceField } from '../parts/fields.js'
+import { CheckField, ChoiceField, optionsOf } from '../parts/fields.js'
 import { ConditionText } from '../parts/sign.js'
 import { pageOf } from '../state/address.js'
 import { route, useAnswer, useFollowed } from '../state/calls.js'
@@ -11,9 +11,6 @@ import { MoveProgress, useSamples } from './move-progress.js'
 import { Close, Problem, Wizard, useStep } from './wizard.js'
 
 const back = pageOf('replication')
-
-/** @param {string[]} names @returns {[string, string][]} */
-const optionsOf = names => names.map(name => [name, name])
 
 /**
  * A planned move of a VM to another site, with or without a replica.
