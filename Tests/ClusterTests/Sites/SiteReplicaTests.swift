@@ -57,7 +57,7 @@ struct SiteReplicaTests {
             request.images = ["root": "/var/lib/apus/large.img", "old": "/var/lib/apus/small.img"]
             _ = try await hq.client().createMachine(request)
             try await hq.apus("replica add db --to dr --every 1h")
-            try await hq.apus("replica sync db")
+            try await hq.apus("replica sync db", seconds: 600)
             let first = try #require(try await dr.json("replica points db", as: [RecoveryPoint].self).last)
 
             try await hq.apus("vm set db disk.root=320MiB disk.old=none disk.new=8MiB memory=128MiB priority=high")

@@ -38,6 +38,8 @@ package actor VolumeAccess {
         var unreservable: Set<DiskID> = []
         /// Machines are served from these, with these keys.
         var served: [DiskID: NodeReservationKey?] = [:]
+        /// The ``ClusterNode/lossIndex`` of this node when its key was last read at each disk.
+        var verifiedLoss: [DiskID: UInt64] = [:]
     }
     struct Victim: Hashable {
         var node: NodeID
@@ -121,6 +123,24 @@ package actor VolumeAccess {
         return place.disks.filter { registration.keys[$0.id] == nil && !registration.unreservable.contains($0.id) }
     }
 
+    /// Verifies this node's keys at idle disks once after each failure of the node.
+    ///
+    /// The data path detects a removed key only at disks that a running VM uses. Without its key, a node that was fenced and has
+    /// returned could neither write to replicas nor fence another node.
+    private func dropRemovedKeys(_ place: Place) async {
+        guard isRegistered(through: place), let loss = place.state.nodes[place.node]?.lossIndex else { return }
+        let idle = Set(place.session.status.disks.filter { $0.state == .served && $0.openCount == 0 }.map(\.disk))
+        let end = ContinuousClock.now + Self.waiting
+        for disk in place.disks where idle.contains(disk.id) && registration.verifiedLoss[disk.id] != loss && ContinuousClock.now < end {
+            // A disk that does not respond is read again in the next round.
+            guard let key = registration.keys[disk.id], let found = try? await place.reservations(disk).keys(until: end),
+                registration.keys[disk.id] == key
+            else { continue }
+            registration.verifiedLoss[disk.id] = loss
+            if !found.isTruncated, !found.keys.contains(ReservationKey(key)) { registration.keys[disk.id] = nil }
+        }
+    }
+
     /// Registers at every volume where that is missing. Cheap when nothing is.
     ///
     /// - Parameters:
@@ -131,6 +151,7 @@ package actor VolumeAccess {
         exceptFor ownSessions: @Sendable () async -> Set<DiskID>, after clearing: @Sendable () async throws -> Set<UUID>
     ) async throws {
         guard let place = try await place() else { return }
+        await dropRemovedKeys(place)
         var missing = missingRegistrations(place)
         guard !missing.isEmpty else { return }
         let own = await ownSessions()
