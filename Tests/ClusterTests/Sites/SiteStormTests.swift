@@ -24,8 +24,6 @@ struct SiteStormTests {
         try await TwoSites.run(hq: 2, dr: 2) { sites in
             let guest = try await sites.guest(1, churnKBPerSecond: 400)
             try await guest.replicate(every: "2s")
-            // On a slow link, many faults interrupt a transfer.
-            try await sites.link.limit(to: BitRate("10Mbit"))
             var generator = SeededGenerator(seed: Self.seed)
             var verified: Set<UUID> = []
             var round = 0
@@ -33,6 +31,8 @@ struct SiteStormTests {
             let end = ContinuousClock.now + .seconds(Self.minutes * 60)
             repeat {
                 round += 1
+                // On a slow link, many faults interrupt a transfer.
+                try await sites.link.limit(to: BitRate("10Mbit"))
                 for _ in 0..<Int.random(in: 3...6, using: &generator) { try await injectFault(sites, round: round, using: &generator) }
                 try await sites.link.cut()
                 try await sites.dr.powerOn()
@@ -43,6 +43,7 @@ struct SiteStormTests {
                     if point == points.last { try #require(journal.last >= replicated, "The newest point lost replicated writes.") }
                     verified.insert(point.id)
                 }
+                try await sites.link.limit(to: nil)
                 try await sites.heal()
                 replicated = try await waitForReplication(of: guest)
                 try await guest.verifyDisks(at: sites.hq)
