@@ -204,6 +204,9 @@ extension MachineService: MachineOperations {
     public func followMigration(_ id: UUID) async throws(APIError) -> AsyncThrowingStream<MigrationStatus, any Error> {
         if let runner = tools.departures[id] { return await runner.follow() }
         if let job = tools.siteMoves.all.first(where: { $0.id == id }) { return job.follow() }
+        if tools.departures.history.record(id) == nil, await roster.askActive({ await $0.stored.siteMove?.id }).values.contains(id) {
+            throw error(.unreachable, "The node service on \(node) has restarted and is recovering the move.")
+        }
         if let record = tools.departures.history.record(id) {
             return AsyncThrowingStream { continuation in
                 continuation.yield(record.asStatus)
