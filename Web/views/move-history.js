@@ -25,7 +25,7 @@ export function MoveHistory({ migrations }) {
       }),
       h('tbody', records.map(record => h('tr', { key: record.id },
         h('td', moment(record.startedAt)),
-        h('td', `${record.source} → ${record.order.destination}`),
+        h('td', `${record.source} → ${record.order.site ? `${record.order.site}/` : ''}${record.order.destination}`),
         h('td', record.order.kind === 'live' ? 'Live' : 'Quick'),
         h('td.number.less', duration(record.totalMilliseconds)),
         h('td.number', durationOrNone(record.blackoutMilliseconds)),

@@ -43,7 +43,7 @@ export function MoveProgress({ migration: { progress, order }, samples, plan }) 
   ]
   return together(
     h('ol.phases', steps.map(({ title }, index) =>
-      h('li', { key: index, className: index < now ? 'is-done' : index === now && 'is-now' }, title(order.destination)))),
+      h('li', { key: index, className: index < now ? 'is-done' : index === now && 'is-now' }, title(order.site ?? order.destination)))),
     h('dl.figures', figures.map(([title, value, note]) =>
       h('div', { key: title }, h('dt', title), h('dd', value, note && h('small', ' ', note))))),
     progress.note && h('p.quiet', progress.note),

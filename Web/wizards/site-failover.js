@@ -45,6 +45,8 @@ export function SiteFailover({ name, isTest }) {
     show: () => !plans ? h('p.quiet', problem ?? 'Checking the recovery points and the other site…') : together(
       h('p', 'The VMs start here in this order. They lack all writes after their recovery points.'),
       h(Plans, { plans }),
+      h('p.after', 'A failover discards the other recovery points of a VM, unless they are pinned. ',
+        'If the other site is only disconnected, the VM runs at both sites until the link returns.'),
       plans.some(plan => plan.primary === 'running') && h(CheckField, {
         label: 'Also take over VMs that are running', hint: 'A planned move from the other site loses no data.', isOn: force, set: setForce,
       }),
