@@ -51,8 +51,12 @@ extension ReplicationService {
     private func remove(_ request: RemoveReplicasRequest) async throws(APIError) -> [ReplicaStatus] {
         try await requireQuorum(to: "change replication")
         let (state, tag) = (try await memberView().state, request.selection.tag)
-        let selected = try request.selection.resolve(in: state) { $0.replication.map { $0.role != .test } ?? false }
-        if let tag, selected.isEmpty, state.replicationRules?.contains(where: { $0.tag == tag }) != true {
+        // Both sites can use the same tag. Removing the local rule must not delete the replicas of the other site's VMs.
+        let hasRule = state.replicationRules?.contains { $0.tag == tag } == true
+        let selected = try request.selection.resolve(in: state) { vm in
+            vm.replication.map { hasRule ? $0.role == .primary : $0.role != .test } ?? false
+        }
+        if let tag, selected.isEmpty, !hasRule {
             throw error(.notFound, "No rule and no replicated VM has the tag \(tag). See: apus replica list")
         }
         for vm in selected { try checkRemoval(of: vm, request, in: state) }

@@ -33,6 +33,9 @@ struct SiteCommandTests {
 
             try await hq.apus("replica remove --tag shop")
             #expect(try await hq.client().call(Endpoints.replicas).isEmpty)
+            // Removing a rule keeps the replicas with its tag.
+            try await dr.apus("replica add --tag shop --to hq")
+            try await dr.apus("replica remove --tag shop --yes")
             #expect(try await !guest.points(at: dr).isEmpty)
             try await dr.apus("replica remove web1 --yes")
             #expect(try await dr.status(of: guest.name) == nil)

@@ -70,7 +70,8 @@ struct RemoveReplicas: RemoteCommand {
 
     func run(asking client: NodeClient) async throws {
         let tag = vms.selection.tag
-        let replicas = try await client.machines().filter { $0.replication?.role == .replica }.map(\.machine).filter { vm in
+        let hasRule = try await client.call(Endpoints.replicationRules).contains { $0.tag == tag }
+        let replicas = try await client.machines().filter { !hasRule && $0.replication?.role == .replica }.map(\.machine).filter { vm in
             vms.all || vms.names.contains(vm.name) || vm.definition.hasTag(among: tag.map { [$0] } ?? [])
         }
         if !yes, !replicas.isEmpty {
