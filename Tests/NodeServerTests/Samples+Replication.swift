@@ -14,12 +14,13 @@ extension Samples {
         status?.lagSeconds = 12.5
         status?.progress = ReplicationProgress()
         let statuses: [ReplicaStatus] = status.map { [$0] } ?? []
+        let point = UUID(uuid: (1, 0, 0, 0, 0, 0, 0x40, 0, 0x80, 0, 0, 0, 0, 0, 0, 1))
         return [
             statuses, [ReplicationRuleStatus(ReplicationRule(tag: tag, site: id, settings: settings), in: ClusterState())],
             AddReplicasRequest(selection: VMSelection(tag: tag), site: SiteName(unchecked: "dr"), options: .init(intervalSeconds: 60)),
             RemoveReplicasRequest(selection: VMSelection(names: [machine.name]), deletesReplicas: true),
-            [RecoveryPoint(id: id, capturedAt: moment, receivedAt: moment, isPinned: true)],
-            ReplicaSyncResult(point: id, capturedAt: moment, changedBytes: 65_536, sentBytes: 1_024),
+            [RecoveryPoint(id: point, capturedAt: moment, receivedAt: moment, isPinned: true)],
+            ReplicaSyncResult(point: point, capturedAt: moment, changedBytes: 65_536, sentBytes: 1_024),
         ]
     }
 }
