@@ -56,6 +56,7 @@ struct SiteMoveTests {
             let guest = try await sites.guest(1) { $0.disks.append(VMDisk(name: "bulk", byteCount: 1 << 30, isThin: true)) }
             try await guest.replicate()
             try await guest.run("yes apus | head -c 1048576 >/mib; for i in $(seq 220); do cat /mib; done >/dev/vdc", at: sites.hq)
+            try await guest.waitForPoint(at: sites.dr, within: 600)
             var before: UInt64 = 0
             try await guest.holdMove(at: "site-prepared", options: "--bandwidth 100Mbit") {
                 before = try #require(try await sites.dr.status(of: guest.name)).machine.room(of: "bulk")
