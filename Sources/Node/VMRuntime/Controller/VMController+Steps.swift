@@ -119,6 +119,7 @@ extension VMController {
     func restart() async throws {
         let breakdown = await local?.breakdown
         let isSaved = await logEntry?.savedState != nil
+        let isNewTestCopy = await logEntry?.replication?.role == .test && !notes.ranHere
         // A source that still holds the memory asks for it within this time; booting from disk would throw that away.
         if let expected = stored.incoming, let peer = peers.client(of: expected.source),
             let theirs = try? await peer.ownMigrations(), theirs.contains(where: { $0.id == expected.migration && $0.record == nil })
@@ -158,7 +159,7 @@ extension VMController {
         endDependencyWait()
         rest.note = nil
         rest.state = .stopped
-        if isSaved { return }
+        if isSaved || isNewTestCopy { return }
         let why = breakdown.map { ". \($0.sentence)" } ?? "."
         recordEvent(name, "\(name) restarted on \(node)\(why)", .warning)
     }
