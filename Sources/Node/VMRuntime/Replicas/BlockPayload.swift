@@ -7,7 +7,7 @@ enum BlockPayload {
     static func encode(_ bytes: [UInt8]) -> [UInt8] {
         // zlib is slowest on encrypted or compressed data, so a sample of each 16 KiB decides first.
         var sample: [UInt8] = []
-        for start in stride(from: 0, to: bytes.count, by: 16 << 10) { sample += bytes[start...].prefix(16 << 10).suffix(512) }
+        for end in stride(from: 16 << 10, through: bytes.count, by: 16 << 10) { sample += bytes[end - 512..<end] }
         guard bytes.count < 16 << 10 || deflate(sample) != nil else { return bytes }
         return deflate(bytes) ?? bytes
     }
