@@ -19,11 +19,13 @@ struct ExportedDisk: BlockSource {
     private let reader: NBDReader
     private let open: @Sendable (_ bitmap: String?) throws -> NBDReader
     private let calls: FileCalls
-    private let isPaced: Bool
+    /// On slow storage, small reads would delay the recovery point, so pacing ends at this time.
+    private let pacingEnd: ContinuousClock.Instant
+    private var isPaced: Bool { ContinuousClock.now < pacingEnd }
 
     /// - Parameter isPaced: Whether to use small reads, and to leave the disk idle half of the time.
     init(_ disk: String, of local: LocalMachine, isPaced: Bool = false) async throws {
-        self.isPaced = isPaced
+        pacingEnd = .now + .seconds(isPaced ? 10 : 0)
         calls = FileCalls(about: "Disk \(disk)")
         open = { bitmap in
             try NBDReader(
