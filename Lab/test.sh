@@ -93,6 +93,11 @@ if [ -n "${ALL:-}" ]; then excluded=' ' timeout=3600; else excluded=$extended ti
 # count EXPRESSION - prints how many of the selected tests match.
 count() { grep -cP "^(?=$selected)($1)" <<<"$all_tests"; }
 
+# The first `ip netns add` on a host mounts over /run/netns. A lab that is running then cannot remove its namespaces, so do it now.
+if [ "$EUID" = 0 ] && ! mountpoint --quiet /run/netns; then
+  { ip netns add "apus-test-$$" && ip netns delete "apus-test-$$"; } || die "cannot create a network namespace"
+fi
+
 directory=$(mktemp -d)
 # Stopping this script also stops the queues, and then the tests in the background.
 trap 'kill $(cat "$directory"/{queue-,}*.pid 2>/dev/null) 2>/dev/null; rm -rf "$directory"' EXIT
