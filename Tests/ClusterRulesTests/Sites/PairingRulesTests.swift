@@ -19,11 +19,10 @@ struct PairingRulesTests {
         init() throws {
             state = try StateFixture.cluster(nodes: 1, witness: .none)
             try apply(.raiseLevel(level: ClusterState.siteLevel), at: StateFixture.place(), to: &state)
-            try apply(.addMachine(machine: vm, owner: StateFixture.id(1), epoch: 1), at: StateFixture.place(), to: &state)
             try invite(0)
             try redeem(0)
             let replica = ReplicationState(site: peer, role: .replica, generation: 1, settings: ReplicationSettings())
-            try run(.restore(vm: vm.definition.id, replication: replica))
+            try run(.restore(machine: vm, owner: StateFixture.id(1), epoch: 1, replication: replica))
         }
 
         mutating func run(_ change: SiteChange) throws { try apply(.changeSites(change: change), at: StateFixture.place(), to: &state) }

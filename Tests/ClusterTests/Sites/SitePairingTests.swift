@@ -55,12 +55,17 @@ struct SitePairingTests {
             try await hq.apus("site add dr --address \(dr.addresses) --token \(dr.apus("site token --replace hq"))")
             try await hq.apus("replica sync web1")
 
+            try await sites.guest(2, starts: false).replicate(every: "1h")
+            try await hq.apus("replica remove web2 --yes")
+            try await dr.apus("vm delete web2 --yes")
+
             let backup = "/var/lib/apus/backup.json"
             try await dr.apus("cluster backup \(backup)")
             try await dr.apus("cluster destroy dr --yes")
             let report = try await dr.apus("cluster create dr --nodes n1 --skip-validation --from-backup \(backup) --former-nodes-are-off")
             #expect(report.contains("--replace"))
-            #expect(try await dr.attempt("vm start web1").errors.contains("replica"))
+            try await dr.apus("vm restore web2")
+            for vm in ["web1", "web2"] { #expect(try await dr.attempt("vm start \(vm)").errors.contains("is a replica")) }
             #expect(try await !hq.attempt("replica sync web1").isSuccess)
             try await dr.apus("site add hq --address \(hq.addresses) --token \(hq.apus("site token --replace dr"))")
             try await hq.apus("replica sync web1")

@@ -38,16 +38,16 @@ package struct ClusterRestoration: Sendable {
     package func run(_ report: @escaping @Sendable (String) async -> Void) async throws -> String {
         try await awaitLevel()
         var plan = try await plan()
+        let isFirst = !plan.disks.isEmpty
         if !plan.isEmpty {
-            let isFirst = !plan.disks.isEmpty
             await report(try await former.requireSilence())
             try await takeOver(plan, report)
             // What was read before may have been changed until now.
             plan = try await self.plan()
-            try await carryOut(plan, report)
-            if isFirst { try await restoreSettings() }
         }
         let sites = try await restoreSites()
+        if !plan.isEmpty { try await carryOut(plan, report) }
+        if isFirst { try await restoreSettings() }
         try await restoreDependencies()
         try await restorePeople()
         let plans = try await restorePlans(backup.backupPlans ?? [])
@@ -116,9 +116,13 @@ package struct ClusterRestoration: Sendable {
 
     private func add(_ machine: ClusterMachine, to owner: NodeID) async throws {
         let id = machine.machine.definition.id
-        try await order(.addMachine(machine: machine.machine, owner: owner, epoch: machine.epoch)) {
-            $0.machines[machine.name]?.machine.definition.id == id
+        var command = ClusterCommand.addMachine(machine: machine.machine, owner: owner, epoch: machine.epoch)
+        if let replication = machine.replication {
+            command = .changeSites(
+                change: .restore(
+                    machine: machine.machine, owner: owner, epoch: machine.epoch, replication: replication, demotions: machine.demotions))
         }
+        try await order(command) { $0.machines[machine.name]?.machine.definition.id == id }
         var policy = machine.policy ?? MachinePolicy()
         policy.startAfter = nil
         guard policy != MachinePolicy() else { return }
@@ -134,22 +138,13 @@ package struct ClusterRestoration: Sendable {
         }
     }
 
-    /// Restores the pairings and the roles of replicated VMs, so that no VM starts while the other site owns it.
+    /// Restores the pairings. They precede the VMs, because a primary without a paired site starts without asking it.
     ///
     /// - Returns: A sentence for each site that must be paired again.
     private func restoreSites() async throws -> [String] {
         let state = try await state()
         let sites = (backup.sites ?? []).filter { state.site($0.id) == nil && state.sites?.peers[$0.name] == nil }
         for site in sites { try await order(.changeSites(change: .pair(site: site))) { $0.site(site.id) != nil } }
-        for former in backup.machines {
-            let id = former.machine.definition.id
-            guard let replication = former.replication, let entry = state.machine(withID: id), entry.replication == nil,
-                entry.desired == .stopped
-            else { continue }
-            try await order(.changeSites(change: .restore(vm: id, replication: replication, demotions: former.demotions))) {
-                $0.machine(withID: id)?.replication != nil
-            }
-        }
         return sites.map {
             "Site \($0.name) does not trust this new cluster yet. Run `apus site token --replace NAME` there, then `apus site add "
                 + "\($0.name)` here."

@@ -16,8 +16,8 @@ public enum SiteChange: Hashable, Sendable, Codable {
     case learn(id: UUID, contact: SiteContact)
     /// Ends a pairing. VMs and replicas are kept.
     case remove(id: UUID, byPeer: Bool)
-    /// Restores the role of a VM from a configuration backup.
-    case restore(vm: UUID, replication: ReplicationState, demotions: UInt64? = nil)
+    /// Adds a stopped VM from a configuration backup together with its role, so that a replica is never an ordinary VM.
+    case restore(machine: VirtualMachine, owner: NodeID, epoch: UInt64, replication: ReplicationState, demotions: UInt64? = nil)
 }
 
 /// The TLS identity that all nodes of a cluster present to other sites (decision 0054).

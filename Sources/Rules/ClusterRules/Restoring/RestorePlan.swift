@@ -46,8 +46,9 @@ public struct RestorePlan: Hashable, Sendable {
         // Whoever owned a deleted one is of no account.
         for former in backup.deletedMachines {
             guard let owner = backup.nodes.first?.id else { break }
-            let machine = ClusterMachine(
+            var machine = ClusterMachine(
                 machine: former.machine, owner: owner, epoch: former.epoch, desired: .stopped, policy: former.policy)
+            (machine.replication, machine.demotions) = (former.replication, former.demotions)
             add(machine, search, &probe) { $0.deletedMachines.append($1) }
         }
         onlyOnDisks = search.strangers()

@@ -53,13 +53,11 @@ extension ClusterState {
             settings.invitations.removeAll { $0.replaces == id }
             recordEvent(
                 byPeer ? .siteRevoked : .siteRemoved, byPeer ? .warning : .information, with: ["site": site.name.rawValue], at: place)
-        case .restore(let vm, var replication, let demotions):
-            guard let entry = machine(withID: vm), entry.replication == nil, entry.desired == .stopped else {
-                throw .invalidSetting("Replication can be restored only for a stopped VM that is not replicated.")
-            }
+        case .restore(let machine, let owner, let epoch, var replication, let demotions):
+            try addMachine(machine, owner: owner, epoch: epoch, at: place)
             replication.move = nil
-            machines[entry.name]?.replication = replication
-            machines[entry.name]?.demotions = demotions
+            machines[machine.name]?.replication = replication
+            machines[machine.name]?.demotions = demotions
         }
         sites = settings
     }
