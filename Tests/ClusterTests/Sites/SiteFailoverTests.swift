@@ -11,7 +11,9 @@ struct SiteFailoverTests {
     @Test("A failover during a link outage supersedes the running copy, and the failback keeps its writes")
     func linkOutage() async throws {
         try await TwoSites.run { sites in
-            let (hq, dr, guest) = (sites.hq, sites.dr, try await sites.guest(1))
+            let (hq, dr) = (sites.hq, sites.dr)
+            let guest = try await sites.guest(1) { $0.disks.append(VMDisk(name: "static", byteCount: 16 << 20)) }
+            try await guest.run("dd if=/dev/urandom of=/dev/vdc bs=1M count=16 oflag=direct", at: hq)
             let replicated = guest.lastRecord(at: hq)
             try await guest.replicate()
             try await dr.rejects("vm start web1", with: "is a replica")
@@ -35,10 +37,14 @@ struct SiteFailoverTests {
             #expect(try await eventually(within: 60) { guest.node(at: hq) == nil })
             try await hq.rejects("vm start web1", with: "took over")
 
+            let sentBefore = try await sites.link.sentBytes(from: .dr)
             let results: [SiteFailoverResult] = try await hq.json("replica failback web1")
             let pinned = try #require(results.first?.point)
             let written = try await guest.waitForWrites(at: dr)
             try await guest.waitForPoint(at: hq)
+            let (firstCopy, failback) = try await (sites.link.sentBytes(from: .hq), sites.link.sentBytes(from: .dr) - sentBefore)
+            print("    The first copy sent \(firstCopy) bytes, and the failback \(failback).")
+            #expect(firstCopy > 16 << 20 && failback < 16 << 20, "The failback must not send the unchanged disk.")
             #expect(try await guest.points(at: hq).filter(\.isPinned).map(\.id) == [pinned])
             #expect(try await guest.verifyPoint(pinned, at: hq).last >= unreplicated)
             #expect(try await guest.verifyPoint(at: hq).last >= written)

@@ -19,7 +19,8 @@ struct SiteMoveTests {
             #expect(try await sites.dr.attempt("vm migrate web1 --to hq/").errors.contains("Only a primary can move"))
             try await guest.withTCPConnection {
                 try await guest.withSingleInstance {
-                    for node in ["n1", "n2"] {
+                    for (node, delay) in [("n1", 0), ("n2", 10)] {
+                        try await sites.link.delay(milliseconds: delay)
                         try await guest.move(from: sites.hq, to: sites.dr, node: node)
                         #expect(guest.node(at: sites.dr)?.name.rawValue == node)
                         let written = try await guest.waitForWrites(at: sites.dr)
@@ -38,6 +39,12 @@ struct SiteMoveTests {
     func withoutReplica() async throws {
         try await TwoSites.run { sites in
             let guest = try await sites.guest(1)
+            for (grant, reason) in [("--quota 10M", "quota"), ("--quota 6G --volume csv1= --volume other=csv1", "no mapping")] {
+                try await sites.dr.apus("site set hq \(grant)")
+                let errors = try await sites.hq.attempt("vm migrate web1 --to dr/ --plan").errors
+                #expect(errors.contains(reason))
+            }
+            try await sites.dr.apus("site set hq --volume csv1=csv1")
             try await guest.holdMove(at: "site-stopped") { try await sites.hq.apus("vm migrate web1 --cancel") }
             try await guest.waitForWrites(at: sites.hq)
             try await guest.waitUntilOnly(at: sites.hq)
@@ -142,7 +149,7 @@ extension SiteGuest {
     }
 
     /// Runs a shell command on the serial console, and waits for its success.
-    fileprivate func run(_ command: String, at site: TestSite) async throws {
+    func run(_ command: String, at site: TestSite) async throws {
         let console = GuestConsole(try #require(node(at: site)).folder(of: name) + "/serial.log")
         let (channel, mark) = (try await site.client().openChannel(.serial, of: name, isPassedOn: false), UUID().uuidString.prefix(6))
         try await channel.send(Array("\(command); echo \(mark)=$?\n".utf8))

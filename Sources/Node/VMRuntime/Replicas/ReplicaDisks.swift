@@ -22,7 +22,7 @@ struct ReplicaDisks: MachinePart {
 
     /// The current entry of the VM. Fails if its owner or role has changed.
     func entry() async throws(APIError) -> ClusterMachine {
-        let (state, id) = (try await replicas.currentState(), verified.machine.definition.id)
+        let (state, id) = (try await currentState(), verified.machine.definition.id)
         let named = state.machines[verified.name]
         guard let entry = named?.machine.definition.id == id ? named : state.machine(withID: id), entry.machine.isIncomplete != true,
             entry.owner == verified.owner, entry.epoch == verified.epoch, entry.isStandby == verified.isStandby,
@@ -117,7 +117,7 @@ struct ReplicaDisks: MachinePart {
             let needed = ReplicaAdmission.wholeMebibytes(minimum - allocated)
             var size = ReplicaAdmission.wholeMebibytes(max(minimum, preferred) - allocated)
             if enforcesQuota, let site = entry.replication?.site {
-                size = try ReplicaAdmission.allowance(minimum: needed, preferred: size, for: site, in: await replicas.currentState())
+                size = try ReplicaAdmission.allowance(minimum: needed, preferred: size, for: site, in: await currentState())
             }
             do { try await change(.extend(machine: entry.name, disks: [disk: size])) } catch let failure as APIError
                 where failure.code == .failed && size > needed

@@ -32,7 +32,7 @@ struct ReplicaReconfiguration: MachinePart {
     init(_ disks: ReplicaDisks, revertingTo point: StoredPoint) async throws {
         self.disks = disks
         entry = try await disks.entry()
-        wanted = try entry.definition(revertedTo: PointMetadata(point).definition, in: await disks.replicas.currentState())
+        wanted = try entry.definition(revertedTo: PointMetadata(point).definition, in: await disks.currentState())
     }
 
     var isNeeded: Bool {

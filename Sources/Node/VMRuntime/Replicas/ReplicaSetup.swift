@@ -23,7 +23,7 @@ struct ReplicaSetup: MachinePart {
     func locate(creatingWith maker: MachineMaker) async throws -> NodeName? {
         // An earlier upload may have started the creation.
         if let creation = await maker.creations.values.first(where: { $0.id == id }) { _ = await creation.task.value(until: nil) }
-        let state = try await replicas.currentState()
+        let state = try await currentState()
         guard let entry = state.machine(withID: id) else {
             let target = try target(in: state)
             guard target == node else { return target }
@@ -43,7 +43,7 @@ struct ReplicaSetup: MachinePart {
     /// Applies the primary's definition, policy and settings.
     @Sendable func update(_ access: isolated ReplicaAccess) async throws {
         let disks = try await access.disks()
-        let (entry, state) = (try await disks.entry(), try await replicas.currentState())
+        let (entry, state) = (try await disks.entry(), try await currentState())
         try ReplicaAdmission.check(entry, from: site, generation: offer.generation)
         try ReplicaAdmission.check(offer.settings, for: entry)
         let definition = try await definition(in: state, current: entry.machine.definition)
@@ -66,6 +66,12 @@ struct ReplicaSetup: MachinePart {
         try await registry.settle(.setPolicy(machine: definition.name, policy: policy), requestedBy: requester) { [policy] in
             $0.machine(withID: id)?.policy ?? MachinePolicy() == policy
         }
+    }
+
+    /// Checks that a new replica fits into the peer's quota. A thin disk counts with its initial allocation.
+    static func checkQuota(toCreate definition: VMDefinition, for site: UUID, in state: ClusterState) throws(ReplicaRejection) {
+        let size = definition.disks.reduce(0) { $0 + ($1.isThin == true ? ThinRoom.first(for: $1.byteCount) : $1.byteCount) }
+        _ = try ReplicaAdmission.allowance(minimum: size + ReplicaDisks.initialJournalByteCount + (1 << 20), for: site, in: state)
     }
 
     private func target(in state: ClusterState) throws(APIError) -> NodeName {
@@ -99,8 +105,7 @@ struct ReplicaSetup: MachinePart {
     private func create(with maker: MachineMaker, in state: ClusterState) async throws {
         let definition = try await definition(in: state, current: nil)
         let request = AllocationRequest(definition: definition, volume: try mapping(in: state).volume(for: offer.volume), owner: node)
-        let size = definition.disks.reduce(0) { $0 + ($1.isThin == true ? ThinRoom.first(for: $1.byteCount) : $1.byteCount) }
-        _ = try ReplicaAdmission.allowance(minimum: size + ReplicaDisks.initialJournalByteCount + (1 << 20), for: site, in: state)
+        try Self.checkQuota(toCreate: definition, for: site, in: state)
         try await purgeDeletedCopy(in: state)
         _ = try await maker.begin(definition.name, id) { (progress) async throws(APIError) in
             let machine = try await allocator.allocate(request)
@@ -111,7 +116,7 @@ struct ReplicaSetup: MachinePart {
                     $0.machine(withID: id)?.isStandby == true
                 }
                 // Concurrent creations may have passed the first check together.
-                _ = try ReplicaAdmission.allowance(minimum: 0, for: site, in: await replicas.currentState())
+                _ = try ReplicaAdmission.allowance(minimum: 0, for: site, in: await currentState())
                 try await maker.fill(machine, [:], nil, [], progress)
             }
             return await vm.status

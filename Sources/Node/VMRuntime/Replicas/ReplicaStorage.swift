@@ -22,11 +22,9 @@ package struct ReplicaStorage: MachinePart, NodeComponent {
     /// Ends any upload, and reverts the disks and the definition to a point. Call it before the log makes the replica a primary.
     /// The caller should hold the operation lock of the VM.
     ///
-    /// - Parameters:
-    ///   - point: nil for the newest point. Newer points are deleted unless they are pinned.
-    ///   - holdsUploads: Whether to reject uploads until the role has changed. The source of a planned move stops them itself.
+    /// - Parameter point: nil for the newest point. Newer points are deleted unless they are pinned.
     @discardableResult
-    package func promote(_ id: UUID, to point: UUID?, holdsUploads: Bool = true) async throws(APIError) -> RecoveryPoint {
+    package func promote(_ id: UUID, to point: UUID?) async throws(APIError) -> RecoveryPoint {
         try await exclusively(id, "Promoting the replica") { access in
             try await access.adoptIfNeeded()
             let disks = try await access.disks(enforcingQuota: false)
@@ -37,7 +35,7 @@ package struct ReplicaStorage: MachinePart, NodeComponent {
                 try await disks.preservePinnedPoints(in: store)
                 try await store.revert(to: target.id)
             }
-            if holdsUploads { access.holdUploads(for: disks.verified) }
+            access.holdUploads(for: disks.verified)
             return target.summary
         }
     }
@@ -77,12 +75,6 @@ package struct ReplicaStorage: MachinePart, NodeComponent {
     // MARK: Within the module
 
     func access(to id: UUID) -> ReplicaAccess { tools.replicaTable.access(to: id, tools: tools) }
-
-    func currentState() async throws(APIError) -> ClusterState {
-        try await requireQuorum(to: "store replicas")
-        guard let state = await registry.state else { throw error(.unreachable, "The cluster configuration is not available on \(node).") }
-        return state
-    }
 
     func entry(_ id: UUID) async throws(APIError) -> ClusterMachine {
         guard let entry = try await currentState().machine(withID: id) else { throw error(.notFound, "The replica was deleted.") }

@@ -161,13 +161,18 @@ final class ReplicaUpload: Sendable {
 }
 
 extension ReplicaOffer {
+    /// The label of the volume that the other site maps to one of its own.
+    static func volume(of machine: VirtualMachine, in state: ClusterState) -> String {
+        let disk = machine.definition.disks.first.flatMap { machine.extents[$0.name]?.disk } ?? machine.ownershipSlot.disk
+        return if case .clusterSharedVolume(_, let label)? = state.disks[disk]?.use { label } else { "" }
+    }
+
     fileprivate init(_ entry: ClusterMachine, _ replication: ReplicationState, node: NodeName?, in state: ClusterState) {
         let (machine, definition) = (entry.machine, entry.machine.definition)
-        let disk = definition.disks.first.flatMap { machine.extents[$0.name]?.disk } ?? machine.ownershipSlot.disk
-        let volume = if case .clusterSharedVolume(_, let label)? = state.disks[disk]?.use { label } else { "" }
         let images = (state.images ?? [:]).filter { definition.cdroms?.contains(CDROMDrive(image: $0.key)) == true }
         self.init(
             definition: definition, policy: entry.policy, generation: replication.generation, settings: replication.settings,
-            volume: volume, images: images.compactMapValues(\.digest), isMoving: replication.move != nil, node: node)
+            volume: Self.volume(of: machine, in: state), images: images.compactMapValues(\.digest), isMoving: replication.move != nil,
+            node: node)
     }
 }

@@ -70,7 +70,7 @@ package actor ReplicationSender {
     ///
     /// These cycles do not take the operation lock. The caller must exclude other operations on the VM.
     ///
-    /// - Parameter node: The node of the other site that is to own the replica; nil for any.
+    /// - Parameter node: The node of the other site that must own the replica; nil for any.
     package nonisolated func withExclusiveCycles<Value: Sendable>(
         _ vm: UUID, node: NodeName?, _ body: @escaping @Sendable (ReplicationCycles) async throws -> Value
     ) async throws -> Value {

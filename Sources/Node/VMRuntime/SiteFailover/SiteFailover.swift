@@ -79,12 +79,6 @@ struct SiteFailover: MachinePart {
 
     // MARK: Selection
 
-    func currentState() async throws(APIError) -> ClusterState {
-        try await requireQuorum(to: "change a replicated VM")
-        guard let state = await registry.state else { throw error(.refused, "Replication is not available with a fixed list of nodes.") }
-        return state
-    }
-
     /// The selected VMs, in start order. A test copy is also selected by the name and tags of its original.
     func select(_ request: SiteFailoverRequest, role: ReplicationRole) async throws(APIError) -> [ClusterMachine] {
         if let problem = request.problem { throw error(.invalid, problem) }

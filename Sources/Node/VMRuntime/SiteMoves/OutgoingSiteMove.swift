@@ -113,7 +113,7 @@ struct OutgoingSiteMove: MachinePart {
     }
 
     private func transfer(over channel: SiteChannel) async throws {
-        try await preservePinnedPoints()
+        job.update { $0.progress.note = "Preparing the replica." }
         let last = try await tools.replication.withExclusiveCycles(offer.vm, node: job.order.destination) { cycles in
             try await catchUp(cycles)
             try await enter(memory == nil ? .exclusive : .copyingMemory)
@@ -137,18 +137,6 @@ struct OutgoingSiteMove: MachinePart {
         job.update { $0.downtime = $0.stoppedAt?.duration(to: .now) ?? .zero }
         try await SiteMoveCompletion.finishOutgoing(vm)
         try await SiteMoveMessage.done.perform(on: channel)
-    }
-
-    private func preservePinnedPoints() async throws {
-        guard await vm.logEntry?.replication?.settings.isTemporary != true else { return }
-        job.update { $0.progress.note = "Preparing the replica." }
-        do {
-            try await SiteConnector(environment: environment).withChannel(to: move.site, service: .move, target: .owner(of: offer.vm)) {
-                try await SiteMoveMessage.preservePinnedPoints(vm: offer.vm).perform(on: $0, within: .seconds(86_400))
-            }
-        } catch let error as APIError where error.code == .notFound {
-            // The first cycle creates the replica.
-        }
     }
 
     private static func store(_ point: RecoveryPoint, in vm: isolated some VMHandle) throws { try vm.update { $0.siteMove?.point = point } }

@@ -68,7 +68,7 @@ struct SiteMemoryTransfer: Sendable {
         job.update { ($0.progress.phase, $0.stoppedAt, $0.deadline) = (.preSwitchover, .now, .now + SiteMoveRules.finalCycleTimeout) }
     }
 
-    /// Sends the rest. Afterwards QEMU's disks are inactive, and it never resumes the guest by itself.
+    /// Sends the rest. Afterwards QEMU's disks are inactive, and it never resumes the guest automatically.
     func sendDeviceState() async throws {
         job.update { $0.progress.phase = .deviceState }
         try await transfer.continueSwitchover()

@@ -6,16 +6,14 @@ import SiteLink
 
 /// A request on the `.move` service. Cases and labels are a wire format: add, never rename.
 enum SiteMoveMessage: Codable, Sendable {
-    /// Asks whether the VM can run at the site. The reply is a ``SiteMoveVerdict``.
-    case check(definition: VMDefinition, site: SiteName, node: NodeName?, guest: RunningGuest?, starts: Bool)
+    /// Asks whether the site can store and run the VM. The reply is a ``SiteMoveVerdict``.
+    case check(definition: VMDefinition, volume: String, site: SiteName, node: NodeName?, guest: RunningGuest?, starts: Bool)
     /// Announces one frame of bytes that the receiver drops, to measure the link.
     case padding
     /// Asks for a reply when all earlier messages have arrived.
     case echo
     /// Asks for the ``SiteMoveRecovery/PeerState`` of a VM.
     case state(vm: UUID)
-    /// Makes the replica's pinned recovery points independent of its disks. This copy is too slow for the switchover.
-    case preservePinnedPoints(vm: UUID)
     case keepAlive
     /// The replica has almost caught up. The destination prepares to take the VM.
     case offer(offer: SiteMoveOffer)

@@ -19,7 +19,7 @@ struct SiteMovePreflight: Sendable {
 
     /// - Throws: If the source rejects the move, or the other site does not respond.
     static func check(_ vm: isolated some VMHandle, _ request: SiteMoveRequest) async throws -> SiteMovePreflight {
-        guard let site = await vm.registry.state?.sites?.peers[request.site] else {
+        guard let state = await vm.registry.state, let site = state.sites?.peers[request.site] else {
             throw vm.error(.notFound, "There is no site \(request.site). See: apus site list")
         }
         let entry = try await vm.entryForPowerChange()
@@ -36,7 +36,8 @@ struct SiteMovePreflight: Sendable {
             of: entry, state: vm.status.state, hasSnapshots: hasSnapshots, to: site, isLive: guest != nil)
         guard reasons.isEmpty else { throw vm.error(.refused, reasons.joined(separator: "\n")) }
         let query = SiteMoveMessage.check(
-            definition: entry.machine.definition, site: site.name, node: request.node, guest: guest, starts: process != nil)
+            definition: entry.machine.definition, volume: ReplicaOffer.volume(of: entry.machine, in: state), site: site.name,
+            node: request.node, guest: guest, starts: process != nil)
         var verdict = try await SiteConnector(environment: vm.environment).withChannel(to: site.id, service: .move, target: .anyNode) {
             try await $0.send(query)
             return try await $0.receive(SiteMoveVerdict.self, within: .seconds(30))

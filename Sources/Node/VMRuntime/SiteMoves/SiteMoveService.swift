@@ -32,18 +32,13 @@ package struct SiteMoveService: MachinePart, NodeComponent {
             case .keepAlive: break
             case .padding: _ = try await channel.receiveBytes(within: SiteMoveMessage.silenceLimit)
             case .echo: try await channel.send(SiteMoveAcknowledgement())
-            case .check(let definition, let label, let node, let guest, let starts):
+            case .check(let definition, let volume, let label, let node, let guest, let starts):
                 try await requireGrant(of: channel.site)
-                return try await channel.send(check(definition, from: channel.site, to: label, on: node, as: guest, starts: starts))
+                return try await channel.send(
+                    check(definition, volume: volume, from: channel.site, to: label, on: node, as: guest, starts: starts))
             case .state(let id):
                 let entry = try await currentState().machine(withID: id)
                 return try await channel.send(entry.map { SiteMoveRecovery.PeerState($0.replication) } ?? .notOwner)
-            case .preservePinnedPoints(let id):
-                _ = try await replica(id, of: channel.site)
-                if try await replicas.points(id).contains(where: \.isPinned) {
-                    try await replicas.promote(id, to: nil, holdsUploads: false)
-                }
-                return try await channel.send(SiteMoveAcknowledgement())
             case .offer(let offer):
                 let vm = try await replica(offer.vm, of: channel.site)
                 return try await IncomingSiteMove.run(vm, offer, over: channel)
@@ -61,12 +56,6 @@ package struct SiteMoveService: MachinePart, NodeComponent {
         }
         try await SiteMemoryStream.relay(ByteStream.connect(to: SiteMemoryStream.socket(of: process)), channel)
         if process.hasEnded { throw error(.failed, "QEMU at the destination exited. \(process.lastWords())") }
-    }
-
-    private func currentState() async throws -> ClusterState {
-        try await requireQuorum(to: "take part in a move")
-        guard let state = await registry.state else { throw error(.unreachable, "The cluster configuration is not available on \(node).") }
-        return state
     }
 
     private func requireGrant(of site: PeerSite) async throws {
@@ -87,7 +76,8 @@ package struct SiteMoveService: MachinePart, NodeComponent {
     }
 
     private func check(
-        _ remote: VMDefinition, from site: PeerSite, to label: SiteName, on wanted: NodeName?, as guest: RunningGuest?, starts: Bool
+        _ remote: VMDefinition, volume: String, from site: PeerSite, to label: SiteName, on wanted: NodeName?, as guest: RunningGuest?,
+        starts: Bool
     ) async throws -> SiteMoveVerdict {
         let state = try await currentState()
         let replica = state.machine(withID: remote.id)
@@ -95,8 +85,12 @@ package struct SiteMoveService: MachinePart, NodeComponent {
         do {
             try DefinitionRules.check(remote)
             if let replica { try ReplicaAdmission.check(replica, from: site.id, generation: .max) }
-            definition = try ReplicaMapping(from: site, in: state, directories: configuration.directories).definition(
-                for: remote, images: [:])
+            let mapping = ReplicaMapping(from: site, in: state, directories: configuration.directories)
+            definition = try mapping.definition(for: remote, images: [:])
+            if replica == nil {
+                _ = try mapping.volume(for: volume)
+                try ReplicaSetup.checkQuota(toCreate: definition, for: site.id, in: state)
+            }
         } catch { throw self.error(.refused, "\(error)") }
         let owners = replica?.policy?.possibleOwners ?? []
         let candidates = try await factsOfTakers(in: state).filter {

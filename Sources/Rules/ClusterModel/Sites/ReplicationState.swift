@@ -69,7 +69,7 @@ public struct SiteHandover: Hashable, Sendable, Codable {
     public var move: UUID
     /// The recovery point with the guest's last write.
     public var point: UUID
-    /// Whether the VM is to run at the other site.
+    /// Whether the other site starts the VM.
     public var starts: Bool
 
     public init(move: UUID, point: UUID, starts: Bool) { (self.move, self.point, self.starts) = (move, point, starts) }

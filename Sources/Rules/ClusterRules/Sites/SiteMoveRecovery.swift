@@ -59,7 +59,7 @@ public enum SiteMoveRecovery {
         case acquire(SiteHandover)
         /// Resume the incoming QEMU.
         case resume
-        /// The VM has arrived without its memory. Start it from its disks if it is to run.
+        /// The VM has arrived without its memory. Start it from its disks if its desired state is running.
         case boot
         /// End the incoming QEMU.
         case discard
