@@ -90,6 +90,26 @@ struct SiteReplicaTests {
         }
     }
 
+    @Test("A test failover works after the data path has restarted during a stalled upload")
+    func stalledUpload() async throws {
+        try await TwoSites.run { sites in
+            let guest = try await sites.guest(1, churnKBPerSecond: 500)
+            try await guest.replicate(every: "1h")
+            try await sites.link.limit(to: BitRate("1Mbit"))
+            try await Task.sleep(for: .seconds(3))
+            let sent = try await sites.link.sentBytes(from: .hq)
+            let sync = try sites.hq.start("replica sync web1")
+            defer { sync.terminate() }
+            try #require(try await eventually(within: 60) { try await sites.link.sentBytes(from: .hq) > sent + 200_000 })
+            try await sites.link.cut()
+            let node = try sites.dr.node()
+            try #require(node.signal(SIGKILL, processesNamed: "apus-diskd") > 0)
+            try await sites.dr.apus("disk list")
+            try await sites.dr.stage.settle()
+            try await guest.verifyPoint(at: sites.dr)
+        }
+    }
+
     @Test("Replication continues after the receiving node is drained, freezes or fails")
     func nodeFailure() async throws {
         try await TwoSites.run(dr: 2) { sites in

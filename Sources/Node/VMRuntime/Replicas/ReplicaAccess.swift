@@ -4,6 +4,7 @@ import Executors
 import Foundation
 import Logging
 import NodeContext
+import NodeStorage
 import RecoveryPoints
 
 /// Coordinates the users of one replica on this node. One upload and any number of readers share an open store. An exclusive
@@ -19,8 +20,13 @@ actor ReplicaAccess: MachinePart {
     private struct Session {
         let store: RecoveryPointStore
         let disks: ReplicaDisks
+        /// Whether the connection to the SAN that the disks use has ended.
+        let isDisconnected: @Sendable () -> Bool
         /// Flushes and closes the disks.
         let close: @Sendable () async throws -> Void
+
+        /// An upload over a dead link keeps the store open until it times out. Another node may have owned the replica meanwhile.
+        func isValid(for entry: ClusterMachine) -> Bool { entry.epoch == disks.verified.epoch && !isDisconnected() }
     }
 
     nonisolated let tools: MachineTools
@@ -35,8 +41,8 @@ actor ReplicaAccess: MachinePart {
 
     init(_ id: UUID, tools: MachineTools) { (self.id, self.tools) = (id, tools) }
 
-    /// The points of the open store; nil if it is closed.
-    var openPoints: [StoredPoint]? { session?.store.points }
+    /// The points of the open store; nil if it is closed or outdated.
+    func openPoints(of entry: ClusterMachine) -> [StoredPoint]? { session?.isValid(for: entry) == true ? session?.store.points : nil }
 
     /// Runs `body` with the shared store. A new upload replaces the previous one, whose connection may be dead.
     func use<Value: Sendable>(
@@ -49,6 +55,7 @@ actor ReplicaAccess: MachinePart {
                 try await requireNoHold()
                 await cancelUsers { $0 == .upload }
             }
+            if let session, try await !session.isValid(for: replicas.entry(id)) { await cancelUsers { _ in true } }
             try await adoptIfNeeded()
             try await prepare(self)
             let open = try await openSession()
@@ -152,6 +159,7 @@ actor ReplicaAccess: MachinePart {
         if let session { return session }
         await closing?.value
         let disks = try await disks()
+        let link = try await storage.servedLink()
         let (stores, opened) = AsyncStream.makeStream(of: RecoveryPointStore.self)
         let (lifetime, end) = AsyncStream.makeStream(of: Void.self)
         let task = Task {
@@ -166,7 +174,7 @@ actor ReplicaAccess: MachinePart {
             try await task.value
         }
         for await store in stores {
-            let new = Session(store: store, disks: disks, close: close)
+            let new = Session(store: store, disks: disks, isDisconnected: { link?.session.loss != nil }, close: close)
             session = new
             return new
         }

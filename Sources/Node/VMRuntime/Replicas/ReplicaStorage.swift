@@ -83,7 +83,7 @@ package struct ReplicaStorage: MachinePart, NodeComponent {
 
     /// All points in the journal, including those that a guest's writes have invalidated.
     func storedPoints(of entry: ClusterMachine) async throws -> [StoredPoint] {
-        if let points = await tools.replicaTable[entry.machine.definition.id]?.openPoints { return points }
+        if let points = await tools.replicaTable[entry.machine.definition.id]?.openPoints(of: entry) { return points }
         guard entry.machine.hasJournal == true else { return [] }
         return try await RecoveryPointStore.points(in: storage.bytes(of: entry.machine.extents(of: VirtualMachine.journalName)))
     }
