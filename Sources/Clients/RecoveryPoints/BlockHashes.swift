@@ -14,6 +14,15 @@ public enum BlockHashes {
     /// Returns one hash for each block. The last block may be short.
     public static func of(_ bytes: [UInt8]) -> [BlockHash] { bytes.chunks(of: size).map(hash) }
 
+    /// Returns the numbers of the blocks that do not have the given hashes. A comparison with an empty disk computes no hashes.
+    public static func differences(of bytes: [UInt8], from hashes: [BlockHash]) -> RangeSet<Int> {
+        let blocks = bytes.chunks(of: size)
+        let different = blocks.indices.filter {
+            $0 >= hashes.count || hashes[$0] == zero && !blocks[$0].isAllZero || hash(blocks[$0]) != hashes[$0]
+        }
+        return RangeSet(different, within: blocks)
+    }
+
     /// Reads a range of bytes that starts at a block boundary, and returns one hash for each block.
     public static func of(_ disk: any ImageBytes, in range: Range<UInt64>) async throws -> [BlockHash] {
         let device = BlockDevice(bytes: disk, blockSize: size)

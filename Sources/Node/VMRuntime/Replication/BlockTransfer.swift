@@ -107,9 +107,7 @@ actor BlockTransfer {
 
     /// Writes the blocks whose hashes differ from those of the replica.
     private func write(_ bytes: [UInt8], to name: String, at offset: UInt64, unlessIn remote: [BlockHash]) async throws {
-        let local = BlockHashes.of(bytes)
-        let different = local.indices.filter { $0 >= remote.count || local[$0] != remote[$0] }
-        for blocks in RangeSet(different, within: local).ranges {
+        for blocks in BlockHashes.differences(of: bytes, from: remote).ranges {
             let range = blocks.lowerBound * Self.blockBytes..<min(blocks.upperBound * Self.blockBytes, bytes.count)
             try await write(Array(bytes[range]), to: name, at: offset + UInt64(range.lowerBound))
         }
