@@ -86,7 +86,7 @@ public struct LabBuilder: Sendable {
         progress("networks: \(description.networks.map(\.rawValue).joined(separator: ", "))\(limit)")
 
         let san = SAN(keeper: lab.keeper(.san), folder: folder, description: description, credentials: record.credentials)
-        try san.makeDisks()
+        try await san.makeDisks()
         try await san.start()
         progress("SAN: \(description.disks.count) disks at \(SAN.portal), \(lab.sanTarget)")
 

@@ -76,6 +76,8 @@ public struct LabDisk: Hashable, Sendable, Codable {
     public var product: String
     /// The file behind it is sparse: room is taken as it is written.
     public var byteCount: UInt64
+    /// If true, the data is in memory, and only the SAN sees it. Flushes then do not delay other labs.
+    public var isInMemory: Bool?
     public init(product: String, byteCount: UInt64) {
         self.product = product
         self.byteCount = byteCount

@@ -67,6 +67,8 @@ struct Networks: Sendable {
             ]
         case .switches: break
         }
+        // A namespace inherits the host's congestion control. The pacing of BBR stalls the bursts of an iSCSI session for 60 ms.
+        if networks.contains(.storage) { lines.append("route replace 10.72.0.0/24 dev storage0 proto kernel congctl cubic") }
         try await keeper.check(Self.batchWords(lines))
         if case .node = member { try await self.limit(keeper, to: limit) }
         try await waitForLinks(keeper, networks)

@@ -13,10 +13,14 @@ struct SAN: Sendable {
     static func initiator(_ node: NodeName) -> String { "iqn.2025-01.io.apus.lab:\(node)" }
     static var portal: String { "\(LabNetwork.sanAddress):\(port)" }
 
-    func makeDisks() throws(LabError) {
+    func makeDisks() async throws(LabError) {
         try Files.makeFolder(folder.disks, mode: 0o700)
         for (index, disk) in description.disks.enumerated() {
             try Files.makeSparse(folder.disk(lun: index + 1), byteCount: disk.byteCount)
+            guard disk.isInMemory == true else { continue }
+            try await keeper.script(
+                #"mkdir "$1"; mount -t tmpfs lun "$1"; truncate -r "$2" "$1/data"; mount --bind "$1/data" "$2""#,
+                ["/run/lun\(index + 1)", folder.disk(lun: index + 1)])
         }
     }
 

@@ -14,9 +14,12 @@ struct SiteBench: Sendable {
     /// Runs a benchmark in a new lab, because each benchmark leaves VMs and link faults behind.
     static func rows(of benchmark: Benchmark, _ settings: StageSettings) async throws -> [Row] {
         for prefix in [prefix, VirshSide.prefix] { try await LabBuilder.down(prefix: prefix) }
-        let disks = [LabDisk.standard[0], LabDisk(product: "CSV", byteCount: 32 << 30)]
-        let description = try LabDescription(prefix: prefix, nodeCount: 1, disks: disks)
-        let lab = try await TwoSiteLab.up(hq: description, dr: description, tools: settings.tools)
+        var disks = [LabDisk.standard[0], LabDisk(product: "CSV", byteCount: 32 << 30)]
+        let first = try LabDescription(prefix: prefix, nodeCount: 1, disks: disks)
+        // Real sites share no disk. On one disk, each flush at dr stalls the guest at hq for up to 300 ms.
+        disks[1].isInMemory = benchmark == .replication
+        let second = try LabDescription(prefix: prefix, nodeCount: 1, disks: disks)
+        let lab = try await TwoSiteLab.up(hq: first, dr: second, tools: settings.tools)
         for site in lab.sites {
             try await site.formCluster()
             try await ClusterSide(lab: site).waitUntilWhole()
