@@ -52,6 +52,17 @@ import Testing
         }
     }
 
+    @Test("a batch returns its ranges in sequence, and a failed batch ends the connection")
+    func batches() async throws {
+        try await withExport { export in
+            let reader = try NBDReader(path: export.socket, export: "root", user: getuid())
+            let ranges: [Range<UInt64>] = [Self.farOffset..<Self.farOffset + 1, 65_535..<65_537, 131_072..<131_075]
+            #expect(try reader.read(ranges) == [[3], [1, 0], [2, 2, 2]])
+            #expect(throws: NBDReaderError.self) { try reader.read(ranges + [reader.byteCount..<reader.byteCount + 1]) }
+            #expect(throws: NBDReaderError.self) { try reader.read(ranges) }
+        }
+    }
+
     @Test("a missing bitmap is reported, and a rejected read leaves the connection usable")
     func recoverableErrors() async throws {
         try await withExport { export in

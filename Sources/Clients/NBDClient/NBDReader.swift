@@ -45,6 +45,19 @@ public final class NBDReader: Sendable {
         }
     }
 
+    /// Reads nonempty ranges of at most 32 MiB each with concurrent requests, and returns their content. A failure ends the connection.
+    public func read(_ ranges: [Range<UInt64>]) throws(NBDReaderError) -> [[UInt8]] {
+        let buffers = ranges.map { UnsafeMutableRawBufferPointer.allocate(byteCount: $0.count, alignment: 16) }
+        defer { for buffer in buffers { buffer.deallocate() } }
+        try connection.withLock { (connection) throws(NBDReaderError) in
+            try connection.complete(count: ranges.count) {
+                guard let start = buffers[$1].baseAddress else { return -1 }
+                return nbd_aio_pread($0, start, buffers[$1].count, ranges[$1].lowerBound, nbd_completion_callback(), 0)
+            }
+        }
+        return buffers.map { [UInt8]($0) }
+    }
+
     /// Returns the ranges that the dirty bitmap marks as written, in ascending order.
     ///
     /// - Precondition: ``knowsChanges``
@@ -123,6 +136,15 @@ final class Connection: @unchecked Sendable {
         while try call({ nbd_aio_command_completed($0, cookie) }) == 0 { try poll() }
     }
 
+    /// Sends several commands, and then waits for all replies.
+    func complete(count: Int, _ send: (OpaquePointer, _ index: Int) -> Int64) throws(NBDReaderError) {
+        try closingOnFailure { () throws(NBDReaderError) in
+            var cookies: [Int64] = []
+            for index in 0..<count { cookies.append(try call { send($0, index) }) }
+            for cookie in cookies { try complete { _ in cookie } }
+        }
+    }
+
     func extents(of context: String, at offset: UInt64, count: UInt64) throws(NBDReaderError) -> [(length: UInt32, flags: UInt32)] {
         var receiver = nbd_extent_callback()
         receiver.user_data = Unmanaged.passUnretained(self).toOpaque()
@@ -138,11 +160,15 @@ final class Connection: @unchecked Sendable {
         return receivedExtents[context] ?? []
     }
 
-    /// Closes the handle after a failure, because a command in flight still points to the caller's buffer.
     private func poll() throws(NBDReaderError) {
-        do throws(NBDReaderError) {
+        try closingOnFailure { () throws(NBDReaderError) in
             guard try call({ nbd_poll($0, Int32(timeoutSeconds * 1_000)) }) > 0 else { throw .timeout }
-        } catch {
+        }
+    }
+
+    /// Closes the handle after a failure, because a command in flight still points to the caller's buffer.
+    private func closingOnFailure(_ body: () throws(NBDReaderError) -> Void) throws(NBDReaderError) {
+        do { try body() } catch {
             nbd_close(handle)
             handle = nil
             throw error

@@ -72,6 +72,7 @@ struct ReplicationSenderRuleTests {
                 model.subtract(first)
             }
             try #require(Array(ranges["root"].joined()) == model.sorted())
+            try #require(ranges.prefix(of: "root", limit: 30).joined().elementsEqual(model.sorted().prefix(30)))
             try #require(ranges.byteCount == UInt64(model.count))
         }
     }

@@ -6,24 +6,26 @@ import VMProcess
 
 /// A disk that a replication cycle reads.
 protocol BlockSource: Sendable {
-    func read(_ range: Range<UInt64>) async throws -> [UInt8]
+    /// The total size of the ranges that one read should have.
+    var batchBytes: Int { get }
+    /// Returns the content of each range.
+    func read(_ ranges: [Range<UInt64>]) async throws -> [[UInt8]]
     /// Returns parts of a range that are known to contain only zeros.
     func zeroRanges(in range: Range<UInt64>) async throws -> [Range<UInt64>]
 }
 
 /// A disk that QEMU exports.
 struct ExportedDisk: BlockSource {
-    /// A guest request waits behind at most one read of this size.
-    private static let pacedReadBytes = 64 << 10
-
     private let reader: NBDReader
     private let open: @Sendable (_ bitmap: String?) throws -> NBDReader
     private let calls: FileCalls
     /// On slow storage, small reads would delay the recovery point, so pacing ends at this time.
     private let pacingEnd: ContinuousClock.Instant
     private var isPaced: Bool { ContinuousClock.now < pacingEnd }
+    /// A guest request waits behind at most one batch.
+    var batchBytes: Int { isPaced ? 256 << 10 : 1 << 20 }
 
-    /// - Parameter isPaced: Whether to use small reads, and to leave the disk idle half of the time.
+    /// - Parameter isPaced: Whether to use small batches, and to pause between them.
     init(_ disk: String, of local: LocalMachine, isPaced: Bool = false) async throws {
         pacingEnd = .now + .seconds(isPaced ? 10 : 0)
         calls = FileCalls(about: "Disk \(disk)")
@@ -47,17 +49,12 @@ struct ExportedDisk: BlockSource {
         try await calls.run(within: .seconds(70)) { try reader.zeroRanges(in: range) }
     }
 
-    func read(_ range: Range<UInt64>) async throws -> [UInt8] {
+    func read(_ ranges: [Range<UInt64>]) async throws -> [[UInt8]] {
         try await calls.run(within: .seconds(70)) {
-            try [UInt8](unsafeUninitializedCapacity: range.count) { buffer, count in
-                while count < range.count {
-                    let (start, end) = (ContinuousClock.now, isPaced ? min(count + Self.pacedReadBytes, range.count) : range.count)
-                    try reader.read(
-                        at: range.lowerBound + UInt64(count), into: .init(rebasing: UnsafeMutableRawBufferPointer(buffer)[count..<end]))
-                    count = end
-                    if isPaced { usleep(UInt32(min(start.duration(to: .now), .milliseconds(2)) / .microseconds(1))) }
-                }
-            }
+            let start = ContinuousClock.now
+            let content = try reader.read(ranges)
+            if isPaced { usleep(UInt32(min(start.duration(to: .now), .milliseconds(2)) / .microseconds(1))) }
+            return content
         }
     }
 }
@@ -68,7 +65,15 @@ struct StoredDisk: BlockSource {
     /// Runs after each read, and throws if the data may be invalid.
     let validate: @Sendable () async throws -> Void
 
-    func read(_ range: Range<UInt64>) async throws -> [UInt8] {
+    var batchBytes: Int { 1 << 20 }
+
+    func read(_ ranges: [Range<UInt64>]) async throws -> [[UInt8]] {
+        var content: [[UInt8]] = []
+        for range in ranges { content.append(try await read(range)) }
+        return content
+    }
+
+    private func read(_ range: Range<UInt64>) async throws -> [UInt8] {
         // A thin disk that was enlarged offline keeps its old size until the VM starts.
         let stored = range.clamped(to: 0..<bytes.byteCount)
         let data = stored.isEmpty ? [] : try await bytes.read(at: stored.lowerBound, count: stored.count)

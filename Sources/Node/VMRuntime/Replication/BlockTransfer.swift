@@ -43,11 +43,7 @@ actor BlockTransfer {
             upload.basePoint == nil ? "copying disks" : needsComparison ? "comparing disks" : "sending changes", totalBytes: pendingBytes)
         for (name, disk) in disks {
             while let window = unverified.first(of: name, limit: Self.windowBytes) { try await compare(window, of: name, disk) }
-            while let chunk = changed.first(of: name, limit: Self.chunkBytes) {
-                try await write(disk.read(chunk), to: name, at: chunk.lowerBound)
-                changed.remove(upTo: chunk.upperBound, of: name)
-                meter.advance(by: chunk.count)
-            }
+            try await readChanges(of: name, from: disk) { try await self.write($0, to: name, at: $1) }
         }
     }
 
@@ -57,11 +53,7 @@ actor BlockTransfer {
         for (name, disk) in disks where !changed[name].isEmpty {
             if spools[name] == nil { spools[name] = try await SpareRoom(in: directory, byteCount: sizes[name] ?? 0, for: .replication) }
             spooled.insert(changed[name], of: name)
-            while let chunk = changed.first(of: name, limit: Self.chunkBytes) {
-                try await spools[name]?.write(disk.read(chunk), at: chunk.lowerBound)
-                changed.remove(upTo: chunk.upperBound, of: name)
-                meter.advance(by: chunk.count)
-            }
+            try await readChanges(of: name, from: disk) { [spool = spools[name]] in try await spool?.write($0, at: $1) }
         }
     }
 
@@ -90,6 +82,19 @@ actor BlockTransfer {
         meter.complete(capturedAt: cycle.capturedAt)
     }
 
+    /// Reads in batches, because scattered blocks would otherwise each wait for a round trip to the storage.
+    private func readChanges(
+        of name: String, from disk: any BlockSource, into consume: @Sendable ([UInt8], _ offset: UInt64) async throws -> Void
+    ) async throws {
+        while case let batch = changed.prefix(of: name, limit: disk.batchBytes), !batch.isEmpty {
+            for (range, bytes) in zip(batch, try await disk.read(batch)) {
+                try await consume(bytes, range.lowerBound)
+                changed.remove(upTo: range.upperBound, of: name)
+                meter.advance(by: range.count)
+            }
+        }
+    }
+
     private func compare(_ window: Range<UInt64>, of name: String, _ disk: any BlockSource) async throws {
         var remote = try await upload.hashes(of: name, in: window)[...]
         let zeros = RangeSet(try await disk.zeroRanges(in: window)).ranges
@@ -98,7 +103,7 @@ actor BlockTransfer {
             let hashes = Array(remote.prefix(Self.zeroHashes.count))
             remote = remote.dropFirst(hashes.count)
             if !(zeros.contains { chunk.clamped(to: $0) == chunk } && hashes == Self.zeroHashes) {
-                try await write(disk.read(chunk), to: name, at: start, unlessIn: hashes)
+                try await write(disk.read([chunk])[0], to: name, at: start, unlessIn: hashes)
             }
             unverified.remove(upTo: chunk.upperBound, of: name)
             meter.advance(by: chunk.count)

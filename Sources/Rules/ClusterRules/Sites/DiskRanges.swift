@@ -29,6 +29,17 @@ public struct DiskRanges: Sendable {
         disks[disk]?.last.map { $0.lowerBound..<min($0.upperBound, $0.lowerBound + UInt64(limit)) }
     }
 
+    /// Returns the first ranges, up to a total of `limit` bytes.
+    public func prefix(of disk: String, limit: Int) -> [Range<UInt64>] {
+        var (ranges, remaining) = ([Range<UInt64>](), limit)
+        for range in disks[disk, default: []].reversed() {
+            guard remaining > 0 else { break }
+            ranges.append(range.prefix(remaining))
+            remaining -= range.count
+        }
+        return ranges
+    }
+
     /// Removes all bytes before an offset.
     public mutating func remove(upTo end: UInt64, of disk: String) {
         while let first = disks[disk]?.last, first.lowerBound < end {
