@@ -112,6 +112,18 @@ package struct ClusterRestoration: Sendable {
             }
         }
         if !plan.machines.isEmpty { await report("VMs added to the configuration: \(plan.machines.count)") }
+        try await waitForOwners(of: Set(plan.machines.map(\.name)), report)
+    }
+
+    /// Waits until the owners have adopted the VMs. Until then, commands for these VMs fail.
+    private func waitForOwners(of names: Set<VMName>, _ report: @Sendable (String) async -> Void) async throws {
+        let end = ContinuousClock.now + Self.ownerPatience
+        while true {
+            let pending = names.subtracting(try await machines.machines().filter { $0.state != .unknown }.map(\.machine.name))
+            if pending.isEmpty { return }
+            guard ContinuousClock.now < end else { return await report("VMs whose owners have not responded yet: \(pending.count)") }
+            try await Task.sleep(for: .milliseconds(250))
+        }
     }
 
     private func add(_ machine: ClusterMachine, to owner: NodeID) async throws {
