@@ -24,11 +24,6 @@ public enum BlockHashes {
     }
 
     /// Reads a range of bytes that starts at a block boundary, and returns one hash for each block.
-    public static func of(_ disk: any ImageBytes, in range: Range<UInt64>) async throws -> [BlockHash] {
-        let device = BlockDevice(bytes: disk, blockSize: size)
-        return try await of(range, blockSize: size) { try await device.readSparse($0) }
-    }
-
     static func of(_ range: Range<UInt64>, blockSize: Int, read: ([Int]) async throws -> [Int: [UInt8]]) async throws -> [BlockHash] {
         var hashes: [BlockHash] = []
         let end = Int(range.upperBound)
