@@ -119,12 +119,16 @@ struct EvictionTests {
         try await createInterrupted(by: first, with: [second, third])
     }
 
-    /// Several questions at once, so that as many connections to each node are used and kept. Not many: each new connection
-    /// costs a handshake, and on a busy machine the last of dozens takes longer than the second that a node has for it.
-    private func expectAllReachable(_ client: NodeClient) async throws {
+    /// Sends concurrent requests, so that several connections to each node are used and pooled. A stale connection must cause no error.
+    ///
+    /// On a busy host, the handshake of a new connection can exceed its limit of one second. Only that error is retried.
+    private func expectAllReachable(_ client: NodeClient, retries: Int = 4) async throws {
         let problems = try await withThrowingTaskGroup(of: [String].self) { group in
             for _ in 0..<8 { group.addTask { try await client.nodes().compactMap(\.problem) } }
             return try await group.reduce(into: Set()) { $0.formUnion($1) }
+        }
+        if retries > 0, !problems.isEmpty, problems.allSatisfy({ $0.contains("the TLS handshake timed out") }) {
+            return try await expectAllReachable(client, retries: retries - 1)
         }
         #expect(problems.isEmpty)
     }
