@@ -111,7 +111,8 @@ package struct ClusterRestoration: Sendable {
                 try await order(.planMachine(machine: machine.name, definition: planned)) { $0.machines[machine.name]?.planned == planned }
             }
         }
-        if !plan.machines.isEmpty { await report("VMs added to the configuration: \(plan.machines.count)") }
+        guard !plan.machines.isEmpty else { return }
+        await report("VMs added to the configuration: \(plan.machines.count)")
         try await waitForOwners(of: Set(plan.machines.map(\.name)), report)
     }
 
