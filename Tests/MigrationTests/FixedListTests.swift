@@ -30,6 +30,10 @@ struct FixedListTests {
             #expect(try await client.membership().state == .fixed)
             let refusal = await #expect(throws: APIError.self) { try await client.clusterStatus() }
             #expect(refusal?.code == .refused && refusal?.message.contains("node.yaml") == true, "\(String(describing: refusal))")
+            let failover = await #expect(throws: APIError.self) {
+                try await client.call(Endpoints.planSiteFailover, body: SiteFailoverRequest(vms: VMSelection(all: true)))
+            }
+            #expect(failover?.code == .refused && failover?.message.contains("fixed list") == true, "\(String(describing: failover))")
             try await machine.delete()
             #expect(try await client.machines().isEmpty)
         } catch {
