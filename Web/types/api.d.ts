@@ -576,6 +576,7 @@ interface SharedDiskStatus {
   freeByteCount?: number  // Free space. Set only for a volume.
   grownByteCount?: number  // Size of the LUN, if the LUN has grown and byteCount has not been updated yet.
   id: string
+  leasedBy?: string[]  // Nodes that still use an image or freed space on the volume. That space is not reused yet.
   lun: number
   product: string
   serial: string

@@ -11,6 +11,8 @@ public enum DataPathRequest: Hashable, Sendable, Codable {
     /// Machines' requests at these disks wait until the next ``admit(session:units:)``, and machines whose exports are gone lose what they had asked for.
     /// So a node registers anew without letting out what was meant for its old registration.
     case hold(session: UInt64, disks: [DiskID])
+    /// Aborts the node service's writes to the extents. Fails while a write can still reach them, or a VM has them open for writing.
+    case quiesce(session: UInt64, extents: [Extent])
 }
 
 public enum DataPathReply: Hashable, Sendable, Codable {

@@ -60,6 +60,11 @@ public final class DataPathSession: SCSITransport {
         _ = try await ask(.hold(session: number, disks: disks), "The request to suspend VM disk I/O", within: .seconds(5))
     }
 
+    /// Aborts the node service's writes to the extents. Fails while a write of this node can still reach them.
+    public func quiesce(_ extents: [Extent]) async throws(SCSITransportError) {
+        _ = try await ask(.quiesce(session: number, extents: extents), "The request to end pending writes", within: .seconds(5))
+    }
+
     public func execute(
         _ command: SCSICommand, on lun: LogicalUnitNumber, within limit: Duration
     ) async throws(SCSITransportError) -> SCSIReply {

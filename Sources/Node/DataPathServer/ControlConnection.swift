@@ -1,3 +1,4 @@
+import ClusterModel
 import DataPath
 import Foundation
 import ISCSI
@@ -9,16 +10,19 @@ final class ControlConnection {
     private let link: SessionLink
     /// Told before machines are served anew, and before this node registers anew.
     private let willAdmit: () -> Void
+    /// Whether a VM has an extent open for writing.
+    private let isOpen: (Extent) -> Bool
     private var received: [UInt8] = []
     private let input = DiskMemory(byteCount: 256 << 10)
     private var pending: [UInt64: (end: ContinuousClock.Instant, isSent: Bool)] = [:]
     /// For a disk that is being reset.
     private var waiting: [(number: UInt64, request: DataPathRequest, data: [UInt8])] = []
 
-    init(_ socket: LocalSocket, _ link: SessionLink, willAdmit: @escaping () -> Void) {
+    init(_ socket: LocalSocket, _ link: SessionLink, willAdmit: @escaping () -> Void, isOpen: @escaping (Extent) -> Bool) {
         self.socket = socket
         self.link = link
         self.willAdmit = willAdmit
+        self.isOpen = isOpen
     }
 
     var interest: pollfd { socket.interest }
@@ -68,6 +72,10 @@ final class ControlConnection {
             willAdmit()
             link.noteChange()
             reply(number, .done)
+        case .quiesce(let session, let extents):
+            guard session == link.session else { return reply(number, .failure(cause: .sessionLost, isSent: false, reason: lost)) }
+            let busy = extents.filter { isOpen($0) || link.units[$0.disk]?.quiesce($0) != true }
+            reply(number, busy.isEmpty ? .done : .failure(cause: .refused, isSent: true, reason: "the extents are still in use"))
         case .execute(_, _, _, _, _, _, let milliseconds), .reset(_, _, let milliseconds):
             pending[number] = (link.now + .milliseconds(milliseconds), false)
             carryOut(number, request, data)
@@ -77,7 +85,7 @@ final class ControlConnection {
 
     private func carryOut(_ number: UInt64, _ request: DataPathRequest, _ data: [UInt8]) {
         switch request {
-        case .admit, .hold: return
+        case .admit, .hold, .quiesce: return
         case .execute(let session, _, let block, let lunAddress, let writes, let readByteCount, _):
             guard session == link.session else { return fail(number, .sessionLost, isSent: false, lost) }
             guard let lun = LogicalUnitNumber(address: lunAddress) else {
@@ -87,14 +95,16 @@ final class ControlConnection {
             let memory = DiskMemory(byteCount: writes ? data.count : readByteCount)
             if writes { memory.bytes.copyBytes(from: data) } else { memory.bytes.initializeMemory(as: UInt8.self, repeating: 0) }
             let isRead = !writes && readByteCount > 0
-            let command = ControlCommand(memory) { [weak self, link] answer in
+            let command = ControlCommand(memory) { [weak self, link] command, answer in
+                link.serviceWrites.end(command)
                 // Told only once, and here to whoever did not ask for the machines.
                 if answer?.sense?.isReset == true { link.noteReset(of: lun) }
                 self?.answered(number, answer, isRead ? memory : nil, readByteCount)
             }
             pending[number]?.isSent = link.send(
                 command, block, on: lun, writes || isRead ? memory.bytes : nil, writes ? .toDevice : isRead ? .fromDevice : .none)
-            if pending[number]?.isSent == false { fail(number, .sessionLost, isSent: false, lost) }
+            if pending[number]?.isSent == false { return fail(number, .sessionLost, isSent: false, lost) }
+            link.serviceWrites.begin(command, block, on: lun)
         case .reset(let session, let lunAddress, _):
             guard session == link.session, let lun = LogicalUnitNumber(address: lunAddress) else {
                 return fail(number, .sessionLost, isSent: false, lost)
@@ -109,12 +119,12 @@ final class ControlConnection {
 
     private final class ControlCommand: SessionCommand {
         private let memory: DiskMemory
-        private let done: (Answer?) -> Void
-        init(_ memory: DiskMemory, done: @escaping (Answer?) -> Void) {
+        private let done: (SessionCommand, Answer?) -> Void
+        init(_ memory: DiskMemory, done: @escaping (SessionCommand, Answer?) -> Void) {
             self.memory = memory
             self.done = done
         }
-        override func answered(_ answer: Answer?) { done(answer) }
+        override func answered(_ answer: Answer?) { done(self, answer) }
     }
 
     private func answered(_ number: UInt64, _ answer: SessionCommand.Answer?, _ memory: DiskMemory?, _ byteCount: Int) {

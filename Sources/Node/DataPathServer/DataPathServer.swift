@@ -88,6 +88,8 @@ public final class DataPathServer {
                 let control = ControlConnection(socket, link) { [unowned self] in
                     // A machine that was given away meanwhile has lost its export; what it still wanted must not be written.
                     letGo { !$0.isExported }
+                } isOpen: { [unowned self] extent in
+                    machines.contains { $0.canWrite(to: extent) }
                 }
                 control.tell(status)
                 controls.append(control)

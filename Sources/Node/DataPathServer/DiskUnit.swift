@@ -148,6 +148,17 @@ final class DiskUnit {
         if hasAbandoned { endCommands { $0.isAbandoned } }
     }
 
+    /// Starts to abort the node service's writes to an extent.
+    ///
+    /// - Returns: Whether no write of this node can still reach the extent.
+    func quiesce(_ extent: Extent) -> Bool {
+        guard gate == .served, !mustReset, let facts, let lun, !link.isResetting(lun) else { return false }
+        let (bytes, block) = (extent.byteOffset..<extent.byteOffset + extent.byteCount, UInt64(facts.blockByteCount))
+        let requests = waiting + underWay.values.map(\.request) + delayed.map(\.request)
+        return link.serviceWrites.abort(bytes.lowerBound / block..<bytes.upperBound / block, on: lun, through: link)
+            && !requests.contains { $0.isChange && $0.range.overlaps(bytes) }
+    }
+
     /// Whoever uses the same place next, a new QEMU of the machine perhaps, waits until nothing of the one before it can land there.
     private func isBehindAbandoned(_ request: DiskRequest) -> Bool {
         guard hasAbandoned else { return false }

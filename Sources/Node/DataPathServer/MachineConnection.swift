@@ -57,6 +57,13 @@ final class MachineConnection {
         guard let agreement, let export else { return true }
         return self.export(named: agreement.export.name)?.continues(export) ?? false
     }
+    /// Whether the client or its copy can write to the extent.
+    func canWrite(to extent: Extent) -> Bool {
+        guard let export, !export.isReadOnly else { return false }
+        // Extents beyond the size of the export, which a pending resize has reserved, are out of its reach.
+        let reachable = export.extents.prefix(export.places(at: 0, count: Int(export.byteCount)).count)
+        return reachable.contains(extent) || export.copy?.contains(extent) == true
+    }
     /// For others than its user it is not there.
     private func export(named name: String) -> DataPathExport? { folder.export(named: name).flatMap { mayOpen($0) ? $0 : nil } }
     private func mayOpen(_ export: DataPathExport) -> Bool { user == 0 || user == export.user ?? users.common }

@@ -17,6 +17,7 @@ final class SessionLink {
     private var lastSession = UInt64(UInt32.random(in: 1 ... .max)) << 16
     private(set) var problem: String?
     private(set) var units: [DiskID: DiskUnit] = [:]
+    let serviceWrites = ServiceWrites()
     /// What zeros are written from.
     let zeros: DiskMemory
     /// Told to the node service soon.
@@ -91,7 +92,7 @@ final class SessionLink {
     }
 
     /// For a LOGICAL UNIT RESET. Targets answer it when what was under way is over, so a slow one takes long.
-    private static let resetLimit = Duration.seconds(120)
+    static let resetLimit = Duration.seconds(120)
 
     /// How long a target may be mute while its host is there: as long as controllers take to change places.
     static let answerLimit = Duration.seconds(30)
@@ -135,6 +136,7 @@ final class SessionLink {
         nextLogin = now + .seconds(connection == nil ? 1 : 0) + .milliseconds(200)
         // Before the commands come back: they are for the next session.
         for unit in units.values { unit.hold() }
+        serviceWrites.noteSessionLoss()
         let (old, waiting, unended) = (connection, resets, endings)
         connection = nil
         resets = []
@@ -192,7 +194,10 @@ final class SessionLink {
             let done = { [unowned self] (response: TaskManagementResponse?) in
                 resets.removeAll { $0.isSent && $0.lun == reset.lun }
                 let disks = units.values.filter { $0.lun == reset.lun }
-                if response == .complete { for unit in disks { unit.noteOwnReset(sentAt: sentAt) } }
+                if response == .complete {
+                    for unit in disks { unit.noteOwnReset(sentAt: sentAt) }
+                    serviceWrites.noteReset(of: reset.lun)
+                }
                 reset.done(response == .complete)
                 if !isResetting(reset.lun) { for unit in disks { unit.goOn() } }
             }

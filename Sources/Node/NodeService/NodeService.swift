@@ -80,6 +80,7 @@ public struct NodeService: Service {
             storage = StorageAccess(
                 configuration: configuration.san, node: node, authority: .configuration, dataPath: dataPath, logger: logger)
             registry = ReplicatedOwnership(node: node, context: context, storage: storage, logger: logger)
+            await storage.leases.attach(to: registry)
             access = VolumeAccess(context: context, storage: storage, watchdog: watchdog, logger: logger)
         } else {
             storage = StorageAccess(configuration: configuration.san, node: node, authority: .records, dataPath: nil, logger: logger)
@@ -150,6 +151,7 @@ public struct NodeService: Service {
                     group.addTask { await (storage.dataPath as? KernelDiskPath)?.run() }
                     group.addTask { await volumeMonitor.run() }
                     group.addTask { await volumes.endInterruptedTransfers() }
+                    group.addTask { await volumes.maintainLeases() }
                     group.addTask { await hypervisorMonitor.run() }
                     group.addTask { await monitoring.run() }
                     guard let cluster, let context else { return }

@@ -39,6 +39,17 @@ struct AllotmentTests {
         #expect(try await volume.extents().map(\.name) == ["a/root", "b/root"])
     }
 
+    @Test("Leased extents and extents that are being freed are not allocated, and do not return to the table")
+    func leasedAndTransient() async throws {
+        let (_, volume) = try await VolumeTests.make()
+        let freed = NamedExtent(name: "a/root", extent: Extent(disk: volume.disk.id, byteOffset: 17 << 20, byteCount: 4 << 20))
+        var use = VolumeUse(extents: [freed], slots: [])
+        (use.transient, use.leased) = ([freed.extent], [Extent(disk: volume.disk.id, byteOffset: 21 << 20, byteCount: 2 << 20)])
+        let given = try await volume.allot(Self.request("b/root"), to: UUID(), owner: Self.node, besides: { [use] in use })
+        #expect(given.extents.map(\.extent.byteOffset) == [23 << 20])
+        #expect(try await volume.extents().map(\.name) == ["b/root"])
+    }
+
     @Test("Machines that overlap by an old fault keep all of their room from others")
     func overlapping() async throws {
         let (_, volume) = try await VolumeTests.make()

@@ -8,8 +8,9 @@ extension ClusterSharedVolume {
     /// Room for one disk of a machine that has nothing else, and zeros in it.
     func allocate(name: String, byteCount: UInt64) async throws -> Extent {
         let allotment = try await allot([RoomRequest(name: name, byteCount: byteCount)], to: UUID(), owner: Self.node)
-        try await clear(allotment.extents[0].extent)
-        return allotment.extents[0].extent
+        let extent = allotment.extents[0].extent
+        try await disk.patient.zero(byteOffset: extent.byteOffset, count: extent.byteCount)
+        return extent
     }
 
     /// Takes back every extent of a name.

@@ -7,7 +7,8 @@ import SCSI
 /// attention (they were not begun, SAM-5 5.14), and those that a busy device put off. It never repeats past its limit, and it does
 /// not register, reserve or log in.
 public struct SharedDisk: Sendable {
-    public let transport: any SCSITransport
+    /// A replacement must use the same session.
+    public var transport: any SCSITransport
     public let lun: LogicalUnitNumber
     public let id: DiskID
     public let vendor: String

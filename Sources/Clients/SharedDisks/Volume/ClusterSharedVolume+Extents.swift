@@ -23,6 +23,10 @@ public struct VolumeUse: Hashable, Sendable {
     public var slots: Set<Int>
     /// The number of extents that all nodes can read from one volume.
     public var extentLimit: Int
+    /// Space that must not be allocated, because a node may have I/O on it.
+    public var leased: [Extent] = []
+    /// Extents that may be being freed. They leave the partition table before the configuration, so adding them again would leak them.
+    public var transient: Set<Extent> = []
     public init(extents: [NamedExtent], slots: Set<Int>, extentLimit: Int = VolumeLimits.legacyExtentCount) {
         self.extentLimit = extentLimit
         self.extents = extents
@@ -57,7 +61,7 @@ extension ClusterSharedVolume {
 
     /// Coordinator only: gives a machine room for its disks, each in the first run that is large enough, and an ownership slot.
     ///
-    /// What was on the disk before is still there: ``clear(_:progress:)`` comes next, and the machine is not started before that.
+    /// What was on the disk before is still there: the owner zeroes it next, and the machine is not started before that.
     ///
     /// - Parameters:
     ///   - use: What the configuration says that machines have here, asked when nobody else changes the volume. Nil where there is no
@@ -110,8 +114,9 @@ extension ClusterSharedVolume {
     ) throws(VolumeError) -> [NamedExtent] {
         let limit = use?.extentLimit ?? VolumeLimits.legacyExtentCount
         // A previous coordinator may have committed extents without writing them.
-        table.add(use?.extents ?? [], extentLimit: limit)
-        return try table.take(requests, besides: use?.extents, on: disk.id, volume: label, extentLimit: limit)
+        if let use { table.add(use.extents.filter { !use.transient.contains($0.extent) }, extentLimit: limit) }
+        let unavailable = use.map { $0.extents + $0.leased.map { NamedExtent(name: "", extent: $0) } }
+        return try table.take(requests, besides: unavailable, on: disk.id, volume: label, extentLimit: limit)
     }
 
     /// Coordinator only: names extents as they are called now.
@@ -148,15 +153,6 @@ extension ClusterSharedVolume {
             if table != before { try await self.disk.write(table) }
             if let slot, slot.disk == self.disk.id, try await self.owner(of: slot) == vmID { try await self.clearAlone(slot) }
         }
-    }
-
-    /// Makes an extent read as zeros, whatever was there: a machine never sees another's data. Safe to repeat.
-    ///
-    /// - Parameter progress: Bytes cleared so far.
-    public func clear(_ extent: Extent, progress: @Sendable (UInt64) -> Void = { _ in }) async throws(VolumeError) {
-        do throws(SharedDiskError) {
-            try await disk.patient.zero(byteOffset: extent.byteOffset, count: extent.byteCount, progress: progress)
-        } catch { throw .disk(error) }
     }
 
     private static func check(_ name: String) throws(VolumeError) {

@@ -33,6 +33,7 @@ extension VolumeService {
                 do { try await move(content, from: disk.id, to: destination, in: now) } catch { problems[content] = "\(error)" }
             }
         }
+        await registry.awaitRelease(of: registry.state?.leasesOfFreedSpace(on: disk.id) ?? [])
         let remaining = try await state(to: "drain a volume").contents(of: disk.id)
         guard remaining.isEmpty else {
             let lines = remaining.prefix(10).map { "\n  \($0): \(problems[$0] ?? "The data changed during the drain.")" }.joined()
@@ -81,6 +82,11 @@ extension VolumeService {
                 throw error(.busy, "Wait for \(node) to finish the transfer, or start that node if it is down.")
             }
             try await end(transfer)
+        case .lease(let node):
+            let leases = state.leasesOfFreedSpace(on: disk).filter { state.name(of: $0.node) == node }
+            guard await registry.awaitRelease(of: leases).isEmpty else {
+                throw error(.busy, "Wait for the operation on \(node) to finish, or start that node if it is down.")
+            }
         }
         _ = try await awaitState { !$0.contents(of: disk).contains(content) }
     }
@@ -107,7 +113,7 @@ extension VolumeService {
         guard !source.isEmpty, let target = state.transfer(id)?.extents.map(\.extent) else {
             throw error(.refused, "The data was changed or removed.")
         }
-        try await storage.bytes(of: target).finishingWrites.copy(storage.bytes(of: source), isBlank: false)
+        try await storage.bytes(of: target).copy(storage.bytes(of: source), isBlank: false)
         try await registry.settle(.changeVolume(change: .commitTransfer(id: id)), requestedBy: nil) { $0.transfer(id)?.isCommitted == true }
         if let committed = await registry.state?.transfer(id) { try await end(committed) }
     }

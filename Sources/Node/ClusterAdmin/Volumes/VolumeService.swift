@@ -60,7 +60,8 @@ package actor VolumeService: NodeComponent {
         // The LUN may be unmapped already, and a repeated request finds the volume only on the SAN.
         let known = state.volumes.filter { $0.value == request.volume || $0.key.rawValue == request.volume }
         let id = if known.count == 1, let only = known.keys.first { only } else { try select(request.volume, among: visible).id }
-        let contents = state.contents(of: id)
+        await registry.awaitRelease(of: state.leasesOfFreedSpace(on: id))
+        let contents = await (registry.state ?? state).contents(of: id)
         guard contents.isEmpty else {
             let names =
                 contents.prefix(5).map(\.description).joined(separator: ", ")
@@ -73,6 +74,12 @@ package actor VolumeService: NodeComponent {
                 .release(disk: id), failure: "\(request.volume) has left the cluster, but do not unmap its LUN yet.")
             if visible.contains(where: { $0.id == id }) { try await access?.clearRegistrations(at: storage.knownDisk(id)) }
         } catch { throw translate(error, while: "Removing \(request.volume)") }
+    }
+
+    /// Releases the extent leases that this node no longer needs. Runs until it is canceled.
+    package func maintainLeases() async {
+        guard let access else { return }
+        await storage.leases.run { await access.quiesce($0) }
     }
 
     // MARK: Steps on other nodes

@@ -12,6 +12,7 @@ import Synchronization
 extension DataPathSession: ServingSession {
     /// Not of all iSCSI targets, and this path goes to any.
     package var keepsRegistrations: Bool { false }
+    package func quiesce(_ extents: [Extent], at lun: LogicalUnitNumber) async throws(SCSITransportError) { try await quiesce(extents) }
 }
 
 /// `apus-diskd` of this node: started when it does not run, and left running when this service ends.

@@ -24,6 +24,8 @@ package protocol ServingSession: SANSession {
     func admit(_ units: [DataPathUnit]) async throws(SCSITransportError)
     /// Has machines wait at these disks until they are admitted again.
     func hold(_ disks: [DiskID]) async throws(SCSITransportError)
+    /// Ends the pending writes to extents of one disk. Fails while one of them can still reach the disk.
+    func quiesce(_ extents: [Extent], at lun: LogicalUnitNumber) async throws(SCSITransportError)
 }
 
 /// The way of this node's machines to the shared disks, and of its service.

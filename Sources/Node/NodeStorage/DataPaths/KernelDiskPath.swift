@@ -218,6 +218,10 @@ final class KernelDiskSession: ServingSession {
     func awaitOwnChanges(of lun: LogicalUnitNumber, within limit: Duration) async throws(SCSITransportError) {
         try await transport.awaitOwnChanges(of: lun, within: limit)
     }
+    /// Only the writes of this process matter: QEMU and an earlier service cannot exit before the kernel has completed theirs.
+    func quiesce(_ extents: [Extent], at lun: LogicalUnitNumber) async throws(SCSITransportError) {
+        try await awaitOwnChanges(of: lun, within: .seconds(5))
+    }
 
     var status: DataPathStatus {
         state.withLock { state in

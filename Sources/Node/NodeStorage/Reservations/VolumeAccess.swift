@@ -108,6 +108,23 @@ package actor VolumeAccess {
         return served.map { .registered(key: $0.rawValue) } ?? (registration.unreservable.contains(disk) ? .unreserved : nil)
     }
 
+    /// Ends this host's pending writes to extents that it has closed.
+    ///
+    /// - Returns: Whether none of them can still reach the disk. If not, call it again later.
+    package func quiesce(_ extents: [Extent]) async -> Bool {
+        for (id, extents) in Dictionary(grouping: extents, by: \.disk) {
+            // The registration ends the writes from before a reboot.
+            guard let disk = await storage.connectedDisk(id), let session = disk.transport as? any ServingSession,
+                session.number == registration.session, access(to: id) != nil
+            else { return false }
+            do { try await session.quiesce(extents, at: disk.lun) } catch {
+                logger.debug("waiting for pending writes before releasing space", metadata: ["disk": "\(id)", "reason": "\(error)"])
+                return false
+            }
+        }
+        return true
+    }
+
     /// Those where this node is not registered, as far as it knows.
     private func missingRegistrations(_ place: Place) -> [SharedDisk] {
         if !isRegistered(through: place) {
@@ -195,7 +212,9 @@ package actor VolumeAccess {
     /// - Returns: Volumes to which something is still under way. This node must not register there yet.
     private func awaitSilence(besides machines: Set<UUID>, at disks: [SharedDisk], _ place: Place) async -> Set<DiskID> {
         guard let dataPath = storage.dataPath else { return [] }
-        let busy = await dataPath.awaitSilence(besides: machines, at: disks.map(\.lun), within: Self.waiting)
+        let revoked = await storage.leases.revokeUnprotected()
+        var busy = await dataPath.awaitSilence(besides: machines, at: disks.map(\.lun), within: Self.waiting)
+        for disk in disks where revoked.contains(disk.id) { busy[disk.lun] = "an interrupted operation still has I/O in progress" }
         let reasons = Dictionary(uniqueKeysWithValues: disks.compactMap { disk in busy[disk.lun].map { (disk.id, $0) } })
         for (disk, reason) in reasons.sorted(by: { $0.key < $1.key }) where held[disk] == nil {
             logger.notice(

@@ -1,18 +1,15 @@
 import ClusterModel
 import DataPath
 import DiskImages
-import NodeContext
 import SharedDisks
 
 /// What a machine has on a volume, by its bytes: for what is written to it before a machine has it, and for what is copied.
 package struct StoredBytes: ImageBytes {
     let disk: SharedDisk
     let export: DataPathExport
-    /// Whether a cancelled task waits for its write in progress.
-    var finishesWrites = false
 
-    /// For space that is released after a cancellation: a late write would land in the data of its next user.
-    package var finishingWrites: StoredBytes { StoredBytes(disk: disk, export: export, finishesWrites: true) }
+    /// Every write finishes after a cancellation; see ``ExtentTransport``.
+    package var finishingWrites: StoredBytes { self }
 
     package var byteCount: UInt64 { export.byteCount }
     package var blockByteCount: Int { disk.blockByteCount }
@@ -26,8 +23,7 @@ package struct StoredBytes: ImageBytes {
         var written = 0
         for place in export.places(at: offset, count: bytes.count) {
             let part = place.count == bytes.count ? bytes : Array(bytes[written..<written + place.count])
-            let send = { @Sendable () async throws in try await disk.write(byteOffset: place.offset, bytes: part, durable: false) }
-            if finishesWrites { try await toItsEnd(send) } else { try await send() }
+            try await disk.write(byteOffset: place.offset, bytes: part, durable: false)
             written += place.count
         }
     }

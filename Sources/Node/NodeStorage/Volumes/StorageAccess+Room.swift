@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import ClusterRules
 import DataPath
 import Foundation
 import Logging
@@ -25,6 +26,8 @@ extension StorageAccess {
         }
         return try await untilNotTaken { [requests] in
             let volume = try await volume(labelled: request.volume, in: registry)
+            // A VM that replaces a purged one gets the same space, which limits fragmentation.
+            await registry.awaitRelease(of: registry.state?.leasesOfFreedSpace(on: volume.disk.id) ?? [], within: .seconds(1))
             do {
                 let allotment = try await reclaiming(on: volume.disk.id, in: registry) {
                     try await volume.allot(requests, to: definition.id, owner: request.owner) {
@@ -107,10 +110,12 @@ extension StorageAccess {
 
     /// Makes an extent read as zeros.
     package func clear(_ extent: Extent, progress: @Sendable (UInt64) -> Void) async throws {
-        try await volume(extent.disk, covering: [extent]).clear(extent, progress: progress)
+        try await bytes(of: [extent]).disk.zero(byteOffset: extent.byteOffset, count: extent.byteCount, progress: progress)
     }
 
     /// A disk of a machine, or any other room, by its bytes.
+    ///
+    /// The space is not reused while the result or a copy of it exists, so do not keep it after the operation.
     ///
     /// - Parameter byteCount: nil for all that the extents have.
     package func bytes(of extents: [Extent], byteCount: UInt64? = nil) async throws -> StoredBytes {
@@ -118,6 +123,20 @@ extension StorageAccess {
             throw APIError(.failed, "The extents are on different shared disks.", node: name)
         }
         // The flush after a large copy can take much longer than a query.
-        return StoredBytes(disk: try await volume(export.disk, covering: extents).disk.patient, export: export)
+        var disk = try await volume(export.disk, covering: extents).disk.patient
+        disk.transport = ExtentTransport(base: disk.transport, handle: try await leases.open(extents))
+        return StoredBytes(disk: disk, export: export)
+    }
+
+    /// Opens an image of the library. The data stays readable if the image is removed or moved afterward.
+    package func bytes(
+        of image: LibraryImage, named imageName: ImageName, byteCount: UInt64? = nil, in registry: any MachineRegistry
+    ) async throws -> StoredBytes {
+        let bytes = try await bytes(of: [image.extent], byteCount: byteCount)
+        // Another object may have received the same extent before the lease began.
+        if let state = await registry.state, state.hasLevel(ClusterState.concurrencyLevel), state.images?[imageName] != image {
+            throw APIError(.refused, "The image \(imageName) was removed or moved to another volume. See: apus image list", node: name)
+        }
+        return bytes
     }
 }

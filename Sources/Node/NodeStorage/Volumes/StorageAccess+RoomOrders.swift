@@ -138,6 +138,8 @@ extension StorageAccess {
     }
 
     private func removeImage(_ name: ImageName, in registry: any MachineRegistry) async throws {
+        imageRemovals.insert(name)
+        defer { imageRemovals.remove(name) }
         guard var image = await registry.state?.images?[name] else { return }
         // Nobody puts it into a drive from here on.
         image.digest = nil
@@ -171,10 +173,19 @@ extension StorageAccess {
     func reclaiming<Result>(
         on disk: DiskID, in registry: any MachineRegistry, _ body: () async throws -> Result
     ) async throws -> Result {
+        var awaited: Set<ExtentLease> = []
         while true {
+            let leases = await registry.state?.leasesOfFreedSpace(on: disk) ?? []
             do { return try await body() } catch let error as VolumeError where error.isWantOfRoom {
+                // Space that was just freed is preferred to that of a deleted VM.
+                let new = leases.filter { awaited.insert($0).inserted }
+                if await registry.awaitRelease(of: new) != new { continue }
                 let deleted = await registry.state?.deletedMachines?.first { $0.machine.disks.contains(disk) }
-                guard let deleted else { throw error }
+                guard let deleted else {
+                    guard let lease = leases.first, let holder = await registry.state?.name(of: lease.node) else { throw error }
+                    throw APIError(
+                        .failed, "\(error) More space becomes available when \(holder) has finished using it or is fenced.", node: name)
+                }
                 logger.notice("purging a deleted VM to free up space", metadata: ["vm": "\(deleted.machine.name)"])
                 try await discard(deleted.machine.definition.id, in: registry)
             }

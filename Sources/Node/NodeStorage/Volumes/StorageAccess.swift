@@ -17,6 +17,10 @@ package actor StorageAccess {
     private nonisolated let configuration: SANConfiguration?
     /// Nil with a fixed list of nodes: there each QEMU has sessions of its own, and so has this service.
     package nonisolated let dataPath: (any DiskPath)?
+    /// Protects the extents that this service has open.
+    package nonisolated let leases: ExtentLeases
+    /// The images that this node is removing as the coordinator.
+    package var imageRemovals: Set<ImageName> = []
     private let node: NodeName
     let logger: Logger
     private let authority: RecordAuthority
@@ -46,6 +50,7 @@ package actor StorageAccess {
         self.authority = authority
         self.node = node
         self.logger = logger
+        leases = ExtentLeases(node: node, logger: logger)
     }
 
     // MARK: The session

@@ -85,6 +85,10 @@ package struct VolumeAllocator: NodeComponent {
         guard users.isEmpty else {
             throw error(.refused, "\(id) is used by \(users.joined(separator: ", ")). Delete or move that data first.")
         }
+        if let lease = await registry.awaitRelease(of: state.leases(on: id)).first {
+            throw error(
+                .refused, "\(state.name(of: lease.node)) is still using \(id). Wait for its operation, or start that node if it is down.")
+        }
     }
 
     private func coordinator() throws(APIError) -> NodeClient {

@@ -116,9 +116,10 @@ actor ImageLibrary: NodeComponent {
         guard file.byteCount > 0 else { throw error(.invalid, "\(request.path) is empty.") }
         let order = RoomOrder.makeImage(name: name, byteCount: file.byteCount, volume: request.volume, maker: node)
         guard var image = try await allocator.change(order).image else { throw error(.failed, "Failed to allocate space for \(name).") }
+        let incomplete = image
         do {
             progress.begin(total: image.extent.byteCount + file.byteCount * 2)
-            let bytes = try await storage.bytes(of: [image.extent])
+            let bytes = try await storage.bytes(of: image, named: name, in: registry)
             try await bytes.zero(at: 0, count: bytes.byteCount) { progress.advance(to: $0) }
             progress.endStep(of: image.extent.byteCount)
             let total = Double(file.byteCount)
@@ -131,7 +132,11 @@ actor ImageLibrary: NodeComponent {
             try await registry.settle(.setImage(name: name, image: whole), requestedBy: requester) { $0.images?[name] == whole }
         } catch {
             let cause = translate(error, while: "Adding \(name)")
-            do { try await allocator.change(.removeImage(name: name)) } catch {
+            do {
+                try await requireQuorum(to: "remove an image")
+                // If this node was fenced, the name may belong to another image by now.
+                if await registry.state?.images?[name] == incomplete { try await allocator.change(.removeImage(name: name)) }
+            } catch {
                 logger.error("failed to remove an incomplete image, will retry later", metadata: ["image": "\(name)", "error": "\(error)"])
             }
             throw cause
@@ -155,18 +160,26 @@ actor ImageLibrary: NodeComponent {
     }
 
     func remove(_ name: ImageName) async throws(APIError) {
-        guard await registry.state?.images?[name] != nil else {
+        guard let state = await registry.state, let image = state.images?[name] else {
             throw error(.notFound, "There is no image \(name). See: apus image list")
         }
-        guard underWay[name] == nil else { throw error(.refused, "\(name) is still being added.") }
+        if let maker = image.maker.flatMap({ state.nodes[$0] }), maker.name == node ? underWay[name] != nil : !maker.presence.isHarmless {
+            throw error(.refused, "\(name) is still being added by \(maker.name). Wait for that to finish. See: apus image list")
+        }
         try await allocator.change(.removeImage(name: name))
     }
 
-    /// Removes what this node did not finish.
+    /// Removes the images that this node did not finish. The coordinator also removes incomplete images that no node is responsible for.
     func tidy() async {
         await uploads.tidy()
+        // An addition or removal can finish while the state is read, so both are checked before and after.
+        let active = await storage.imageRemovals.union(underWay.keys)
         guard let state = await registry.state, let id = registry.nodeID else { return }
-        for (name, image) in state.images ?? [:] where image.digest == nil && image.maker == id && underWay[name] == nil {
+        for (name, image) in state.images ?? [:] where image.digest == nil && !active.contains(name) {
+            let isOrphan = image.maker.flatMap { state.nodes[$0] } == nil
+            guard image.maker == id || isOrphan && peers.isCoordinator, await !storage.imageRemovals.contains(name),
+                await registry.state?.images?[name] == image, underWay[name] == nil
+            else { continue }
             await allocator.finish("an incomplete image", name.rawValue, .removeImage(name: name))
         }
     }

@@ -15,6 +15,6 @@ extension MachinePart {
         guard let image = await registry.state?.images?[name], image.digest != nil else {
             throw error(.notFound, "The image library has no image \(name). Specify a file by its absolute path, or see: apus image list")
         }
-        return try await storage.bytes(of: [image.extent], byteCount: image.wholeByteCount)
+        return try await storage.bytes(of: image, named: name, byteCount: image.wholeByteCount, in: registry)
     }
 }

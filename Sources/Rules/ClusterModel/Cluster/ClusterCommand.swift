@@ -61,6 +61,8 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
     case removeDisk(disk: DiskID)
     /// From level 12 on.
     case changeVolume(change: VolumeChange)
+    /// From level 16 on.
+    case changeLeases(change: LeaseChange)
 
     /// `epoch` is that of the ownership record that was written when its slot was claimed: both count on from there.
     case addMachine(machine: VirtualMachine, owner: NodeID, epoch: UInt64)
@@ -175,6 +177,7 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
         case .confirmUser: 12
         case .setNetwork, .removeNetwork: 8
         case .changeVolume: ClusterState.volumeLevel
+        case .changeLeases: ClusterState.concurrencyLevel
         case .changeReplication, .changeReplicas, .changeSites: ClusterState.siteLevel
         case .changeBackups(let change): change.level
         case .nodeLate, .setIsolated, .requestFence, .setResilience: ClusterState.isolationLevel

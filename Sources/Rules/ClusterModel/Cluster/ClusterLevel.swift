@@ -20,6 +20,7 @@
 /// - 13: events are stored as a code with fields, not as text
 /// - 14: paused and saved VMs, snapshots with memory, disk and network limits, start dependencies, automatic balancing
 /// - 15: paired sites and replicated VMs
+/// - 16: extent leases
 extension ClusterState {
     /// From here on what is written to the witness is encrypted.
     public static let sealingLevel = 7
@@ -35,6 +36,8 @@ extension ClusterState {
     public static let operationsLevel = 14
     /// From here on clusters can be paired, and VMs replicated.
     public static let siteLevel = 15
+    /// From here on the log coordinates concurrent operations, and freed space is reused only after its I/O has ended.
+    public static let concurrencyLevel = 16
     /// How many extents a volume of this cluster can hold.
     public var extentLimit: Int { hasLevel(Self.volumeLevel) ? VolumeLimits.extentCount : VolumeLimits.legacyExtentCount }
     /// How long, in milliseconds, a new cluster writes nothing in clear to the witness although not all nodes have said what they understand.

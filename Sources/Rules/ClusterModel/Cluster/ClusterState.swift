@@ -52,6 +52,8 @@ public struct ClusterState: Hashable, Sendable, Codable {
     public var images: [ImageName: LibraryImage]?
     /// Images and disks of deleted VMs that are moving between volumes; nil for none.
     public var transfers: [ExtentTransfer]?
+    /// Space on which nodes may have I/O, besides the extents of their own VMs; nil for none. From level 16 on.
+    public var leases: [ExtentLease]?
 
     public var witness = WitnessStatus(witness: .none, condition: .present, since: WallTime(milliseconds: 0))
     public var quorum = QuorumSettings(model: .nodeMajority)

@@ -97,6 +97,8 @@ public struct SharedDiskStatus: Hashable, Sendable, Codable {
     public var extentLimit: Int?
     /// nil unless the disk is a volume and the node is a cluster member.
     public var volumeState: VolumeState?
+    /// The nodes that hold an ``ExtentLease`` on the volume; nil for none.
+    public var leasedBy: [String]?
 
     public init(
         id: DiskID, lun: Int, vendor: String, product: String, serial: String, byteCount: UInt64, blockByteCount: Int,

@@ -40,6 +40,7 @@ extension ClusterState {
         guard machine.machine.isIncomplete != true else { throw .machineIncomplete(name) }
         try machine.requireNoSiteMove()
         machines[name] = nil
+        leaseExtents(of: machine, at: place)
         var deleted = DeletedMachine(
             machine: machine.machine, epoch: epoch, policy: machine.policy, deletedAt: place.time, deletedBy: place.requestedBy)
         (deleted.savedState, deleted.snapshots) = (machine.savedState, machine.snapshots)

@@ -55,9 +55,9 @@ extension ClusterState {
         if isAllocated(extent) { throw .imageRoomTaken(name) }
     }
 
-    /// Whether a part of the extent belongs to a VM, a deleted VM, an image or a transfer.
+    /// Whether a part of the extent belongs to a VM, a deleted VM, an image, a transfer or a lease.
     public func isAllocated(_ extent: Extent) -> Bool {
-        room(on: extent.disk, besides: nil).extents.contains { $0.extent.overlaps(extent) }
+        isLeased(extent) || room(on: extent.disk, besides: nil).extents.contains { $0.extent.overlaps(extent) }
     }
 
     /// What belongs to no machine that is there may belong to one that was deleted, or to an image.
@@ -67,7 +67,8 @@ extension ClusterState {
         }
         if let deleted { throw .roomTaken(machine.name, by: deleted.machine.name) }
         let (extents, kept) = (machine.allExtents, (images ?? [:]).values.map(\.extent) + transferExtents.map(\.extent))
-        if kept.contains(where: { extents.contains(where: $0.overlaps) }) {
+        let added = Set(extents).subtracting(machines[machine.name]?.machine.allExtents ?? [])
+        if added.contains(where: isLeased) || kept.contains(where: { extents.contains(where: $0.overlaps) }) {
             throw .roomTaken(machine.name, by: machine.name)
         }
     }

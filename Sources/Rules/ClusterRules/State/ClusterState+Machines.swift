@@ -54,6 +54,7 @@ extension ClusterState {
         if new.definition.cdroms != old.machine.definition.cdroms { try checkImages(of: new.definition) }
         try checkNetworks(of: new.definition, before: old.machine.definition)
         machines[new.name]?.machine = new
+        leaseExtents(of: old, keeping: new.allExtents, at: place)
         if old.planned == new.definition { machines[new.name]?.planned = nil }
         switch (old.machine.isIncomplete == true, new.isIncomplete == true) {
         case (true, false):
@@ -71,6 +72,7 @@ extension ClusterState {
         guard machine.epoch == epoch else { throw .staleEpoch(name, proposed: epoch, current: machine.epoch) }
         guard machine.desired == .stopped else { throw .machineNotStopped(name) }
         machines[name] = nil
+        leaseExtents(of: machine, at: place)
         recordEvent(.vmDeleted, node: machine.owner, vm: name, at: place)
         replaceDependency(name, with: nil, at: place)
         // Any node may have a definition of it from an earlier ownership.

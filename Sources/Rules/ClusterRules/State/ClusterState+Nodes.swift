@@ -29,6 +29,7 @@ extension ClusterState {
         guard owned.isEmpty else { throw .nodeOwnsMachines(node.name, owned) }
 
         nodes[id] = nil
+        dropLeases { $0.node == id }
         update?.nodes.removeAll { $0 == id }
         evicted[id] = EvictedNode(id: id, name: node.name, evictedAt: place.time, reason: reason)
         for serial in certificates.keys.sorted() where certificates[serial]?.node == id && certificates[serial]?.revokedAt == nil {
@@ -102,10 +103,11 @@ extension ClusterState {
         if !hasLevel(Self.isolationLevel) { countFailure(of: node, at: place) }
     }
 
-    /// Counts a fence towards quarantine, unless the node was only isolated or was lost together with the others.
+    /// Ends the leases of a fenced node. Counts the fence towards quarantine, unless the node was only isolated or was lost together with the others.
     ///
     /// - Parameter node: The node as it was before the fence.
     mutating func noteFence(of node: ClusterNode, at place: CommandPlace) {
+        dropLeases { $0.node == node.id }
         guard hasLevel(Self.isolationLevel), node.isIsolated != true, node.awaitedUntil == nil else { return }
         countFailure(of: node, at: place)
     }

@@ -148,6 +148,7 @@ extension ClusterState {
         }
         if let image = images?.filter({ $0.value.extent.disk == id }).keys.min() { throw .diskInUse(id, by: "the image \(image)") }
         if transferExtents.contains(where: { $0.extent.disk == id }) { throw .diskInUse(id, by: "an unfinished drain") }
+        if let lease = leases(on: id).first { throw .diskInUse(id, by: "an operation on \(name(of: lease.node))") }
         // What was deleted and is not there any more cannot be had back.
         dropDeletedMachines { $0.machine.disks.contains(id) }
         disks[id] = nil

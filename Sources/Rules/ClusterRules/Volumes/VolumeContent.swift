@@ -8,6 +8,8 @@ public enum VolumeContent: Hashable, Sendable, CustomStringConvertible {
     case image(ImageName)
     /// Space that a transfer of this node has not released yet.
     case transfer(UUID, node: String)
+    /// Freed space on which this node may still have I/O.
+    case lease(node: String)
 
     /// The object's name in messages.
     public var description: String {
@@ -16,6 +18,7 @@ public enum VolumeContent: Hashable, Sendable, CustomStringConvertible {
         case .deletedVM(let name, _): "deleted VM \(name)"
         case .image(let name): "image \(name)"
         case .transfer(_, let node): "an unfinished copy by \(node)"
+        case .lease(let node): "space that \(node) is still using"
         }
     }
 }
@@ -33,7 +36,7 @@ extension ClusterState {
         for transfer in transfers ?? [] where transfer.extents.contains(where: { $0.extent.disk == disk }) {
             contents.append(.transfer(transfer.id, node: name(of: transfer.node)))
         }
-        return contents
+        return contents + Set(leasesOfFreedSpace(on: disk).map(\.node)).sorted().map { .lease(node: name(of: $0)) }
     }
 
     /// Adds what only the configuration knows to the status that was read from a disk.
@@ -42,6 +45,8 @@ extension ClusterState {
         var disk = disk
         let deleted = (deletedMachines ?? []).flatMap(\.machine.namedExtents).map(\.extent).filter { $0.disk == disk.id }
         if !deleted.isEmpty { (disk.deletedExtents, disk.deletedByteCount) = (deleted, deleted.reduce(0) { $0 + $1.byteCount }) }
+        let holders = Set(leases(on: disk.id).map { name(of: $0.node) })
+        disk.leasedBy = holders.isEmpty ? nil : holders.sorted()
         disk.extentLimit = extentLimit
         disk.volumeState = disks[disk.id].map { $0.isDraining == true ? .draining : .active } ?? .unused
         return disk
