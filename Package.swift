@@ -221,8 +221,8 @@ let package = Package(
             "Node/NodeStorage",
             [
                 "ClusterAPI", "ClusterModel", "ClusterRules", "DataPath", "DiskImages", "DurableFiles", "Executors", "Heartbeat", "ISCSI",
-                "KernelDisks", "MachineRules", "Membership", "NodeClient", "NodeContext", "NodeHost", "QEMU", "Restic", "SCSI",
-                "SharedDisks", "VMDefinitions", logging,
+                "KernelDisks", "MachineRules", "Membership", "NodeClient", "NodeContext", "NodeHost", "Processes", "QEMU", "Restic", "SCSI",
+                "SharedDisks", "VMDefinitions", crypto, logging, systemPackage,
             ]),
         library(
             "Node/NodeUsers",
@@ -375,9 +375,8 @@ let package = Package(
             "ControllerTests",
             [
                 "ClusterAPI", "ClusterModel", "ClusterRules", "Executors", "Failover", "Heartbeat", "MachineRules", "Membership",
-                "NodeContext",
-                "NodeHost", "NodeStorage", "QEMU", "SeededRandom", "SharedDisks", "UnixSockets", "VMBackup", "VMMigration", "VMRuntime",
-                "Watchdog", logging,
+                "NodeContext", "NodeHost", "NodeStorage", "QEMU", "SCSI", "SeededRandom", "SharedDisks", "UnixSockets", "VMBackup",
+                "VMMigration", "VMRuntime", "Watchdog", logging,
             ]),
         tests(
             "NodeServiceTests",

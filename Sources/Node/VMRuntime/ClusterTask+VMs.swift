@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import Foundation
+import NodeContext
 import Validation
 
 // Migrations, backups and VM creations as entries of the task list.

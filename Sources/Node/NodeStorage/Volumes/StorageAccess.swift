@@ -20,7 +20,7 @@ package actor StorageAccess {
     /// Protects the extents that this service has open.
     package nonisolated let leases: ExtentLeases
     /// The images that this node is removing as the coordinator.
-    package var imageRemovals: Set<ImageName> = []
+    var imageRemovals: Set<ImageName> = []
     private let node: NodeName
     let logger: Logger
     private let authority: RecordAuthority

@@ -8,9 +8,9 @@ import Glibc
 /// Files that were sent to this node, or fetched by it, until they are images.
 ///
 /// They lie beside the node's copy of the configuration, which must never run out of room.
-actor UploadFolder {
+package actor UploadFolder {
     private let thread = ThreadExecutor(label: "uploads")
-    nonisolated var unownedExecutor: UnownedSerialExecutor { thread.asUnownedSerialExecutor() }
+    package nonisolated var unownedExecutor: UnownedSerialExecutor { thread.asUnownedSerialExecutor() }
 
     private let path: String
     private let node: NodeName
@@ -26,7 +26,7 @@ actor UploadFolder {
     }
 
     /// What is there of a file, or a new one that is empty.
-    func begin(_ request: UploadRequest) throws(APIError) -> FileUpload {
+    package func begin(_ request: UploadRequest) throws(APIError) -> FileUpload {
         guard request.byteCount > 0 else { throw error(.invalid, "\(quoted(request.fileName)) is empty.") }
         if let known = ids().lazy.compactMap({ self.read($0) }).first(where: { $0.request == request })?.upload {
             try requireRoom(for: known.byteCount - known.receivedByteCount)
@@ -55,7 +55,7 @@ actor UploadFolder {
         return FileUpload(id: id, path: file(request, id), byteCount: request.byteCount, receivedByteCount: 0)
     }
 
-    func add(_ id: UUID, from offset: UInt64, _ bytes: Data) throws(APIError) -> FileUpload {
+    package func add(_ id: UUID, from offset: UInt64, _ bytes: Data) throws(APIError) -> FileUpload {
         guard var upload = read(id)?.upload else { throw unknown }
         guard offset <= upload.receivedByteCount else {
             throw error(
@@ -75,7 +75,7 @@ actor UploadFolder {
         return upload
     }
 
-    func end(_ id: UUID) throws(APIError) {
+    package func end(_ id: UUID) throws(APIError) {
         guard read(id) != nil else { throw unknown }
         remove(id)
     }

@@ -7,16 +7,15 @@ import Foundation
 import Logging
 import Membership
 import NodeContext
-import NodeStorage
 
 /// Disk images that the cluster keeps: installation media, and what new disks begin with.
-actor ImageLibrary: NodeComponent {
-    nonisolated let environment: NodeEnvironment
+package actor ImageLibrary: NodeComponent {
+    package nonisolated let environment: NodeEnvironment
     private let storage: StorageAccess
     private let allocator: VolumeAllocator
     /// Images that are being made here, and how far they are.
     private var underWay: [ImageName: Addition] = [:]
-    nonisolated let uploads: UploadFolder
+    package nonisolated let uploads: UploadFolder
 
     private struct Addition {
         var progress = DiskProgress()
@@ -25,14 +24,14 @@ actor ImageLibrary: NodeComponent {
         var file: FileUpload?
     }
 
-    init(environment: NodeEnvironment, storage: StorageAccess) {
+    package init(environment: NodeEnvironment, storage: StorageAccess) {
         self.environment = environment
         self.storage = storage
         allocator = VolumeAllocator(environment: environment, storage: storage)
         uploads = UploadFolder(state: environment.configuration.directories.state, node: environment.configuration.node)
     }
 
-    func images() async throws(APIError) -> [ImageStatus] {
+    package func images() async throws(APIError) -> [ImageStatus] {
         try registry.requireCluster()
         guard let state = await registry.state else { return [] }
         let kept = (state.images ?? [:]).map { status(of: $0.key, $0.value, in: state) }
@@ -66,7 +65,7 @@ actor ImageLibrary: NodeComponent {
             addedAt: image.addedAt.date, usedBy: state.users(of: name), note: note)
     }
 
-    func add(_ request: AddImageRequest) async throws(APIError) -> ImageStatus {
+    package func add(_ request: AddImageRequest) async throws(APIError) -> ImageStatus {
         let name = request.name
         guard name.rawValue.utf8.count <= LibraryImage.maximumNameLength else {
             throw error(.invalid, "An image name can have at most \(LibraryImage.maximumNameLength) characters. Choose a shorter name.")
@@ -159,7 +158,7 @@ actor ImageLibrary: NodeComponent {
         return hash.finalize().map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
     }
 
-    func remove(_ name: ImageName) async throws(APIError) {
+    package func remove(_ name: ImageName) async throws(APIError) {
         guard let state = await registry.state, let image = state.images?[name] else {
             throw error(.notFound, "There is no image \(name). See: apus image list")
         }
@@ -170,7 +169,7 @@ actor ImageLibrary: NodeComponent {
     }
 
     /// Removes the images that this node did not finish. The coordinator also removes incomplete images that no node is responsible for.
-    func tidy() async {
+    package func tidy() async {
         await uploads.tidy()
         // An addition or removal can finish while the state is read, so both are checked before and after.
         let active = await storage.imageRemovals.union(underWay.keys)
