@@ -246,11 +246,9 @@ let package = Package(
         library(
             "Node/VMRuntime",
             [
-                "Checksums", "CloudInitSeed", "ClusterAPI", "ClusterModel", "ClusterRules", "CZlib", "DataPath", "DiskImages",
-                "DurableFiles",
+                "Checksums", "CloudInitSeed", "ClusterAPI", "ClusterModel", "ClusterRules", "DataPath", "DiskImages", "DurableFiles",
                 "Executors", "Heartbeat", "MachineRules", "Membership", "MigrationRules", "NBDClient", "NodeClient", "NodeContext",
-                "NodeHost", "NodeStorage", "Processes", "QEMU", "QMP", "RecoveryPoints", "Restic", "SCSI", "SharedDisks", "SiteLink",
-                "ByteStreams", "SwitchoverFrames", "UnixSockets", "VMDefinitions",
+                "NodeHost", "NodeStorage", "Processes", "QEMU", "QMP", "Restic", "SCSI", "SharedDisks", "SwitchoverFrames", "VMDefinitions",
                 "VMMigration", "VMProcess", "Validation", "Watchdog", crypto, logging, systemPackage,
             ]),
         library(
@@ -263,8 +261,9 @@ let package = Package(
         library(
             "Node/VMReplication",
             [
-                "ClusterAPI", "ClusterModel", "ClusterRules", "Executors", "Membership", "NodeClient", "NodeContext", "SiteLink",
-                "VMRuntime", logging,
+                "ByteStreams", "CZlib", "ClusterAPI", "ClusterModel", "ClusterRules", "DataPath", "DiskImages", "DurableFiles", "Executors",
+                "MachineRules", "Membership", "MigrationRules", "NBDClient", "NodeClient", "NodeContext", "NodeHost", "NodeStorage", "QEMU",
+                "QMP", "RecoveryPoints", "SiteLink", "UnixSockets", "VMDefinitions", "VMMigration", "VMProcess", "VMRuntime", logging,
             ]),
         library(
             "Node/Failover",
@@ -376,13 +375,14 @@ let package = Package(
             [
                 "ClusterAPI", "ClusterModel", "ClusterRules", "Executors", "Failover", "Heartbeat", "MachineRules", "Membership",
                 "NodeContext", "NodeHost", "NodeStorage", "QEMU", "SCSI", "SeededRandom", "SharedDisks", "UnixSockets", "VMBackup",
-                "VMMigration", "VMRuntime", "Watchdog", logging,
+                "VMMigration", "VMReplication", "VMRuntime", "Watchdog", logging,
             ]),
         tests(
             "NodeServiceTests",
             [
                 "ClusterAPI", "ClusterAdmin", "ClusterModel", "ClusterRules", "DataPath", "Membership", "NodeContext", "NodeHost",
-                "NodeIdentity", "NodeMonitoring", "NodeStorage", "NodeUsers", "SeededRandom", "VMBackup", "VMProcess", "VMRuntime", logging,
+                "NodeIdentity", "NodeMonitoring", "NodeStorage", "NodeUsers", "SeededRandom", "VMBackup", "VMProcess", "VMReplication",
+                "VMRuntime", logging,
             ]),
         tests(
             "MembershipTests",

@@ -8,6 +8,7 @@ import NodeContext
 import QEMU
 import Testing
 
+@testable import VMReplication
 @testable import VMRuntime
 
 /// The real controller of the VM `web`, which n1 owns and should run.
@@ -50,7 +51,7 @@ struct VMControllerTests {
             await rig.reconcile()
             await #expect { try await rig.controller.start() } throws: { "\($0)".contains("apus replica confirm web") }
             #expect(await rig.node.launched.isEmpty)
-            ClearanceFile(tools: rig.controller.tools).add(SiteClearance(vms: [vm]))
+            ClearanceFile(runtime: rig.sites).add(SiteClearance(vms: [vm]))
             _ = try await rig.boot()
         }
     }
@@ -59,13 +60,13 @@ struct VMControllerTests {
     func superseded() async throws {
         try await withController { rig in
             let (vm, site) = try await rig.replicateToUnreachableSite(policy: .start)
-            let (qemu, tools) = (try await rig.boot(), rig.controller.tools)
+            let qemu = try await rig.boot()
             var remote = await rig.log.state
             remote.machines[Rig.web]?.replication?.generation = 2
             await rig.loseQuorum(.isolated)
-            tools.sites.record(OwnershipReport(of: remote, for: site), of: site, at: rig.clock.now)
-            tools.sites.changes.finish()
-            await OwnershipEnforcer(tools: tools).run()
+            rig.sites.state.contacts.record(OwnershipReport(of: remote, for: site), of: site, at: rig.clock.now)
+            rig.sites.state.contacts.changes.finish()
+            await OwnershipEnforcer(runtime: rig.sites).run()
             #expect(qemu.process.hasEnded)
 
             await rig.open(epoch: 2)
@@ -314,11 +315,14 @@ private struct Rig {
     let node: MemoryNode
     let clock: TestClock
     let controller: VMController
+    let sites: SiteRuntime
     private let directory: String
 
     init(_ stored: StoredMachine, log: MemoryLog, node: MemoryNode, clock: TestClock, directory: String) async throws {
         (self.log, self.node, self.clock, self.directory) = (log, node, clock, directory)
-        let tools = try node.tools(in: directory, clock: clock)
+        let state = SiteState()
+        let tools = try node.tools(in: directory, clock: clock, sites: state)
+        sites = SiteRuntime(tools: tools, state: state)
         controller = VMController(stored, tools: tools)
         #expect(tools.roster.add(controller, as: Self.web))
         await open(epoch: 1)
@@ -361,7 +365,7 @@ private struct Rig {
         try await log.commit(
             .raiseLevel(level: ClusterState.siteLevel), .changeSites(change: .pair(site: site)),
             .changeReplication(vm: vm, change: .configure(site: site.id, settings: ReplicationSettings())))
-        controller.tools.sites.recordFailure(of: site.id, at: clock.now, isProbe: false)
+        sites.state.contacts.recordFailure(of: site.id, at: clock.now, isProbe: false)
         return (vm, site.id)
     }
 

@@ -1,7 +1,7 @@
 import ClusterAPI
 import Testing
 
-@testable import VMRuntime
+@testable import VMReplication
 
 @Suite("Transfer and fencing of replica data")
 struct ReplicaTransferTests {

@@ -89,8 +89,10 @@ public struct NodeService: Service {
         environment = NodeEnvironment(configuration: configuration, registry: registry, peers: peers, logger: logger)
         storage.dataPath?.tell { [gate = environment.gate] in gate.changes.put(()) }
         networks = HostNetworks(configuration: configuration, registry: registry, logger: logger)
+        let siteState = SiteState()
         machines = try MachineService(
-            environment: environment, context: context, storage: storage, volumes: access, host: host, networks: networks)
+            environment: environment, context: context, storage: storage, volumes: access, host: host, networks: networks,
+            secondSite: siteState)
         volumes = VolumeService(environment: environment, storage: storage, access: access, machines: machines)
         volumeMonitor = VolumeMonitor(environment: environment, storage: storage)
 
@@ -102,15 +104,8 @@ public struct NodeService: Service {
                 environment: environment, context: context, machines: machines, storage: storage, backups: backups,
                 volumeMonitor: volumeMonitor, watchdog: watchdog, machineGroup: host.machineUser.groupID)
             let users = UserService(environment: environment, context: context)
-            let replication = ReplicationService(environment: environment, context: context, machines: machines)
-            let siteHandlers: [SiteService: SiteHandler] = [
-                .move: { [machines] in try await SiteMoveService(machines).serve($0) },
-                .moveStream: { [machines] in try await SiteMoveService(machines).serveStream($0) },
-                .replication: { [machines] in try await machines.receiveReplica($0) },
-                .recoveryPoints: { try await replication.servePoints($0) },
-                .ownership: { [machines] in try await machines.serveOwnership($0) },
-            ]
-            let sites = PairingService(environment: environment, context: context, handlers: siteHandlers)
+            let replication = ReplicationService(environment: environment, context: context, machines: machines, state: siteState)
+            let sites = PairingService(environment: environment, context: context, handlers: replication.siteHandlers)
             cluster = ClusterComponents(
                 membership: membership, sites: sites, users: users, backups: backups, replication: replication,
                 networks: NetworkService(environment: environment, context: context, host: networks, storage: storage, machines: machines),

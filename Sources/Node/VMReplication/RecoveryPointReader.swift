@@ -2,16 +2,15 @@ import ClusterAPI
 import ClusterModel
 import Executors
 import Foundation
-import VMRuntime
 
 /// Lists the recovery points of local replicas with a deadline.
 ///
 /// A read from a hung volume cannot be canceled. Callers share one read for each VM, so that polling does not accumulate reads.
 actor RecoveryPointReader {
-    private let machines: MachineService
+    private let replicas: ReplicaStorage
     private var reads: [UUID: Task<Result<[RecoveryPoint], APIError>, Never>] = [:]
 
-    init(machines: MachineService) { self.machines = machines }
+    init(replicas: ReplicaStorage) { self.replicas = replicas }
 
     /// Returns the points, oldest first.
     func points(of vm: ClusterMachine, until deadline: ContinuousClock.Instant) async throws(APIError) -> [RecoveryPoint] {
@@ -27,7 +26,7 @@ actor RecoveryPointReader {
 
     private func read(_ id: UUID) async -> Result<[RecoveryPoint], APIError> {
         defer { reads[id] = nil }
-        do { return .success(try await machines.replicas.points(id)) } catch { return .failure(error) }
+        do { return .success(try await replicas.points(id)) } catch { return .failure(error) }
     }
 
     /// Cancels the reads that are in progress.

@@ -78,7 +78,7 @@ extension ReplicationService {
         guard try await points(of: name).contains(where: { $0.id == id && $0.isPinned }) else {
             throw error(.refused, "\(name) has no pinned recovery point with this ID. Points that are not pinned expire automatically.")
         }
-        try await machines.replicas.deletePoint(vm.machine.definition.id, id)
+        try await ReplicaStorage(runtime: runtime).deletePoint(vm.machine.definition.id, id)
     }
 
     private func sync(_ name: VMName) async throws -> ReplicaSyncResult {
@@ -89,7 +89,7 @@ extension ReplicationService {
             throw error(.refused, "\(name) is a copy of a VM at site \(state.siteName(replication.site)). Run this command at that site.")
         }
         if let owner = try ownerClient(state.nodes[vm.owner]?.name, in: state) { return try await owner.call(Endpoints.syncReplica, name) }
-        let cycle = try await machines.replication.replicateNow(vm.machine.definition.id)
+        let cycle = try await runtime.state.sender.replicateNow(vm.machine.definition.id)
         return ReplicaSyncResult(
             point: cycle.point, capturedAt: cycle.capturedAt, changedBytes: cycle.changedBytes, sentBytes: cycle.sentBytes)
     }

@@ -66,7 +66,7 @@ extension ReplicationService {
         var newest: Date?
         switch status.role {
         case .primary:
-            status.progress = await machines.replication.progress(of: status.id)
+            status.progress = await runtime.state.sender.progress(of: status.id)
             (newest, status.problem) = (status.progress?.newestPointAt, status.progress?.problem)
         case .replica:
             do {

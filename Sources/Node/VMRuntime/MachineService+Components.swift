@@ -3,15 +3,12 @@ import ClusterModel
 import Foundation
 import NodeContext
 import NodeStorage
-import SiteLink
 import VMMigration
 
 /// The operations that other components of this node use. They are not part of the API.
 extension MachineService {
     /// The warning about the console certificate that this node reports in its facts.
     package var certificateWarning: CertificateWarning { tools.certificateWarning }
-    /// Replicates the VMs of this node to other sites.
-    package var replication: ReplicationSender { tools.replication }
     /// The migrations that this node has sent.
     package var migrationHistory: MigrationHistory { tools.departures.history }
     /// The QEMU processes whose load this node reports.
@@ -30,9 +27,6 @@ extension MachineService {
             + backups.map { ClusterTask($0, on: node) }
     }
 
-    /// Handles the `ownership` service for a paired site.
-    package func serveOwnership(_ channel: SiteChannel) async throws { try await ClaimExchange(tools: tools).serve(channel) }
-
     /// The memory that a new VM can have on this node.
     package func availableMemoryMiB() async throws(APIError) -> Int { try await memory().available }
 
@@ -46,18 +40,15 @@ extension MachineService {
         try await maker.create(name, from: backup, volume: volume, isLazy: isLazy)
     }
 
-    /// The recovery points of the replicas on this node.
-    package var replicas: ReplicaStorage { ReplicaStorage(tools: tools) }
-
-    /// Serves one connection of the replication service.
-    package func receiveReplica(_ channel: SiteChannel) async throws(APIError) {
-        try await ReplicaReceiver(tools: tools, maker: maker, channel: channel).run()
+    /// The VM for an operation between sites. The log may have assigned it to this node a moment ago.
+    package func handle(of name: VMName) async throws(APIError) -> any SiteHandle {
+        if roster[name] == nil, await registry.state?.machines[name]?.owner == registry.nodeID { await follower.takeUp(name) }
+        return try controller(of: name)
     }
 
     /// Moves the disks of a local VM off a volume.
     package func evacuate(_ id: UUID, from disk: DiskID, to destination: String) async throws(APIError) {
-        let vm = try await controller(of: id)
-        try await vm.suspendingReplica { try await DiskMove.evacuate(vm, disk, to: destination) }
+        try await DiskMove.evacuate(controller(of: id), disk, to: destination)
     }
 
     /// Makes a local VM open its images again after they were moved to another volume.

@@ -6,9 +6,7 @@ extension MachineService {
     package static let routes: [Route<MachineService>] = [
         operatorRoutes,
         placementRoutes,
-        Route.group(SiteFailover.routes) { SiteFailover(service: $0) },
         ownerRoutes,
-        SiteMoveService.routes,
         peerRoutes,
         powerRoutes,
         Route.channels { try await $0.openChannel($1, of: $2, isPassedOn: $3) },
@@ -44,7 +42,7 @@ extension MachineService {
 
     private static let ownerRoutes: [Route<MachineService>] = [
         .onOwner(Endpoints.moveDisks, needsQuorumTo: "move disks") { service, vm, call in
-            try await vm.suspendingReplica { try await DiskMove.moveDisks(vm, call.body) }
+            try await DiskMove.moveDisks(vm, call.body)
             return try await service.machine(call.name())
         },
         .onOwner(Endpoints.cancelBackup) { _, vm, _ in try await FileBackup.cancelBackup(vm) },

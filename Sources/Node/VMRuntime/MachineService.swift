@@ -16,9 +16,8 @@ import VMMigration
 
 /// What a node answers about machines: it finds the controller of the one that is asked for, here or on the node that owns it.
 package struct MachineService: MachinePart, NodeComponent {
-    let tools: MachineTools
-    package var environment: NodeEnvironment { tools.environment }
-    let maker: MachineMaker
+    package let tools: MachineTools
+    package let maker: MachineMaker
     let images: ImageLibrary
     let follower: ClusterFollower
     /// nil with a static node list.
@@ -29,7 +28,7 @@ package struct MachineService: MachinePart, NodeComponent {
     /// - Throws: When the state folder cannot be used.
     package init(
         environment: NodeEnvironment, context: ClusterContext?, storage: StorageAccess, volumes: VolumeAccess?, host: HostCapabilities,
-        networks: HostNetworks
+        networks: HostNetworks, secondSite: any SecondSite
     ) throws {
         let (configuration, logger) = (environment.configuration, environment.logger)
         let tools = MachineTools(
@@ -37,7 +36,8 @@ package struct MachineService: MachinePart, NodeComponent {
             roster: MachineRoster(), departures: Departures(configuration: configuration, logger: logger), networks: networks,
             launcher: QEMULauncher(environment: environment, host: host, storage: storage, networks: networks), clock: SystemClock(),
             heartbeat: HeartbeatProcess(
-                runtime: configuration.directories.runtime, usesKernelDisks: storage.usesKernelDisks, logger: logger))
+                runtime: configuration.directories.runtime, usesKernelDisks: storage.usesKernelDisks, logger: logger),
+            secondSite: secondSite)
         self.tools = tools
         self.volumes = volumes
         maker = MachineMaker(tools: tools)
@@ -61,11 +61,7 @@ package struct MachineService: MachinePart, NodeComponent {
     /// Finds the machines that ran before, and looks after them until cancelled.
     package func run() async {
         await withTaskGroup(of: Void.self) { group in
-            group.addTask { await replicas.run() }
-            group.addTask { await ClaimExchange(tools: tools).run() }
-            group.addTask { await OwnershipEnforcer(tools: tools).run() }
             group.addTask { await follower.run() }
-            group.addTask { await tools.replication.run(with: tools) }
             group.addTask { await tools.readiness.run(on: self) }
             group.addTask { await heartbeat?.run() }
             group.addTask { _ = await roster.askAll { await FileBackup.endInterruptedBackup($0) } }
@@ -93,7 +89,7 @@ package struct MachineService: MachinePart, NodeComponent {
     }
 
     /// The node an operation on a machine belongs to; nil when it is this one.
-    func remoteOwner(of name: VMName) async throws(APIError) -> NodeClient? {
+    package func remoteOwner(of name: VMName) async throws(APIError) -> NodeClient? {
         let controller = roster[name]
         let isOurs = await controller?.belongsHere == true
         if isOurs, await controller?.record != nil { return nil }
@@ -140,8 +136,7 @@ extension MachineService: MachineOperations {
         // Nobody wants it any more.
         if await maker.cancel(name), roster[name] == nil { return }
         guard let owner = try await remoteOwner(of: name) else {
-            let vm = try controller(of: name)
-            return try await vm.suspendingReplica { try await Deletion.delete(vm) }
+            return try await Deletion.delete(controller(of: name))
         }
         let id = await registry.state?.machines[name]?.machine.definition.id
         try await owner.deleteMachine(name)

@@ -5,6 +5,7 @@ import NodeContext
 import NodeStorage
 import SharedDisks
 import VMMigration
+import VMReplication
 
 @testable import NodeHost
 @testable import QEMU
@@ -15,7 +16,7 @@ protocol MemoryRuntime: MachineRegistry, VMLauncher {}
 
 extension MemoryRuntime {
     /// The tools of a new node service, with its files in `directory`.
-    func tools(of node: TestNode = n1, in directory: String, clock: any NodeClock) throws -> MachineTools {
+    func tools(of node: TestNode = n1, in directory: String, clock: any NodeClock, sites: SiteState = SiteState()) throws -> MachineTools {
         var directories = NodeDirectories()
         (directories.state, directories.runtime) = (directory + "/state", directory + "/run")
         let configuration = NodeConfiguration(cluster: "office", node: node.name, nodes: [], san: nil, directories: directories)
@@ -35,7 +36,7 @@ extension MemoryRuntime {
             store: try MachineStore(stateFolder: directories.state), roster: MachineRoster(),
             departures: Departures(configuration: configuration, logger: silentLogger),
             networks: HostNetworks(configuration: configuration, registry: self, logger: silentLogger), launcher: self, clock: clock,
-            heartbeat: HeartbeatProcess(runtime: directories.runtime, usesKernelDisks: false, logger: silentLogger))
+            heartbeat: HeartbeatProcess(runtime: directories.runtime, usesKernelDisks: false, logger: silentLogger), secondSite: sites)
     }
 
     var needsQuorum: Bool { true }

@@ -5,21 +5,21 @@ import Foundation
 import Glibc
 
 /// What this node remembers of a machine across restarts. Who may run it is not here: that stands on the shared disk.
-struct StoredMachine: Codable, Hashable, Sendable {
-    var machine: VirtualMachine { didSet { replicaBaseline?.follow(machine) } }
+package struct StoredMachine: Codable, Hashable, Sendable {
+    package var machine: VirtualMachine { didSet { replicaBaseline?.follow(machine) } }
     /// A cache of the desired state in the log. With a fixed list of nodes, it is the only copy.
-    var shouldRun: Bool { didSet { isConfirmed = nil } }
+    package var shouldRun: Bool { didSet { isConfirmed = nil } }
     /// True once the log has had the value of ``shouldRun``. Until then, it is a local change that the node must report.
     var isConfirmed: Bool?
     /// The epoch under which its QEMU was started or received here. nil when that is not known, as with one that an older version started; then
     /// the next record that names this node says it.
-    var epoch: UInt64?
+    package var epoch: UInt64?
     /// Set while it is being received.
     var incoming: IncomingMigration?
     /// Which migration brought it here last. Its source may still have some of the memory.
     var arrived: IncomingMigration?
     /// Set while this node hands it over; the shared disk says whether it did.
-    var outgoing: UUID?
+    package var outgoing: UUID?
     /// Where it is handed over to.
     var destination: NodeName?
     /// What was asked for and when, so that the history can tell of a migration whose service died.
@@ -28,11 +28,11 @@ struct StoredMachine: Codable, Hashable, Sendable {
     /// Its guest shut down because the node is drained, and is started when that takes machines again. nil for not.
     var awaitsNode: Bool?
     /// How the disks differed from the replica when the VM was last stopped; nil if that is unknown.
-    var replicaBaseline: ReplicaBaseline?
+    package var replicaBaseline: ReplicaBaseline?
     /// The folder that it is being backed up to. nil for none.
     var backup: String?
     /// Set while it moves to or from another site.
-    var siteMove: StoredSiteMove?
+    package var siteMove: StoredSiteMove?
 
     struct IncomingMigration: Codable, Hashable, Sendable {
         var migration: UUID

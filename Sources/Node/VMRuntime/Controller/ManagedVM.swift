@@ -7,11 +7,9 @@ import QEMU
 import VMProcess
 
 /// The interface of ``VMController``, which documents each member. The roster hands out only this, so the controller's state is private.
-protocol ManagedVM: SiteMoveHandle {
+protocol ManagedVM: MigrationHandle, SiteHandle {
     // MARK: Requests
 
-    func start() async throws(APIError) -> Bool
-    func startElsewhere(because exclusion: String) async throws(APIError)
     func stop(force: Bool) async throws(APIError)
     func reboot(force: Bool) async throws(APIError)
     func openChannel(_ kind: MachineChannelKind) async throws(APIError) -> any MachineChannel
@@ -35,7 +33,6 @@ protocol ManagedVM: SiteMoveHandle {
     var mayBeExecuting: Bool { get async }
     var ownSessions: [DiskID] { get }
     func follow(_ standing: NodeStanding.Phase) async
-    func stopSuperseded() async
     func endIfForeign(_ known: [UUID: ClusterMachine], in state: ClusterState, on id: NodeID) async throws -> UUID?
 }
 
@@ -44,8 +41,6 @@ extension ManagedVM {
     var isHere: Bool { stored.incoming != nil || record.map { $0.owner == node } ?? true }
     /// The same without what is on its way to this node.
     var belongsHere: Bool { stored.incoming == nil && isHere }
-    /// Whether an order for it is certainly this node's to carry out, as far as was read.
-    var isOwned: Bool { stored.incoming == nil && record?.owner == node }
 
     /// Its QEMU, if it runs here and belongs here. One that is on its way here is still told of by its source.
     var measured: MeasuredMachine? {

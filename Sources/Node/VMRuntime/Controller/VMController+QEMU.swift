@@ -72,7 +72,7 @@ extension VMController {
             local.noteFollowed(machine)
             if let stopped = stored.replicaBaseline, stopped.bitmap == nil {
                 // If the old baseline survived a crash, replication would miss the writes of this guest.
-                let baseline = incoming ? nil : await Baselines.resume(self, in: local)
+                let baseline = incoming ? nil : await tools.secondSite.resumeTracking(of: self, in: local)
                 try update { $0.replicaBaseline = baseline }
             }
             // Now, because memory stays charged to the cgroup in which it was first touched.
@@ -123,7 +123,7 @@ extension VMController {
     ///   given away. The machine keeps it, and the next look sees when it is gone.
     func endQEMU() async throws(MachineProcessError) {
         if let local {
-            await Baselines.save(self, from: local)
+            await tools.secondSite.saveTracking(of: self, from: local)
             try await local.end()
         } else if let process = unreachableProcess {
             try await process.kill()

@@ -24,16 +24,12 @@ extension VMController {
     func restartAfterShutdown() { since.restartDeadline = clock.now + .seconds(30 * 60) }
 
     /// Starts a QEMU that waits for the guest's memory. It does not write to the disks until the guest resumes.
-    func launchIncoming(_ offer: SiteMoveOffer) async throws -> LocalMachine {
-        guard let guest = offer.guest, let layout = guest.layout.flatMap(HardwareLayout.init(rawValue:)) else {
-            throw IncomingSiteMove.unexpected
-        }
+    func launchIncoming(_ guest: RunningGuest, _ layout: HardwareLayout) async throws -> LocalMachine {
         let reasons = refusals(toRun: stored.machine.definition, as: guest, on: try await ownFacts(), named: node.rawValue)
         if let reason = await exclusion ?? reasons.first { throw error(.refused, "At the destination site: \(reason)") }
         let built = try await build(stored.machine, layout, acceleration: guest.acceleration, incoming: true)
         local = built
         notes.ranHere = true
-        await built.poller.replace(with: GuestInfo(startedAt: offer.startedAt))
         return built
     }
 

@@ -11,7 +11,7 @@ extension VMController {
     private var siteObstacle: String? {
         get async {
             guard let entry = await logEntry else { return nil }
-            return await StartGate(tools: tools).obstacle(toStarting: entry)
+            return await tools.secondSite.obstacle(toStarting: entry, tools)
         }
     }
 

@@ -197,7 +197,7 @@ actor VMController: ManagedVM {
     /// Whether the VM is stopped as the log wants it, and neither ``reconcile()`` nor ``tidy(_:)`` has work left.
     func isIdle(_ inLog: ClusterMachine) -> Bool {
         guard local == nil, rest.state == .stopped, queue.lock.isFree, isSettled, since.nextRound > clock.now else { return false }
-        guard !isMovingBetweenSites, !SiteMoveCompletion.isPending(inLog.replication) else { return false }
+        guard !isMovingBetweenSites, inLog.replication?.hasPendingMove != true else { return false }
         let isStopped = inLog.desired == .stopped && inLog.problem == nil && !stored.shouldRun && stored.isConfirmed == true
         let isBusy = arrival != nil || stored.outgoing != nil || stored.awaitsNode == true || awaitsDependencies || !copies.backups.isEmpty
         let machine = inLog.machine
@@ -214,7 +214,7 @@ actor VMController: ManagedVM {
         await retireArrival()
         await followLog()
         if stored.machine.isIncomplete == true { return await finishIncomplete() }
-        if stored.siteMove != nil || SiteMoveCompletion.isPending(inLog?.replication) { await SiteMoveCompletion.recover(self) }
+        if stored.siteMove != nil || inLog?.replication?.hasPendingMove == true { await tools.secondSite.recoverMove(of: self) }
         guard let inLog, inLog.owner == registry.nodeID else { return }
         if queue.lock.isFree { await Snapshots.finishInterrupted(self) }
         await tidyRoom(inLog)

@@ -4,7 +4,7 @@ import NodeStorage
 import Restic
 
 /// What a new disk begins with.
-enum DiskSource: Sendable {
+package enum DiskSource: Sendable {
     /// An image on this node.
     case file(DiskImage)
     /// What lies on a volume already: an image of the cluster's, or another machine's disk.

@@ -7,13 +7,17 @@ import Restic
 import VMDefinitions
 
 /// What a machine has of a backup, beside what is on its disks.
-struct BackupParts: Sendable {
+package struct BackupParts: Sendable {
     /// Those of its UEFI, with what its TPM kept.
-    var variables: [UInt8]?
+    package var variables: [UInt8]?
     /// Its disks are left empty, and read from there; nil when they are copied at once.
     var origin: BackupOrigin?
     /// The UUID of the replica, if the VM is a test copy of a recovery point.
     var testOf: UUID?
+
+    package init(variables: [UInt8]? = nil, origin: BackupOrigin? = nil, testOf: UUID? = nil) {
+        (self.variables, self.origin, self.testOf) = (variables, origin, testOf)
+    }
 }
 
 /// A machine that is made of a backup.

@@ -14,10 +14,10 @@ import VMDefinitions
 ///
 /// In between they are incomplete: known to the cluster with their room, and not to be started. So whatever breaks off, an order, a service
 /// or a node, is seen, and what is left is taken apart by the owner.
-actor MachineMaker: MachinePart {
-    nonisolated let tools: MachineTools
+package actor MachineMaker: MachinePart {
+    package nonisolated let tools: MachineTools
     /// Machines that are being made here.
-    private(set) var creations: [VMName: Creation] = [:]
+    package private(set) var creations: [VMName: Creation] = [:]
 
     init(tools: MachineTools) { self.tools = tools }
 
@@ -35,7 +35,7 @@ actor MachineMaker: MachinePart {
     }
 
     /// - Parameter id: The machine's.
-    func begin(
+    package func begin(
         _ name: VMName, _ id: UUID, _ work: @escaping @Sendable (DiskProgress) async throws(APIError) -> VMStatus
     ) async throws(APIError) -> VMStatus {
         // From here to the entry in `creations` nobody else comes in.
@@ -58,7 +58,7 @@ actor MachineMaker: MachinePart {
     /// Ends one that nobody wants any more.
     ///
     /// - Returns: Whether there was one.
-    func cancel(_ name: VMName) async -> Bool {
+    package func cancel(_ name: VMName) async -> Bool {
         guard let creation = creations[name] else { return false }
         creation.task.cancel()
         _ = await creation.task.value
@@ -86,7 +86,7 @@ actor MachineMaker: MachinePart {
     ///   - images: What its disks begin with, by disk.
     ///   - original: The machine that it is a copy of.
     private func make(
-        _ request: CreateMachineRequest, _ images: [String: String], _ original: (controller: any ManagedVM, machine: VirtualMachine)?,
+        _ request: CreateMachineRequest, _ images: [String: String], _ original: (controller: any VMHandle, machine: VirtualMachine)?,
         _ progress: DiskProgress
     ) async throws(APIError) -> VMStatus {
         // Before images are unpacked.
@@ -103,9 +103,9 @@ actor MachineMaker: MachinePart {
     ///   - sources: What its disks begin with, by disk.
     ///   - original: The machine that it is a copy of.
     ///   - parts: Of the backup that it is made of.
-    func make(
+    package func make(
         _ request: CreateMachineRequest, from sources: [String: DiskSource],
-        _ original: (controller: any ManagedVM, machine: VirtualMachine)?, _ parts: BackupParts?, _ progress: DiskProgress
+        _ original: (controller: any VMHandle, machine: VirtualMachine)?, _ parts: BackupParts?, _ progress: DiskProgress
     ) async throws(APIError) -> VMStatus {
         let complete = try await addingDrivers(
             to: try await choosingProcessor(await withKnownFilters(request.definition)), hasSystem: !sources.isEmpty)
@@ -123,14 +123,21 @@ actor MachineMaker: MachinePart {
             AllocationRequest(definition: definition, volume: request.volume, owner: node, thinRoom: thinRoom))
         // The configuration has it in the step in which the machine becomes complete.
         machine.origin = parts?.origin
-        let controller = VMController(StoredMachine(machine: machine, shouldRun: false, isConfirmed: true), making: progress, tools: tools)
-        try await controller.make { [machine] () async throws in
+        return try await self.complete(machine, progress) { [machine] () async throws in
             if let replica = parts?.testOf {
                 let command = ClusterCommand.changeReplication(vm: machine.definition.id, change: .createTest(original: replica))
                 try await self.registry.settle(command, requestedBy: nil) { $0.machines[machine.name]?.replication?.role == .test }
             }
             try await self.fill(machine, machine.origin == nil ? sources : [:], original, parts?.variables, progress)
         }
+    }
+
+    /// Adds an allocated VM to this node, fills its disks, and marks it as complete.
+    package func complete(
+        _ machine: VirtualMachine, _ progress: DiskProgress, fill: @Sendable () async throws -> Void
+    ) async throws(APIError) -> VMStatus {
+        let controller = VMController(StoredMachine(machine: machine, shouldRun: false, isConfirmed: true), making: progress, tools: tools)
+        try await controller.make(fill)
         return await controller.status
     }
 
@@ -149,7 +156,7 @@ actor MachineMaker: MachinePart {
         return room
     }
 
-    func checkIsNew(_ definition: VMDefinition) async throws(APIError) {
+    package func checkIsNew(_ definition: VMDefinition) async throws(APIError) {
         let name = definition.name
         let others = await machineStatuses().map(\.machine)
         if let same = others.first(where: { $0.name == name }) {
@@ -208,8 +215,8 @@ actor MachineMaker: MachinePart {
     /// Zeros everywhere, then what the machine begins with.
     ///
     /// - Parameter kept: The UEFI variables of its backup.
-    func fill(
-        _ machine: VirtualMachine, _ sources: [String: DiskSource], _ original: (controller: any ManagedVM, machine: VirtualMachine)?,
+    package func fill(
+        _ machine: VirtualMachine, _ sources: [String: DiskSource], _ original: (controller: any VMHandle, machine: VirtualMachine)?,
         _ kept: [UInt8]?, _ progress: DiskProgress
     ) async throws {
         // Of a thin disk nothing is read that was not written.

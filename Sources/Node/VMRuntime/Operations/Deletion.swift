@@ -9,17 +9,17 @@ import NodeContext
 import NodeStorage
 
 /// Deletes a VM. Its disks are kept until their space is needed, so that it can be undeleted.
-enum Deletion {
+package enum Deletion {
     /// The number of deleted VMs that are kept. They are part of the configuration, which every node and the witness store.
     private static let deletedLimit = 64
 
-    static func delete(_ vm: isolated some VMHandle) async throws(APIError) {
+    package static func delete(_ vm: isolated some VMHandle) async throws(APIError) {
         try await vm.withOperationLock(for: .delete) { () async throws(APIError) in
             guard vm.local == nil, !vm.isMigrating else {
                 throw vm.error(.refused, "\(vm.name) is not stopped. Stop it first with: apus vm stop \(vm.name)")
             }
             do {
-                if try await !shelve(vm) { try await destroy(vm) }
+                try await vm.suspendingReplica { if try await !shelve(vm) { try await destroy(vm) } }
             } catch {
                 let cause = vm.translate(error, while: "Deleting \(vm.name)")
                 guard vm.stored.machine.isIncomplete == true else { throw cause }
@@ -51,7 +51,7 @@ enum Deletion {
     }
 
     /// Deletes the VM and frees its space. Every step is idempotent, and the VM is marked incomplete until the last one.
-    static func destroy(_ vm: isolated some VMHandle) async throws {
+    package static func destroy(_ vm: isolated some VMHandle) async throws {
         try await vm.registry.retire(vm.stored.machine, requestedBy: vm.requester)
         try vm.update { $0.machine.isIncomplete = true }
         try await vm.allocator.release(vm.stored.machine)

@@ -68,9 +68,11 @@ enum DiskMove {
             vm.copies.progress = progress
             defer { vm.copies.progress = nil }
             do {
-                // Clean up after an interrupted move.
-                try await endMoves(vm)
-                try await body(progress)
+                try await vm.suspendingReplica {
+                    // Clean up after an interrupted move.
+                    try await endMoves(vm)
+                    try await body(progress)
+                }
             } catch { throw vm.translate(error, while: "Moving disks of \(vm.name)") }
         }
     }

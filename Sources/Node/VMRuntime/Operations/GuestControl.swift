@@ -7,7 +7,7 @@ import QMP
 import VMProcess
 
 /// Pauses, resumes and resets a guest. A pause is written to the log first, so reconciliation completes it and keeps it.
-enum GuestControl {
+package enum GuestControl {
     enum Action: String {
         case pause = "Pausing"
         case resume = "Resuming"
@@ -51,7 +51,7 @@ enum GuestControl {
     }
 
     /// Lets a stopped guest run. If a user has paused it, it is paused again at once: only `cont` reactivates the disks after a transfer.
-    static func continueGuest(_ vm: isolated some PowerHandle, _ local: LocalMachine) async throws {
+    package static func continueGuest(_ vm: isolated some PowerHandle, _ local: LocalMachine) async throws {
         let isPaused = await vm.logEntry?.isPaused == true
         guard await vm.mayKeepRunning(since: vm.stored.epoch) else {
             throw vm.error(.refused, "\(vm.node) has lost quorum or no longer owns \(vm.name). See: apus cluster status")

@@ -9,7 +9,7 @@ import QEMU
 import VMProcess
 
 /// Checks whether a VM can migrate, and predicts the duration and the downtime. A plan and a migration run the same checks.
-enum MigrationPreflight {
+package enum MigrationPreflight {
     static func plan(_ vm: isolated some VMHandle, _ order: MigrationOrder) async throws(APIError) -> MigrationPlan {
         try checkLimits(vm, of: order)
         return try await predict(vm, order)
@@ -61,7 +61,7 @@ enum MigrationPreflight {
         } catch { throw vm.translate(error, while: "Planning the migration of \(order.vm)") }
     }
 
-    static func checkLimits(_ vm: isolated some VMHandle, of order: MigrationOrder) throws(APIError) {
+    package static func checkLimits(_ vm: isolated some VMHandle, of order: MigrationOrder) throws(APIError) {
         guard (1...600_000).contains(order.maxBlackoutMilliseconds) else {
             throw vm.error(
                 .invalid, "A maximum downtime (blackout) of \(order.maxBlackoutMilliseconds) ms is out of range. Use 1ms to 10min.")

@@ -6,7 +6,7 @@ import QEMU
 import VMProcess
 
 /// What operations that stop and continue a guest borrow from the controller, in addition to ``VMHandle``.
-protocol PowerHandle: VMHandle {
+package protocol PowerHandle: VMHandle {
     /// Starts QEMU. The guest continues from its saved state, if it has one.
     func boot() async throws(APIError)
     /// Ends QEMU without asking the guest.
@@ -17,12 +17,12 @@ protocol PowerHandle: VMHandle {
 
 extension VMHandle {
     /// The VM's entry in the cluster configuration, as far as this node knows it.
-    var logEntry: ClusterMachine? {
+    package var logEntry: ClusterMachine? {
         get async { await registry.state?.machines[name].flatMap { $0.machine.definition.id == stored.machine.definition.id ? $0 : nil } }
     }
 
     /// The entry that a ``PowerChange`` is based on. Fails if the cluster cannot record one, or if the VM is leaving this node.
-    func entryForPowerChange() async throws(APIError) -> ClusterMachine {
+    package func entryForPowerChange() async throws(APIError) -> ClusterMachine {
         guard let state = await registry.state else {
             throw error(.refused, "This operation needs a cluster configuration, which a fixed list of nodes does not have.")
         }
@@ -36,7 +36,7 @@ extension VMHandle {
     /// Writes a change to the cluster configuration, unless the ownership has changed since `entry` was read.
     ///
     /// - Parameter isRequested: False if the node acts on its own, so that the event names no user.
-    func commit(_ change: PowerChange, basedOn entry: ClusterMachine, isRequested: Bool = true) async throws {
+    package func commit(_ change: PowerChange, basedOn entry: ClusterMachine, isRequested: Bool = true) async throws {
         let command = ClusterCommand.changePower(machine: name, epoch: entry.epoch, change: change)
         try await registry.settle(command, requestedBy: isRequested ? requester : nil) { state in
             guard let now = state.machines[entry.name], now.epoch == entry.epoch else { return false }
@@ -54,7 +54,7 @@ extension VMHandle {
     }
 
     /// Copies the VM from the cluster configuration to the stored state.
-    func refreshStored() async throws {
+    package func refreshStored() async throws {
         if let machine = await logEntry?.machine, machine != stored.machine { try update { $0.machine = machine } }
     }
 

@@ -17,7 +17,7 @@ import VMProcess
 ///
 /// Each step is written to the cluster configuration first, and ``VMHandle/followDefinition()`` then applies it to QEMU. Reconciliation
 /// can therefore finish a change that was interrupted.
-enum Reconfiguration {
+package enum Reconfiguration {
     static func apply(_ vm: isolated some VMHandle, _ request: ChangeMachineRequest) async throws(APIError) {
         try await vm.withOperationLock(for: .change) { () async throws(APIError) in
             try await vm.requireNoStandby(to: "change it")
@@ -160,7 +160,7 @@ enum Reconfiguration {
         try await vm.commit(machine.redefined(as: definition))
     }
 
-    static func rename(_ vm: isolated some VMHandle, to new: VMName) async throws {
+    package static func rename(_ vm: isolated some VMHandle, to new: VMName) async throws {
         let name = vm.name
         try await vm.registry.settle(.renameMachine(machine: name, to: new), requestedBy: vm.requester) {
             $0.machines[name] == nil && $0.machines[new] != nil

@@ -14,8 +14,8 @@ import VMProcess
 
 /// Creates, lists, deletes and reverts the snapshots of a VM. They are stored in its thin disks, and their descriptions and
 /// memory images are recorded in the log.
-enum Snapshots {
-    static func all(_ vm: isolated some VMHandle) async throws(APIError) -> [MachineSnapshot] {
+package enum Snapshots {
+    package static func all(_ vm: isolated some VMHandle) async throws(APIError) -> [MachineSnapshot] {
         // Replication may be writing to the images.
         if await vm.registry.state?.machines[vm.name]?.isStandby == true { return [] }
         return try await vm.withOperationLock(for: .copy) { () async throws(APIError) in

@@ -9,11 +9,11 @@ import QMP
 import VMProcess
 
 /// Moves the TPM state of a VM that was migrated to this node onto its volume.
-enum TPMTransfer {
+package enum TPMTransfer {
     /// Brings what a machine's TPM has kept on this node so far to its volume, where it keeps everything from then on. Safe to repeat.
     ///
     /// Only once the machine is this node's. A machine runs also when that fails: its TPM works, and this is done at the next look.
-    static func settleTPM(_ vm: isolated some VMHandle, _ local: LocalMachine) async {
+    package static func settleTPM(_ vm: isolated some VMHandle, _ local: LocalMachine) async {
         guard local.machine.definition.isTrusted, await local.mayNeed(.settledTPM) else { return }
         do {
             try await bringTPMState(vm, of: local)

@@ -16,19 +16,21 @@ extension VMHandle {
         throw error(.refused, "\(cause), so you cannot \(action) here. Run the command at site \(site).")
     }
 
-    /// Runs an operation that moves or frees the extents of the VM. If the VM is a replica, uploads and readers stop first.
-    func suspendingReplica(_ body: @Sendable () async throws -> Void) async throws(APIError) {
-        if await registry.state?.machines[name]?.isStandby == true {
-            return try await replicas.exclusively(stored.machine.definition.id, "Changing \(name)") { _ in try await body() }
+    /// Runs work that moves or frees the extents of the VM, under its lock. If the VM is a replica, uploads and readers stop first.
+    func suspendingReplica(_ body: nonisolated(nonsending) () async throws -> Void) async throws {
+        guard await logEntry?.isStandby == true else { return try await body() }
+        let resume = try await tools.secondSite.suspendReplica(stored.machine.definition.id, tools)
+        do { try await body() } catch {
+            await resume()
+            throw error
         }
-        do { try await body() } catch { throw translate(error, while: "Changing \(name)") }
+        await resume()
     }
 
-    /// Takes the operation lock for the holder of a ``ReplicaAccess``. The timeout is short, because a failover takes the two locks in
-    /// the opposite order.
-    func withReplicaLock(_ body: @Sendable () async throws -> Void) async throws(APIError) {
-        try await withOperationLock(for: .discard, within: .seconds(2)) { () async throws(APIError) in
-            do { try await body() } catch { throw translate(error, while: "Updating the replica \(name)") }
+    /// Takes the operation lock for a change that replication makes to a replica.
+    package func withReplicaLock<Value: Sendable>(_ body: @Sendable () async throws -> Value) async throws(APIError) -> Value {
+        try await withOperationLock(for: .discard) { () async throws(APIError) in
+            do { return try await body() } catch { throw translate(error, while: "Updating the replica \(name)") }
         }
     }
 }

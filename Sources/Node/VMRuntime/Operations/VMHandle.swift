@@ -14,7 +14,7 @@ import VMProcess
 ///
 /// An operation is a static function with an `isolated` handle. It runs on the controller's actor, and cannot reach the state that
 /// reconciliation depends on.
-protocol VMHandle: Actor, MachinePart {
+package protocol VMHandle: Actor, MachinePart {
     var stored: StoredMachine { get }
     /// The QEMU of the VM, if this node is connected to one.
     var local: LocalMachine? { get }
@@ -52,19 +52,19 @@ extension VMHandle {
     /// How long a request waits for the lock. Reconciliation holds it for milliseconds, and a start for seconds.
     static var patience: Duration { .seconds(15) }
 
-    var folder: MachineFolder { MachineFolder(path: configuration.directories.runtime + "/machines/\(name)") }
-    var name: VMName { stored.machine.name }
+    package var folder: MachineFolder { MachineFolder(path: configuration.directories.runtime + "/machines/\(name)") }
+    package var name: VMName { stored.machine.name }
     /// The QEMU process of the VM, whether or not its monitor is connected.
-    var process: MachineProcess? { local?.process ?? unreachableProcess }
+    package var process: MachineProcess? { local?.process ?? unreachableProcess }
 
-    func withOperationLock<Result>(
+    package func withOperationLock<Result>(
         for purpose: OperationLock.Purpose, _ body: nonisolated(nonsending) () async throws(APIError) -> Result
     ) async throws(APIError) -> Result {
         try await withOperationLock(for: purpose, within: Self.patience, body)
     }
 
     /// Writes the VM to the cluster configuration, and then to the stored state.
-    func commit(_ machine: VirtualMachine) async throws {
+    package func commit(_ machine: VirtualMachine) async throws {
         try await registry.settle(.changeMachine(machine: machine), requestedBy: requester) {
             $0.machines[machine.name]?.machine == machine
         }
@@ -91,22 +91,22 @@ extension VMHandle {
     }
 
     /// Like ``update(_:)``, for a change that has already happened. A failure is only logged.
-    func note(_ change: (inout StoredMachine) -> Void) {
+    package func note(_ change: (inout StoredMachine) -> Void) {
         do { try update(change) } catch { log("failed to save the VM state", error, .error) }
     }
 
     /// Logs the failure of a step that is optional or will be retried.
-    func log(_ what: Logger.Message, _ error: any Error, _ level: Logger.Level = .warning) {
+    package func log(_ what: Logger.Message, _ error: any Error, _ level: Logger.Level = .warning) {
         logger.log(level: level, what, metadata: ["vm": "\(name)", "error": "\(error)"])
     }
 
-    func silence(of process: MachineProcess) -> String {
+    package func silence(of process: MachineProcess) -> String {
         "The QEMU process of \(name) (PID \(process.processID)) does not respond. Power it off with: " + "apus vm stop \(name) --force"
     }
 }
 
 /// The copies of a VM's disks that are in progress.
-struct DiskCopies {
+package struct DiskCopies {
     var progress: DiskProgress?
     /// Set while the VM itself is being created.
     var making: DiskProgress?
@@ -115,7 +115,7 @@ struct DiskCopies {
     var restoring = Restoring()
     var memory: MemoryTransfer?
     /// Increases before anything can write to the disks of a stopped VM. Readers without the operation lock compare it.
-    var revision = 0
+    package var revision = 0
     /// Copies the detached disks of a running VM to another volume.
     var detachedDisks: Task<Void, any Error>?
 }

@@ -321,7 +321,7 @@ actor ClusterFollower: MachinePart {
             for controller in roster.all.values { group.addTask { try await controller.endIfForeign(known, in: state, on: id) } }
             var open = Set(making.values.map(\.id))
             for try await machine in group { if let machine { open.insert(machine) } }
-            try tools.replicaTable.fenceOutdatedWrites(known)
+            try tools.secondSite.fenceOutdatedWrites(known)
             return open
         }
     }

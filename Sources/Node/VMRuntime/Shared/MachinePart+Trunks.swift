@@ -5,7 +5,7 @@ import NodeContext
 
 extension MachinePart {
     /// Rejects a new or changed trunk that contains a VLAN which this host keeps from its guests.
-    nonisolated func checkTrunks(of definition: VMDefinition, current: VMDefinition? = nil) async throws(APIError) {
+    package nonisolated func checkTrunks(of definition: VMDefinition, current: VMDefinition? = nil) async throws(APIError) {
         let changed = definition.interfaces.filter { new in
             new.vlans != nil && current?.interfaces.contains { $0.place == new.place } != true
         }

@@ -9,41 +9,41 @@ import VMMigration
 import VMProcess
 
 /// What the machines of a node share: the ways to disks, configuration, other nodes and the host. None of it knows what is in a machine.
-struct MachineTools: Sendable {
-    let environment: NodeEnvironment
+package struct MachineTools: Sendable {
+    package let environment: NodeEnvironment
     let storage: StorageAccess
     let host: HostCapabilities
     let store: MachineStore
     let roster: MachineRoster
-    let departures: Departures
-    let networks: HostNetworks
+    package let departures: Departures
+    package let networks: HostNetworks
     let launcher: any VMLauncher
     let clock: any NodeClock
-    let replication = ReplicationSender()
-    let siteMoves = SiteMoveJobs()
-    let sites = SiteContacts()
+    package let siteMoves = SiteMoveJobs()
     let certificateWarning = CertificateWarning()
-    let replicaTable = ReplicaTable()
     let readiness = ReadinessMonitor()
     let heartbeat: HeartbeatProcess
+    let secondSite: any SecondSite
+
+    /// The VM for an operation between sites; nil if it is not on this node.
+    func handle(of name: VMName) -> (any SiteHandle)? { roster[name] }
 }
 
 /// A part of the node that looks after machines, or uses what they share.
-protocol MachinePart: NodeComponent {
+package protocol MachinePart: NodeComponent {
     nonisolated var tools: MachineTools { get }
 }
 
 extension MachinePart {
-    nonisolated var environment: NodeEnvironment { tools.environment }
-    nonisolated var storage: StorageAccess { tools.storage }
-    nonisolated var host: HostCapabilities { tools.host }
-    nonisolated var clock: any NodeClock { tools.clock }
+    package nonisolated var environment: NodeEnvironment { tools.environment }
+    package nonisolated var storage: StorageAccess { tools.storage }
+    package nonisolated var host: HostCapabilities { tools.host }
+    package nonisolated var clock: any NodeClock { tools.clock }
     nonisolated var roster: MachineRoster { tools.roster }
     /// With what a machine's memory is sent and received here.
-    nonisolated func streams(of machine: LocalMachine) -> MemoryStreams {
+    package nonisolated func streams(of machine: LocalMachine) -> MemoryStreams {
         MemoryStreams(identityFolder: configuration.directories.identity + "/qemu", user: machine.process.user)
     }
-    nonisolated var allocator: VolumeAllocator { VolumeAllocator(environment: environment, storage: storage) }
-    nonisolated var replicas: ReplicaStorage { ReplicaStorage(tools: tools) }
+    package nonisolated var allocator: VolumeAllocator { VolumeAllocator(environment: environment, storage: storage) }
     nonisolated var catalog: BackupCatalog { BackupCatalog(environment: environment) }
 }

@@ -12,13 +12,13 @@ import Synchronization
 
 /// What this host's memory is promised to. A guest gets its memory from the kernel when it first touches it, hours after it was started, so what is free
 /// now says little about what will be.
-struct HostMemory {
+package struct HostMemory {
     /// MiB, as all of these.
     var total: Int
     /// What the machines that run here were promised, with what QEMU itself needs.
     var promised: Int
     /// What a new machine can have.
-    var available: Int
+    package var available: Int
 
     /// Kept for the host itself: the kernel's caches, the services, a backup.
     static func reserve(of total: Int) -> Int { min(max(total / 32, 256), 4_096) }
@@ -31,7 +31,7 @@ struct HostMemory {
 
 /// What nodes have for machines.
 extension MachinePart {
-    nonisolated func memory() async throws(APIError) -> HostMemory {
+    package nonisolated func memory() async throws(APIError) -> HostMemory {
         let percent = await registry.state?.memoryPercent ?? MemoryPromise.usual
         let host: (total: Int, available: Int)
         do { host = try HostFacts.memoryMiB() } catch { throw translate(error, while: "Reading the host's memory") }
@@ -96,7 +96,7 @@ extension MachinePart {
     }
 
     /// What the nodes have that the cluster may place machines on.
-    nonisolated func factsOfTakers(in state: ClusterState) async throws(APIError) -> [NodeID: NodeFacts] {
+    package nonisolated func factsOfTakers(in state: ClusterState) async throws(APIError) -> [NodeID: NodeFacts] {
         let facts = try await nodeStatuses().compactMap { status -> (NodeID, NodeFacts)? in
             guard let facts = status.facts, let node = state.node(named: status.name), node.takesMachines else { return nil }
             return (node.id, facts)
@@ -105,7 +105,7 @@ extension MachinePart {
     }
 
     /// Every machine of the cluster, as far as its nodes answer, sorted by name.
-    nonisolated func machineStatuses() async -> [VMStatus] {
+    package nonisolated func machineStatuses() async -> [VMStatus] {
         var byName: [VMName: VMStatus] = [:]
         for status in await ownStatuses() { byName[status.machine.name] = status }
         for status in await peers.answers(to: { (peer) async throws(APIError) in try await peer.ownMachines() }).values.joined() {
@@ -134,7 +134,7 @@ extension MachinePart {
     }
 
     /// Those that this node owns or receives.
-    nonisolated func ownStatuses() async -> [VMStatus] {
+    package nonisolated func ownStatuses() async -> [VMStatus] {
         let all = await roster.askAll { await $0.isHere ? await $0.status : nil }
         return all.values.compactMap(\.self).sorted { $0.machine.name < $1.machine.name }
     }

@@ -5,59 +5,61 @@ import MigrationRules
 import Synchronization
 
 /// The progress and the cancellation of one outgoing move.
-final class SiteMoveJob: Sendable {
-    struct State {
-        var progress = MigrationProgress(phase: .preparing)
-        var diskBytes: UInt64 = 0
-        var stoppedAt: ContinuousClock.Instant?
-        var downtime: Duration?
-        var isCanceled = false
+package final class SiteMoveJob: Sendable {
+    package struct State {
+        package var progress = MigrationProgress(phase: .preparing)
+        package var diskBytes: UInt64 = 0
+        package var stoppedAt: ContinuousClock.Instant?
+        package var downtime: Duration?
+        package var isCanceled = false
         /// The current step must end by this time, or the move is abandoned.
-        var deadline: ContinuousClock.Instant?
+        package var deadline: ContinuousClock.Instant?
 
         /// Whether the release may have been proposed, so that the move cannot be canceled.
-        var isCommitted: Bool { progress.phase == .committing || progress.phase == .resuming }
+        package var isCommitted: Bool { progress.phase == .committing || progress.phase == .resuming }
     }
 
-    let id = UUID()
-    let order: MigrationOrder
-    let source: NodeName
-    let requestedBy = Requester.name ?? Requester.root
+    package let id = UUID()
+    package let order: MigrationOrder
+    package let source: NodeName
+    package let requestedBy = Requester.name ?? Requester.root
     private let began = ContinuousClock.now
     private let followers = Followers<MigrationStatus>()
     private let current = Mutex(State())
     private let result = Mutex<MigrationStatus?>(nil)
 
-    init(order: MigrationOrder, source: NodeName) { (self.order, self.source) = (order, source) }
+    package init(order: MigrationOrder, source: NodeName) { (self.order, self.source) = (order, source) }
 
-    var state: State { current.withLock { $0 } }
-    var status: MigrationStatus {
+    package var state: State { current.withLock { $0 } }
+    package var status: MigrationStatus {
         var progress = state.progress
         progress.elapsedMilliseconds = began.duration(to: .now).milliseconds
         return MigrationStatus(id: id, order: order, source: source, progress: progress)
     }
 
-    func update(_ change: (inout State) -> Void) {
+    package func update(_ change: (inout State) -> Void) {
         current.withLock { change(&$0) }
         followers.tell(status)
     }
 
-    func follow() -> Followers<MigrationStatus>.Stream { result.withLock { $0.map(Followers.over) ?? followers.follow(from: status) } }
+    package func follow() -> Followers<MigrationStatus>.Stream {
+        result.withLock { $0.map(Followers.over) ?? followers.follow(from: status) }
+    }
 
-    func cancel() throws(APIError) -> MigrationStatus {
+    package func cancel() throws(APIError) -> MigrationStatus {
         update { if !$0.isCommitted { $0.isCanceled = true } }
         guard state.isCanceled else { throw APIError(.refused, "It is too late to cancel: \(order.vm) is switching over.", node: source) }
         return status
     }
 
     /// Passes the point of no return, unless the move was canceled.
-    func commit() throws {
+    package func commit() throws {
         try Task.checkCancellation()
         update { if !$0.isCanceled { $0.progress.phase = .committing } }
         guard state.isCommitted else { throw CancellationError() }
     }
 
-    func finish(with status: MigrationStatus) {
+    package func finish(with status: MigrationStatus) {
         result.withLock { $0 = status }
         followers.tell(status)
         followers.end()
@@ -65,12 +67,12 @@ final class SiteMoveJob: Sendable {
 }
 
 /// The moves that leave this node for another site. It owns their tasks.
-final class SiteMoveJobs: Sendable {
+package final class SiteMoveJobs: Sendable {
     private let running = Mutex<[UUID: (job: SiteMoveJob, task: Task<Void, Never>)]>([:])
 
     var all: [SiteMoveJob] { running.withLock { $0.values.map(\.job) } }
 
-    func start(_ job: SiteMoveJob, _ run: @escaping @Sendable () async -> MigrationStatus) {
+    package func start(_ job: SiteMoveJob, _ run: @escaping @Sendable () async -> MigrationStatus) {
         running.withLock { jobs in
             let task = Task {
                 let status = await run()

@@ -7,7 +7,7 @@ import Synchronization
 /// Polls the readiness of the VMs that local VMs wait for. It is idle while no VM waits.
 ///
 /// Controllers only read the latest results, so an unreachable node delays no reconciliation.
-final class ReadinessMonitor: Sendable {
+package final class ReadinessMonitor: Sendable {
     private struct Round {
         var began: Duration
         var statuses: [VMName: ReadinessStatus]
@@ -42,7 +42,7 @@ final class ReadinessMonitor: Sendable {
     }
 
     /// Asks the owner according to the log. A failed node can still report a VM that is about to restart elsewhere.
-    static func check(_ name: VMName, in state: ClusterState, from local: some MachinePart) async -> ReadinessStatus {
+    package static func check(_ name: VMName, in state: ClusterState, from local: some MachinePart) async -> ReadinessStatus {
         guard let owner = state.machines[name].flatMap({ state.nodes[$0.owner] }), owner.presence == .up else {
             return ReadinessStatus(.notReady, "The node of \(name) is down or isolated.")
         }

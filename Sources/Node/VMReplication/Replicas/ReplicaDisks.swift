@@ -1,0 +1,161 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import DiskImages
+import Executors
+import Foundation
+import NodeContext
+import NodeStorage
+import RecoveryPoints
+import VMRuntime
+
+/// The disks and the journal of a replica on their volumes. Writes fail after this node has lost quorum or the ownership of the VM.
+struct ReplicaDisks: SitePart {
+    static let initialJournalByteCount: UInt64 = 16 << 20
+
+    let runtime: SiteRuntime
+    let vm: any SiteHandle
+    /// The entry of the VM when its ownership was verified.
+    let verified: ClusterMachine
+    let fence: WriteFence
+    /// Whether growth must stay within the peer's quota. The quota must not prevent a failover or a failback.
+    var enforcesQuota = true
+
+    /// The current entry of the VM. Fails if its owner or role has changed.
+    func entry() async throws(APIError) -> ClusterMachine {
+        let (state, id) = (try await currentState(), verified.machine.definition.id)
+        let named = state.machines[verified.name]
+        guard let entry = named?.machine.definition.id == id ? named : state.machine(withID: id), entry.machine.isIncomplete != true,
+            entry.owner == verified.owner, entry.epoch == verified.epoch, entry.isStandby == verified.isStandby,
+            entry.demotions == verified.demotions
+        else { throw error(.refused, "The replica \(verified.name) was reassigned, promoted or deleted. See: apus replica list") }
+        return entry
+    }
+
+    // MARK: The store
+
+    /// Opens the store with the attached and detached disks. The guest owns the disks of a primary, so its store has none.
+    func withStore<Value: Sendable>(_ body: @Sendable (RecoveryPointStore) async throws -> Value) async throws -> Value {
+        let machine = try await entry().machine
+        let variables = machine.firmwareVariables.map { [VMDisk(name: VirtualMachine.firmwareVariablesName, byteCount: $0.byteCount)] }
+        let journal = try await journal()
+        return try await open(verified.isStandby ? machine.storedDisks + (variables ?? []) : [], besides: [:]) { disks in
+            try await body(store(in: journal, disks: disks))
+        }
+    }
+
+    /// Makes the present content of the disks the newest point. It removes the points that depend on their earlier content.
+    func adopt(as point: RecoveryPoint) async throws {
+        let journal = try await journal()
+        let entry = try await entry()
+        let attached = entry.machine.replicatedDisks.map { entry.machine.storedDisk($0.key) ?? VMDisk(name: $0.key, byteCount: $0.value) }
+        try await open(attached, besides: [:]) { disks in
+            _ = try await store(in: journal, disks: disks).adopt(
+                id: point.id, capturedAt: point.capturedAt, metadata: PointMetadata(entry).encoded, isPinned: point.isPinned, now: Date())
+        }
+    }
+
+    /// Copies the pinned points into the journal, so that they remain valid when a guest writes to the disks.
+    func preservePinnedPoints(in store: RecoveryPointStore) async throws(APIError) {
+        do { try await store.preservePinnedPoints() } catch {
+            let cause = translate(error, while: "Copying the pinned recovery points of \(verified.name)")
+            throw self.error(
+                cause.code, "\(cause)\nTo continue without a pinned point, delete it. See: apus replica points \(verified.name)")
+        }
+    }
+
+    private func store(in journal: any ImageBytes, disks: [String: any ImageBytes]) async throws -> RecoveryPointStore {
+        try await RecoveryPointStore(journal: journal, disks: disks) { try await grow(VirtualMachine.journalName, to: $0, preferred: $1) }
+    }
+
+    /// New extents can contain the journal of a deleted VM, so they count only after they were formatted.
+    private func journal() async throws -> any ImageBytes {
+        if try await entry().machine.hasJournal == true { return try await bytes(of: VirtualMachine.journalName) }
+        let journal = try await grow(VirtualMachine.journalName, to: Self.initialJournalByteCount)
+        try await RecoveryPointStore.format(journal)
+        var machine = try await entry().machine
+        machine.hasJournal = true
+        try await commit(machine)
+        return journal
+    }
+
+    /// Opens disks as the guest sees them. It is recursive, because a thin disk is open only inside a closure.
+    private func open<Value: Sendable>(
+        _ disks: [VMDisk], besides opened: [String: any ImageBytes], _ body: @Sendable ([String: any ImageBytes]) async throws -> Value
+    ) async throws -> Value {
+        guard let disk = disks.first else { return try await body(opened) }
+        func openRest(_ bytes: any ImageBytes) async throws -> Value {
+            try await open(Array(disks.dropFirst()), besides: opened.merging([disk.name: bytes]) { $1 }, body)
+        }
+        guard disk.isThin == true else { return try await openRest(bytes(of: disk.name, byteCount: disk.byteCount)) }
+        let growImage: ThinImage.Grow = { minimum in
+            try await grow(disk.name, to: minimum, preferred: minimum + ThinRoom.next(after: minimum, for: disk.byteCount))
+        }
+        let result: Value? = try await ThinImage(in: bytes(of: disk.name)).withGuestBytes(writable: true, grow: growImage) {
+            $0.byteCount < disk.byteCount ? nil : .some(try await openRest($0))
+        }
+        if let result { return result }
+        try await ThinImage(in: bytes(of: disk.name)).resize(to: disk.byteCount, grow: growImage)
+        return try await ThinImage(in: bytes(of: disk.name)).withGuestBytes(writable: true, grow: growImage) { try await openRest($0) }
+    }
+
+    // MARK: Extents
+
+    private func bytes(of disk: String, byteCount: UInt64? = nil) async throws -> any ImageBytes {
+        GuardedBytes(base: try await storage.bytes(of: entry().machine.extents(of: disk), byteCount: byteCount)) { write in
+            try Task.checkCancellation()
+            _ = try await entry()
+            try await fence.write(under: verified.epoch, write)
+        }
+    }
+
+    /// Enlarges the extents of a disk or of the journal to a total size, and returns all of them.
+    func grow(_ disk: String, to minimum: UInt64, preferred: UInt64 = 0) async throws -> any ImageBytes {
+        try await replicaTable.allocations.run { () async throws in
+            let entry = try await entry()
+            let allocated = entry.machine.room(of: disk)
+            guard allocated < minimum else { return }
+            let needed = ReplicaAdmission.wholeMebibytes(minimum - allocated)
+            var size = ReplicaAdmission.wholeMebibytes(max(minimum, preferred) - allocated)
+            if enforcesQuota, let site = entry.replication?.site {
+                size = try ReplicaAdmission.allowance(minimum: needed, preferred: size, for: site, in: await currentState())
+            }
+            do { try await change(.extend(machine: entry.name, disks: [disk: size])) } catch let failure as APIError
+                where failure.code == .failed && size > needed
+            {
+                // The volume may have space for the data, but not for the reserve.
+                try await change(.extend(machine: entry.name, disks: [disk: needed]))
+            }
+        }
+        return try await bytes(of: disk)
+    }
+
+    /// Frees the extents that the definition does not need.
+    func freeUnusedExtents() async throws {
+        let entry = try await entry()
+        if entry.withoutLooseRoom != entry.machine { try await change(.tidy(machine: entry.name)) }
+    }
+
+    /// Writes the VM to the cluster configuration.
+    func commit(_ machine: VirtualMachine) async throws {
+        try await toItsEnd { () async throws in
+            try await registry.settle(.changeMachine(machine: machine), requestedBy: nil) { $0.machines[machine.name]?.machine == machine }
+            try await vm.refreshStored()
+        }
+    }
+
+    /// Changes the allocation, and waits until this node's copy of the configuration shows the result.
+    private func change(_ request: RoomOrder) async throws {
+        try await toItsEnd { () async throws in
+            let changed = try await allocator.change(request).machine
+            let end = ContinuousClock.now + .seconds(10)
+            while try await entry().machine != changed {
+                guard ContinuousClock.now < end else {
+                    throw error(.timeout, "Timed out allocating space for \(verified.name). Try again.")
+                }
+                await pause(for: .milliseconds(5))
+            }
+            try await vm.refreshStored()
+        }
+    }
+}

@@ -1,0 +1,92 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import DiskImages
+import Foundation
+import NodeContext
+import NodeStorage
+import QEMU
+import RecoveryPoints
+import VMRuntime
+
+/// Changes the definition and the disks of a replica without the loss of a recovery point. It can be repeated after an interruption.
+struct ReplicaReconfiguration: SitePart {
+    private let disks: ReplicaDisks
+    private let entry: ClusterMachine
+    private let wanted: VMDefinition
+    /// The detached disks to free.
+    private var obsolete: [String] = []
+
+    var runtime: SiteRuntime { disks.runtime }
+
+    /// Prepares the change to the definition of the primary.
+    init(_ disks: ReplicaDisks, following definition: VMDefinition) async throws {
+        (self.disks, wanted) = (disks, definition)
+        entry = try await disks.entry()
+        // A VM that has run here can have detached disks that were never replicated.
+        guard entry.demotions == nil, let detached = entry.machine.detached else { return }
+        let newest = try await replicas.storedPoints(of: entry).last?.diskByteCounts ?? [:]
+        obsolete = detached.map(\.name).filter { name in newest[name] == nil && !definition.disks.contains { $0.name == name } }
+    }
+
+    /// Prepares the change to the definition of a recovery point.
+    init(_ disks: ReplicaDisks, revertingTo point: StoredPoint) async throws {
+        self.disks = disks
+        entry = try await disks.entry()
+        wanted = try entry.definition(revertedTo: PointMetadata(point).definition, in: await disks.currentState())
+    }
+
+    var isNeeded: Bool {
+        wanted != entry.machine.definition || !obsolete.isEmpty || entry.planned != nil || entry.withoutLooseRoom != entry.machine
+            || entry.machine.reverting != nil || entry.machine.origin != nil
+    }
+
+    /// The caller holds the operation lock of the VM, and the store is closed.
+    func apply() async throws {
+        guard await disks.vm.process == nil else {
+            throw error(.busy, "The replica \(entry.name) cannot be changed during a move. Try again after the move.")
+        }
+        let name = entry.name
+        if entry.planned != nil {
+            try await registry.settle(.planMachine(machine: name, definition: nil), requestedBy: nil) { $0.machines[name]?.planned == nil }
+        }
+        try await disks.freeUnusedExtents()
+        let shrunk = wanted.disks.filter { $0.byteCount < entry.machine.storedDisk($0.name)?.byteCount ?? 0 }.map(\.name)
+        if !(shrunk + obsolete).isEmpty {
+            try await disks.withStore { store in
+                for disk in shrunk + obsolete { try await store.releaseDisk(disk) }
+            }
+        }
+        try await allocate()
+        var machine = try await disks.entry().machine
+        machine.detached?.removeAll { obsolete.contains($0.name) }
+        machine = machine.redefined(as: wanted)
+        machine.definition.name = name
+        // A snapshot revert or a restore that the former primary left incomplete would replace replicated data at the next start.
+        (machine.reverting, machine.origin) = (nil, nil)
+        try await disks.commit(machine)
+        if wanted.name != name { try await Reconfiguration.rename(disks.vm, to: wanted.name) }
+        try await disks.freeUnusedExtents()
+    }
+
+    /// Allocates and clears new space, which can contain the data of another VM. A thin disk is enlarged when it is opened.
+    private func allocate() async throws {
+        let machine = try await disks.entry().machine
+        for disk in wanted.disks {
+            let old = machine.storedDisk(disk.name)?.byteCount ?? 0
+            if disk.isThin == true, old == 0 || disk.byteCount < old {
+                let bytes = try await disks.grow(disk.name, to: ThinRoom.first(for: disk.byteCount))
+                try await ThinImage(in: bytes).make(byteCount: disk.byteCount, in: configuration.directories.state)
+            } else if disk.isThin != true, disk.byteCount > old {
+                try await clear(disks.grow(disk.name, to: disk.byteCount), from: old)
+            }
+        }
+        guard wanted.firmware == .uefi, machine.firmwareVariables == nil else { return }
+        try await clear(disks.grow(VirtualMachine.firmwareVariablesName, to: UEFIFirmware().variablesByteCount), from: 0)
+    }
+
+    private func clear(_ bytes: any ImageBytes, from offset: UInt64) async throws {
+        try await bytes.zero(at: offset, count: bytes.byteCount - offset)
+        try await bytes.synchronize()
+    }
+}

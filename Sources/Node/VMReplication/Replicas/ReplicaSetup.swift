@@ -1,0 +1,142 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import Executors
+import Foundation
+import Logging
+import MachineRules
+import NodeContext
+import NodeStorage
+import VMDefinitions
+import VMRuntime
+
+/// Creates or updates a replica so that it matches the offer of its primary.
+struct ReplicaSetup: SitePart {
+    let runtime: SiteRuntime
+    let site: UUID
+    let offer: ReplicaOffer
+
+    /// The VM's lock is always taken before that of its replica, so the update must begin again.
+    struct NeedsOperationLock: Error { let vm: any SiteHandle }
+
+    private var id: UUID { offer.definition.id }
+
+    /// Finds, creates or reassigns the replica.
+    ///
+    /// - Returns: The node that the sender must connect to; nil for this node.
+    func locate(creatingWith maker: MachineMaker) async throws -> NodeName? {
+        // An earlier upload may have started the creation.
+        if let creation = await maker.creations.values.first(where: { $0.id == id }) { _ = await creation.task.value(until: nil) }
+        let state = try await currentState()
+        guard let entry = state.machine(withID: id) else {
+            let target = try target(in: state)
+            guard target == node else { return target }
+            try await create(with: maker, in: state)
+            return nil
+        }
+        guard entry.machine.isIncomplete != true else {
+            throw error(.busy, "The replica of \(offer.definition.name) is being created or deleted. Try again in a moment.")
+        }
+        try ReplicaAdmission.check(entry, from: site, generation: offer.generation)
+        guard entry.owner == registry.nodeID else { return NodeName(unchecked: state.name(of: entry.owner)) }
+        guard let wanted = offer.node, wanted != node else { return nil }
+        try await replicas.reassign(id, to: target(in: state))
+        return wanted
+    }
+
+    /// Applies the primary's definition, policy and settings.
+    ///
+    /// - Throws: ``NeedsOperationLock`` if the disks or the definition must change and the caller does not hold the VM's lock.
+    func update(_ access: isolated ReplicaAccess, holdsOperationLock: Bool) async throws {
+        let disks = try await access.disks()
+        let (entry, state) = (try await disks.entry(), try await currentState())
+        try ReplicaAdmission.check(entry, from: site, generation: offer.generation)
+        try ReplicaAdmission.check(offer.settings, for: entry)
+        let definition = try await definition(in: state, current: entry.machine.definition)
+        let change = try await ReplicaReconfiguration(disks, following: definition)
+        if change.isNeeded {
+            try await access.requireNoReaders()
+            guard holdsOperationLock else { throw NeedsOperationLock(vm: disks.vm) }
+            try await change.apply()
+        }
+        let requester = "site \(state.siteName(site))"
+        if entry.replication?.settings != offer.settings {
+            let command = ClusterCommand.changeReplication(vm: id, change: .configure(site: site, settings: offer.settings))
+            try await registry.settle(command, requestedBy: requester) { $0.machine(withID: id)?.replication?.settings == offer.settings }
+        }
+        var policy = try mapping(in: state).policy(for: offer.policy, current: entry.policy)
+        // The dependencies of several replicas change one at a time, and can form a cycle in between.
+        if let names = policy.startAfter, StartDependencies(in: state).problem(of: entry.name, startingAfter: names) != nil {
+            policy.startAfter = entry.policy?.startAfter
+        }
+        guard policy != entry.policy ?? MachinePolicy() else { return }
+        try await registry.settle(.setPolicy(machine: definition.name, policy: policy), requestedBy: requester) { [policy] in
+            $0.machine(withID: id)?.policy ?? MachinePolicy() == policy
+        }
+    }
+
+    /// Checks that a new replica fits into the peer's quota. A thin disk counts with its initial allocation.
+    static func checkQuota(toCreate definition: VMDefinition, for site: UUID, in state: ClusterState) throws(ReplicaRejection) {
+        let size = definition.disks.reduce(0) { $0 + ($1.isThin == true ? ThinRoom.first(for: $1.byteCount) : $1.byteCount) }
+        _ = try ReplicaAdmission.allowance(minimum: size + ReplicaDisks.initialJournalByteCount + (1 << 20), for: site, in: state)
+    }
+
+    private func target(in state: ClusterState) throws(APIError) -> NodeName {
+        let target = offer.node.map(state.node(named:)) ?? ReplicaAdmission.node(for: id, in: state).flatMap { state.nodes[$0] }
+        guard let target, target.takesMachines else {
+            throw error(
+                .refused, "The other site has no node \(offer.node.map { "\($0) " } ?? "")that accepts VMs. Run there: apus node list")
+        }
+        return target.name
+    }
+
+    private func mapping(in state: ClusterState) throws(APIError) -> ReplicaMapping {
+        guard let peer = state.site(site) else { throw error(.forbidden, "The other site has revoked the pairing. Pair the sites again.") }
+        return ReplicaMapping(from: peer, in: state, directories: configuration.directories)
+    }
+
+    private func definition(in state: ClusterState, current: VMDefinition?) async throws -> VMDefinition {
+        let definition = try mapping(in: state).definition(for: offer.definition, images: offer.images)
+        guard definition != current else { return definition }
+        try DefinitionRules.check(definition)
+        try await checkTrunks(of: definition, current: current)
+        let others = state.machines.values.filter { $0.replication?.role != .test }.map(\.machine)
+        if let conflict = macConflict(of: definition, among: others) {
+            throw error(
+                .refused, "A VM at the other site already has the MAC address \(conflict.address). Change one of the two addresses.")
+        }
+        return definition
+    }
+
+    /// The VM gets its role while it is incomplete, so it cannot be started at any time.
+    private func create(with maker: MachineMaker, in state: ClusterState) async throws {
+        let definition = try await definition(in: state, current: nil)
+        let request = AllocationRequest(definition: definition, volume: try mapping(in: state).volume(for: offer.volume), owner: node)
+        try Self.checkQuota(toCreate: definition, for: site, in: state)
+        try await purgeDeletedCopy(in: state)
+        _ = try await maker.begin(definition.name, id) { (progress) async throws(APIError) in
+            let machine = try await allocator.allocate(request)
+            return try await maker.complete(machine, progress) {
+                let change = ReplicationChange.createReplica(site: site, generation: offer.generation, settings: offer.settings)
+                try await registry.settle(.changeReplication(vm: id, change: change), requestedBy: "site \(state.siteName(site))") {
+                    $0.machine(withID: id)?.isStandby == true
+                }
+                // Concurrent creations may have passed the first check together.
+                _ = try ReplicaAdmission.allowance(minimum: 0, for: site, in: await currentState())
+                try await maker.fill(machine, [:], nil, [], progress)
+            }
+        }
+    }
+
+    /// A deleted VM still holds the UUID. The peer may replace only a deleted counterpart of its own VM.
+    private func purgeDeletedCopy(in state: ClusterState) async throws {
+        guard let deleted = state.deletedMachines?.first(where: { $0.machine.definition.id == id }) else { return }
+        guard deleted.replication?.site == site || deleted.isDiscarded == true else {
+            throw error(
+                .refused,
+                "The other site keeps a deleted VM with the same UUID. Remove it there with `apus vm restore \(id.uuidString.lowercased())` "
+                    + "and `apus vm delete --purge`.")
+        }
+        try await allocator.change(.discard(machine: id))
+    }
+}

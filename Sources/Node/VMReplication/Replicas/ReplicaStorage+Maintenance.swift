@@ -1,0 +1,76 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import Executors
+import Foundation
+import Logging
+import NodeContext
+import RecoveryPoints
+import VMRuntime
+
+/// Background work: replicas leave a drained node, and a primary frees its outdated journal.
+extension ReplicaStorage {
+    /// Runs until it is canceled.
+    func run() async {
+        while await pause(about: .seconds(5)) {
+            guard gate.mayStart, let own = registry.nodeID, let state = await registry.state else { continue }
+            for entry in state.machines.values where entry.owner == own && (entry.isStandby || entry.machine.hasJournal == true) {
+                do { try await maintain(entry, in: state) } catch {
+                    logger.info("replica maintenance failed, will retry later", metadata: ["vm": "\(entry.name)", "reason": "\(error)"])
+                }
+            }
+        }
+    }
+
+    /// Makes another node the owner of a replica.
+    func reassign(_ id: UUID, to destination: NodeName) async throws(APIError) {
+        try await withBothLocks(id, "Assigning the replica to \(destination)") { access in
+            try await access.requireNoHold()
+            let disks = try await access.disks()
+            let entry = try await disks.entry()
+            guard entry.isStandby, await disks.vm.process == nil else {
+                throw error(.busy, "\(entry.name) is being moved between the sites. Try again after the move.")
+            }
+            switch await registry.handOver(entry.machine, to: OwnershipRecord(vmID: id, owner: destination, epoch: entry.epoch + 1)) {
+            case .written: try await disks.vm.forget()
+            case .notWritten(let reason), .unknown(let reason):
+                throw error(.failed, "Failed to assign the replica \(entry.name) to \(destination): \(reason)")
+            }
+        }
+    }
+
+    private func maintain(_ entry: ClusterMachine, in state: ClusterState) async throws {
+        let id = entry.machine.definition.id
+        guard entry.machine.isIncomplete != true, let vm = tools.handle(of: entry.name), await !vm.isMigrating else { return }
+        if !entry.isStandby {
+            if entry.replication?.move == nil, try await !storedPoints(of: entry).contains(where: \.isPinned) { try await freeJournal(id) }
+        } else if state.nodes[entry.owner]?.service != .active {
+            // Earlier reassignments of this round have changed the load.
+            let current = try await currentState()
+            guard let target = ReplicaAdmission.node(for: id, in: current), target != entry.owner else { return }
+            try await reassign(id, to: NodeName(unchecked: current.name(of: target)))
+        }
+    }
+
+    private func freeJournal(_ id: UUID) async throws {
+        try await withBothLocks(id, "Freeing the journal") { access in
+            let disks = try await access.disks()
+            var entry = try await disks.entry()
+            guard !entry.isStandby, entry.replication?.move == nil, entry.machine.moves == nil, await !disks.vm.isMigrating else {
+                return
+            }
+            entry.machine.hasJournal = nil
+            try await disks.commit(entry.machine)
+            try await disks.freeUnusedExtents()
+        }
+    }
+
+    private func withBothLocks(
+        _ id: UUID, _ doing: String, _ body: @Sendable (isolated ReplicaAccess) async throws -> Void
+    ) async throws(APIError) {
+        guard let vm = tools.handle(of: try await entry(id).name) else {
+            throw error(.busy, "The replica is being assigned to another node. Try again in a moment.")
+        }
+        try await vm.withReplicaLock { try await exclusively(id, doing, body) }
+    }
+}

@@ -1,0 +1,72 @@
+import ClusterAPI
+import ClusterModel
+import Executors
+import Foundation
+import Logging
+import MachineRules
+import NodeContext
+import NodeStorage
+import QEMU
+import VMProcess
+import VMRuntime
+
+/// The access of a replication cycle to its VM. It holds the operation lock only for a few monitor commands, and never queues for it.
+struct ReplicatedVM: Sendable {
+    let controller: any SiteHandle
+    /// False during a planned move, which excludes other operations itself.
+    let takesLock: Bool
+
+    init(_ controller: any SiteHandle, takesLock: Bool) { (self.controller, self.takesLock) = (controller, takesLock) }
+
+    /// Runs `body` when no operation works on the VM.
+    func whenIdle<Value: Sendable>(within limit: Duration = .seconds(60), _ body: @Sendable () async throws -> Value) async throws -> Value
+    {
+        guard takesLock else { return try await body() }
+        return try await Self.whenIdle(controller, until: .now + limit, body)
+    }
+
+    private static func whenIdle<Value: Sendable>(
+        _ vm: isolated some SiteHandle, until deadline: ContinuousClock.Instant, _ body: @Sendable () async throws -> Value
+    ) async throws -> Value {
+        while true {
+            guard vm.isOwned, !vm.isMigrating, ContinuousClock.now < deadline else { throw CycleInterruption.operation }
+            var result: Result<Value, any Error>?
+            // Without this condition, `ifFree` would also run beside a backup.
+            if vm.currentOperation == nil {
+                await vm.ifFree(for: .reconcile) {
+                    result =
+                        await vm.yielding { await Result { () async throws in try await body() } } ?? .failure(CycleInterruption.operation)
+                }
+            }
+            if let result { return try result.get() }
+            try await Task.sleep(for: .milliseconds(20))
+        }
+    }
+
+    /// Reads the ownership record. A node that has lost the VM may have read disks that the new owner was writing.
+    ///
+    /// - Returns: The ownership epoch.
+    @discardableResult
+    func confirmOwnership() async throws -> UInt64 {
+        let record = try await controller.registry.read(controller.stored.machine)
+        guard record.owner == controller.node else { throw CycleInterruption.operation }
+        return record.epoch
+    }
+
+    /// Reads the UEFI variables and the TPM state; nil if the VM has neither.
+    func firmware() async throws -> [UInt8]? {
+        guard let extent = await controller.stored.machine.firmwareVariables else { return nil }
+        // After a migration, the TPM state is in this file until it is written to the volume.
+        if let folder = await controller.local?.process.folder, access(MachineTPM.arrivedState(in: folder), F_OK) == 0 {
+            throw CycleInterruption.operation
+        }
+        return try await controller.storage.bytes(of: [extent]).read(at: 0, count: Int(extent.byteCount))
+    }
+
+    /// Removes the bitmaps. After a failure, they remain until QEMU exits.
+    func endTracking() async {
+        do {
+            try await whenIdle { if let local = await controller.local { try await ChangeTracker(local).keep(only: []) } }
+        } catch { await controller.log("failed to remove the replication bitmaps", error, .info) }
+    }
+}

@@ -1,0 +1,208 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import Executors
+import Foundation
+import Logging
+import NodeContext
+import VMProcess
+import VMRuntime
+
+/// Runs the replication cycles of the primaries that this node owns, as ``ReplicationSchedule`` selects them.
+actor ReplicationSender {
+    private struct Job {
+        var name: VMName
+        var replication: ReplicationState
+        var schedule: ReplicationSchedule
+        let meter = ReplicationMeter()
+        var task: Task<Void, Never>?
+        /// Whether a planned move runs the cycles.
+        var isExclusive = false
+        var requests: [UUID: Request] = [:]
+    }
+
+    /// A caller of ``replicateNow(_:)``.
+    private struct Request {
+        let time = ContinuousClock.now
+        let reply = Inbox<Result<CompletedCycle, APIError>>()
+    }
+
+    /// Set while ``run(with:)`` runs.
+    private var tools: MachineTools?
+    private var jobs: [UUID: Job] = [:]
+    /// The tasks that remove the bitmaps of VMs that are no longer replicated.
+    private var cleanups: [UUID: Task<Void, Never>] = [:]
+    private let origin = ContinuousClock.now
+    private var now: Duration { origin.duration(to: .now) }
+
+    /// Replicates until the task is canceled.
+    func run(with tools: MachineTools) async {
+        self.tools = tools
+        repeat {
+            await refresh()
+            startDueCycles()
+        } while await pause(about: .milliseconds(jobs.isEmpty ? 1_000 : 300))
+        self.tools = nil
+        let tasks = jobs.values.compactMap(\.task) + cleanups.values
+        for task in tasks { task.cancel() }
+        for task in tasks { await task.value }
+        for request in jobs.values.flatMap(\.requests.values) { request.reply.finish() }
+    }
+
+    /// Returns nil unless this node replicates the VM.
+    func progress(of vm: UUID) -> ReplicationProgress? { jobs[vm]?.meter.progress }
+
+    /// Returns when the other site has a recovery point that was captured after this call. The caller sets the deadline.
+    @discardableResult
+    func replicateNow(_ vm: UUID) async throws(APIError) -> CompletedCycle {
+        let (id, request) = (UUID(), Request())
+        let controller = try await controller(of: vm)
+        try await controller.requireQuorum(to: "replicate a VM")
+        await refresh()
+        let name = try availableJob(vm).name
+        jobs[vm]?.requests[id] = request
+        defer { jobs[vm]?.requests[id] = nil }
+        startDueCycles()
+        for await result in request.reply { return try result.get() }
+        throw controller.error(.timeout, "The replication of \(name) has not completed yet. See: apus replica list")
+    }
+
+    /// Suspends the scheduled cycles of a VM, and lets `body` run cycles over one connection.
+    ///
+    /// These cycles do not take the operation lock. The caller must exclude other operations on the VM.
+    ///
+    /// - Parameter node: The node of the other site that must own the replica; nil for any.
+    nonisolated func withExclusiveCycles<Value: Sendable>(
+        _ vm: UUID, node: NodeName?, _ body: @escaping @Sendable (ReplicationCycles) async throws -> Value
+    ) async throws -> Value {
+        let controller = try await controller(of: vm)
+        let meter = try await beginExclusive(vm)
+        let result = await Result { () async throws in
+            try await ReplicationCycles.with(ReplicatedVM(controller, takesLock: false), node: node, meter: meter, body)
+        }
+        await endExclusive(vm)
+        return try result.get()
+    }
+
+    /// Declares that the disks of a VM equal a recovery point, so that its first cycle needs no comparison.
+    ///
+    /// The VM must have a QEMU that has not run yet, or be a stopped primary.
+    func beginTracking(_ vm: UUID, base: UUID) async throws { try await Baselines.begin(controller(of: vm), at: base) }
+
+    private func controller(of vm: UUID) async throws(APIError) -> any SiteHandle {
+        guard let tools, let name = await tools.environment.registry.state?.machine(withID: vm)?.name,
+            let controller = tools.handle(of: name)
+        else { throw Self.notReplicated }
+        return controller
+    }
+
+    private static let notReplicated = APIError(
+        .refused, "This node does not replicate the VM. It may have moved, or its replication was removed. See: apus replica list")
+
+    private func availableJob(_ vm: UUID) throws(APIError) -> Job {
+        guard let job = jobs[vm] else { throw Self.notReplicated }
+        guard !job.isExclusive else { throw APIError(.refused, "\(job.name) is moving to the other site. Try again after the move.") }
+        return job
+    }
+
+    private func beginExclusive(_ vm: UUID) async throws(APIError) -> ReplicationMeter {
+        await refresh()
+        let job = try availableJob(vm)
+        jobs[vm]?.isExclusive = true
+        for task in [job.task, cleanups[vm]] {
+            task?.cancel()
+            await task?.value
+        }
+        return job.meter
+    }
+
+    private func endExclusive(_ vm: UUID) { jobs[vm]?.isExclusive = false }
+
+    // MARK: Scheduled cycles
+
+    /// Follows the cluster configuration.
+    private func refresh() async {
+        guard let tools, let state = await tools.environment.registry.state, state.sites != nil || !jobs.isEmpty else { return }
+        let own = tools.environment.registry.nodeID
+        var obsolete = Set(jobs.keys)
+        for entry in state.machines.values where entry.owner == own && entry.machine.isIncomplete != true {
+            guard let replication = entry.replication, replication.role == .primary else { continue }
+            let (id, interval) = (entry.machine.definition.id, Duration.seconds(replication.settings.intervalSeconds))
+            var job = jobs[id] ?? Job(name: entry.name, replication: replication, schedule: ReplicationSchedule(interval: interval))
+            guard job.replication.site == replication.site else { continue }
+            if job.replication.settings.bytesPerSecond != replication.settings.bytesPerSecond { job.task?.cancel() }
+            (job.name, job.replication, job.schedule.interval) = (entry.name, replication, interval)
+            jobs[id] = job
+            obsolete.remove(id)
+        }
+        for (id, job) in jobs where obsolete.contains(id) {
+            job.task?.cancel()
+            guard job.task == nil, !job.isExclusive else { continue }
+            jobs[id] = nil
+            for request in job.requests.values { request.reply.put(.failure(Self.notReplicated)) }
+            guard let controller = tools.handle(of: job.name), state.machines[job.name]?.replication == nil, cleanups[id] == nil else {
+                continue
+            }
+            cleanups[id] = Task {
+                await ReplicatedVM(controller, takesLock: true).endTracking()
+                cleanups[id] = nil
+            }
+        }
+    }
+
+    private func startDueCycles() {
+        guard let tools, tools.environment.gate.mayStart else { return }
+        var schedules: [UUID: ReplicationSchedule] = [:]
+        for (id, job) in jobs where !job.isExclusive && job.replication.settings.isTemporary != true && cleanups[id] == nil {
+            schedules[id] = job.schedule
+            schedules[id]?.isRequested = !job.requests.isEmpty
+        }
+        for id in ReplicationSchedule.due(among: schedules, at: now) {
+            guard let job = jobs[id], let controller = tools.handle(of: job.name) else { continue }
+            jobs[id]?.schedule.start(at: now)
+            jobs[id]?.task = Task { await runCycle(id, of: controller, job) }
+        }
+    }
+
+    private func runCycle(_ id: UUID, of controller: any SiteHandle, _ job: Job) async {
+        let start = ContinuousClock.now
+        let outcome: ReplicationSchedule.Outcome
+        do {
+            let vm = ReplicatedVM(controller, takesLock: true)
+            try await vm.whenIdle(within: .seconds(2)) {}
+            let cycle = try await ReplicationCycles.with(vm, node: nil, meter: job.meter) { cycles in
+                try await cycles.run(isGuestStopped: false) { await self.takeBulkSlot(id) }
+            }
+            reply(.success(cycle), for: id, toRequestsBefore: cycle.instant)
+            outcome = .completed
+        } catch let interruption as CycleInterruption {
+            job.meter.begin(interruption.activity)
+            outcome = interruption == .noBulkSlot ? .deferred : .interrupted
+        } catch _ where Task.isCancelled {
+            outcome = .interrupted
+        } catch {
+            let failure = controller.translate(error, while: "Replicating \(job.name)")
+            if job.meter.progress.problem != failure.message {
+                controller.logger.warning("replication failed", metadata: ["vm": "\(job.name)", "reason": "\(failure.message)"])
+            }
+            job.meter.fail(failure.message)
+            reply(.failure(failure), for: id, toRequestsBefore: start)
+            outcome = .failed
+        }
+        jobs[id]?.schedule.end(outcome, at: now)
+        jobs[id]?.task = nil
+        startDueCycles()
+    }
+
+    private func takeBulkSlot(_ id: UUID) -> Bool {
+        if ReplicationSchedule.hasBulkSlot(among: jobs.values.map(\.schedule)) { jobs[id]?.schedule.isBulk = true }
+        return jobs[id]?.schedule.isBulk == true
+    }
+
+    private func reply(_ result: Result<CompletedCycle, APIError>, for vm: UUID, toRequestsBefore time: ContinuousClock.Instant) {
+        for (id, request) in jobs[vm]?.requests ?? [:] where request.time <= time {
+            request.reply.put(result)
+            jobs[vm]?.requests[id] = nil
+        }
+    }
+}

@@ -1,0 +1,150 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import Executors
+import Foundation
+import Logging
+import Membership
+import NodeContext
+import SiteLink
+import VMRuntime
+
+/// The roles that a site has for the VMs that it replicates with one peer.
+struct OwnershipReport: Hashable, Sendable, Codable {
+    var claims: Set<SiteClaim> = []
+    /// The primaries that the site runs or is about to start.
+    var running: Set<UUID> = []
+
+    init(of state: ClusterState, for site: UUID) {
+        for entry in state.machines.values {
+            guard let replication = entry.replication, replication.site == site, replication.role != .test else { continue }
+            claims.insert(SiteClaim(vm: entry.machine.definition.id, replication))
+            if entry.desired == .running { running.insert(entry.machine.definition.id) }
+        }
+    }
+}
+
+/// Both ends of the `ownership` service, through which each node polls the claims of the paired sites.
+struct ClaimExchange: SitePart {
+    let runtime: SiteRuntime
+
+    /// A request has a report only to announce a failover. A reply has one unless it equals the previous one on the channel.
+    private struct Message: Sendable, Codable {
+        var report: OwnershipReport?
+        /// Whether the client closes the channel after the reply.
+        var isLast: Bool?
+    }
+
+    private static let interval = Duration.seconds(2)
+    private static let timeout = Duration.seconds(5)
+    /// How long the announcement of a failover waits for the superseded guests to stop.
+    static let stopTimeout = Duration.seconds(10)
+
+    // MARK: Client
+
+    /// Polls all paired sites until it is canceled.
+    func run() async {
+        var polls: [UUID: Task<Void, Never>] = [:]
+        repeat {
+            guard let settings = await registry.state?.sites else { continue }
+            let paired = Set(settings.peers.values.map(\.id))
+            for site in paired where polls[site] == nil { polls[site] = Task { await poll(site) } }
+            for site in polls.keys where !paired.contains(site) { polls.removeValue(forKey: site)?.cancel() }
+            contacts.changes.put(())
+        } while await clock.sleep(about: .seconds(1))
+        for poll in polls.values { poll.cancel() }
+        for poll in polls.values { await poll.value }
+    }
+
+    private func poll(_ site: UUID) async {
+        let clearance = ClearanceFile(runtime: runtime)
+        repeat {
+            // The other nodes are asked in parallel, because a failed node and a failed link both take seconds to time out.
+            async let copied: Void = clearance.copyFromPeers()
+            do {
+                try await SiteConnector(environment: environment).withChannel(to: site, service: .ownership, target: .anyNode) { channel in
+                    var known: OwnershipReport?
+                    repeat {
+                        known = try await exchange(Message(), on: channel, previous: known, within: Self.timeout)
+                    } while await clock.sleep(about: Self.interval)
+                }
+            } catch { recordFailure(of: site, reason: "\(error)") }
+            await copied
+        } while await clock.sleep(about: Self.interval)
+        contacts.forget(site)
+    }
+
+    /// Requests a site's claims now.
+    ///
+    /// - Parameter report: This site's claims after a failover. The other site stops its superseded guests before it responds.
+    /// - Returns: Whether the site has responded in time.
+    func ask(_ site: UUID, announcing report: OwnershipReport? = nil, within timeout: Duration) async -> Bool {
+        let began = clock.now
+        let request = Task {
+            await Result { () async throws in
+                try await SiteConnector(environment: environment).withChannel(to: site, service: .ownership, target: .anyNode) { channel in
+                    try await exchange(Message(report: report, isLast: true), on: channel, previous: nil, within: timeout)
+                }
+            }
+        }
+        let result = await request.value(until: .now + timeout)
+        request.cancel()
+        // On a slow link, the open channel of the poll can respond before a new one is established.
+        if contacts[site].hasResponded(since: began) { return true }
+        let reason = if case .failure(let error) = result { "\(error)" } else { "no response within \(timeout)" }
+        recordFailure(of: site, reason: reason, isProbe: true)
+        return false
+    }
+
+    private func exchange(
+        _ request: Message, on channel: SiteChannel, previous: OwnershipReport?, within timeout: Duration
+    ) async throws -> OwnershipReport {
+        let sentAt = clock.now
+        try await channel.send(request)
+        guard let report = try await channel.receive(Message.self, within: timeout).report ?? previous else {
+            throw error(.failed, "Site \(channel.site.name) sent no ownership report.")
+        }
+        contacts.record(report, of: channel.site.id, at: sentAt)
+        return report
+    }
+
+    private func recordFailure(of site: UUID, reason: String, isProbe: Bool = false) {
+        guard !Task.isCancelled else { return }
+        if contacts[site].failedAt == nil {
+            logger.warning("a paired site is unreachable", metadata: ["site": "\(site)", "reason": "\(reason)"])
+        }
+        contacts.recordFailure(of: site, at: clock.now, isProbe: isProbe)
+    }
+
+    // MARK: Server
+
+    /// Responds to a peer until it closes the channel.
+    func serve(_ channel: SiteChannel) async throws {
+        var sent: OwnershipReport?
+        repeat {
+            let request = try await channel.receive(Message.self, within: .seconds(30))
+            if let report = request.report { try await accept(report, of: channel.site.id) }
+            // A node without quorum may not know of a failover.
+            guard let view = await registry.view, view.standing.isCurrent else {
+                throw error(.unreachable, "\(node) has no quorum and cannot report the ownership of VMs.")
+            }
+            let report = OwnershipReport(of: view.state, for: channel.site.id)
+            try await channel.send(Message(report: report == sent ? nil : report))
+            sent = report
+            if request.isLast == true { return }
+        } while await clock.sleep(for: Self.interval / 2)
+    }
+
+    /// Records a failover, and waits until its guests have stopped at this site.
+    private func accept(_ report: OwnershipReport, of site: UUID) async throws {
+        contacts.record(report, of: site, at: clock.now)
+        let deadline = clock.now + Self.stopTimeout
+        let gate = StartGate(runtime: runtime)
+        guard let state = await registry.state else { return }
+        let lost = state.machines.filter { $0.value.replication?.site == site && gate.isSuperseded($0.value) }
+        for name in lost.keys { try await OwnershipEnforcer(runtime: runtime).followClaim(to: name) }
+        while await machineStatuses().contains(where: { lost[$0.machine.name] != nil && $0.processID != nil }) {
+            guard clock.now < deadline, await clock.sleep(for: .milliseconds(200)) else { return }
+        }
+    }
+}

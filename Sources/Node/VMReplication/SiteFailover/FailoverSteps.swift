@@ -1,0 +1,159 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import DiskImages
+import Foundation
+import MachineRules
+import NodeContext
+import VMDefinitions
+import VMRuntime
+
+/// Performs a ``SiteFailoverStep`` on the node that owns the VM.
+struct FailoverSteps: SitePart {
+    let service: MachineService
+    let runtime: SiteRuntime
+
+    func perform(_ step: SiteFailoverStep) async throws -> SiteFailoverResult {
+        try await requireQuorum(to: "change a replicated VM")
+        guard let entry = await registry.state?.machine(withID: step.vm), entry.owner == registry.nodeID else {
+            throw error(.refused, "The VM is no longer on \(node). Try again.")
+        }
+        let vm = try await service.handle(of: entry.name)
+        switch step.action {
+        case .inspect: return try await result(entry.name, point(step.point, of: entry))
+        case .promote: return try await result(entry.name, promote(vm, to: selectedID(step.point, of: entry)))
+        case .start: return try await start(vm, entry)
+        case .failBack: return try await SiteFailoverResult(vm: entry.name, node: node, point: failBack(vm).id)
+        case .createCopy: return try await createCopy(of: entry, at: selectedID(step.point, of: entry))
+        case .removeCopy: try await removeCopy(vm)
+        case .confirm:
+            guard !StartGate(runtime: runtime).isSuperseded(entry) else {
+                throw error(.refused, "The other site took over \(entry.name) in a failover. See: apus replica list")
+            }
+            ClearanceFile(runtime: runtime).add(SiteClearance(vms: [step.vm]))
+            recordEvent(entry.name, "\(entry.name) may start without the other site, as confirmed by \(requester).", .warning)
+        }
+        return SiteFailoverResult(vm: entry.name, node: node)
+    }
+
+    private func result(_ name: VMName, _ point: RecoveryPoint) -> SiteFailoverResult {
+        SiteFailoverResult(
+            vm: name, node: node, point: point.id, dataLossSeconds: FailoverPoint.dataLossSeconds(of: point, at: clock.wallTime.date))
+    }
+
+    private func point(_ prefix: String?, of entry: ClusterMachine) async throws -> RecoveryPoint {
+        if let point = try await FailoverPoint.select(prefix, from: replicas.points(entry.machine.definition.id)) { return point }
+        guard let prefix else {
+            throw error(.refused, "\(entry.name) has not received a complete recovery point yet. See: apus replica points \(entry.name)")
+        }
+        throw error(.notFound, "\"\(prefix)\" does not identify a recovery point of \(entry.name). See: apus replica points \(entry.name)")
+    }
+
+    /// nil stands for the newest point, which the next cycle can replace at any time.
+    private func selectedID(_ prefix: String?, of entry: ClusterMachine) async throws -> UUID? {
+        prefix == nil ? nil : try await point(prefix, of: entry).id
+    }
+
+    /// Runs `body` under the VM's lock, after checking its role and powering off its QEMU.
+    private func whileStopped<Value>(
+        _ vm: isolated some SiteHandle, role: ReplicationRole, doing: String,
+        _ body: nonisolated(nonsending) (ClusterMachine, ReplicationState) async throws -> Value
+    ) async throws(APIError) -> Value {
+        try await vm.withOperationLock(for: .end) { () async throws(APIError) in
+            guard let entry = await vm.logEntry, let replication = entry.replication, replication.role == role else {
+                throw error(.refused, "\(vm.name) no longer has the role \(role.rawValue). See: apus replica list")
+            }
+            do {
+                try vm.update { $0.shouldRun = false }
+                try await vm.endQEMU()
+                try vm.abandonIncomingMove()
+                return try await body(entry, replication)
+            } catch { throw translate(error, while: "\(doing) \(vm.name)") }
+        }
+    }
+
+    // MARK: Failover and failback
+
+    private func promote(_ vm: isolated some SiteHandle, to pointID: UUID?) async throws -> RecoveryPoint {
+        try await whileStopped(vm, role: .replica, doing: "Failing over") { entry, replication in
+            let id = entry.machine.definition.id
+            let point = try await replicas.promote(id, to: pointID)
+            try await OwnershipEnforcer(runtime: runtime).commit(.failOver(generation: replication.generation), to: entry)
+            try await vm.refreshStored()
+            // The failover is the administrator's confirmation that this site owns the VM.
+            ClearanceFile(runtime: runtime).add(SiteClearance(vms: [id]))
+            return point
+        }
+    }
+
+    /// Starts the VM. A replica reserves no memory, so its node may have to pass it to another node.
+    private func start(_ vm: isolated some SiteHandle, _ entry: ClusterMachine) async throws -> SiteFailoverResult {
+        let name = entry.name
+        if try await memory().available < entry.machine.definition.memoryMiB {
+            try await vm.withOperationLock(for: .start) { () async throws(APIError) in
+                if vm.process == nil { try await vm.startElsewhere(because: "\(node) has too little free memory for \(name).") }
+            }
+        } else {
+            _ = try await vm.start()
+        }
+        let deadline = clock.now + .seconds(30)
+        while true {
+            let status = try await service.machine(name)
+            if status.state == .running { return SiteFailoverResult(vm: name, node: status.owner) }
+            guard clock.now < deadline, await clock.sleep(for: .milliseconds(200)) else {
+                throw error(.timeout, status.note ?? "\(name) did not start within 30 s.")
+            }
+        }
+    }
+
+    /// The point is pinned before the role changes, because the other site overwrites the disks of a replica.
+    private func failBack(_ vm: isolated some SiteHandle) async throws -> RecoveryPoint {
+        try await whileStopped(vm, role: .superseded, doing: "Failing back") { entry, replication in
+            guard await registry.state?.site(replication.site) != nil else {
+                throw error(.refused, "The site that took over \(entry.name) is no longer paired. Pair it again with: apus site add")
+            }
+            let now = clock.wallTime.date
+            let id = entry.machine.definition.id
+            try await replicas.adopt(id, as: RecoveryPoint(id: UUID(), capturedAt: now, receivedAt: now, isPinned: true))
+            // An interrupted failback may have created the point already.
+            guard let point = try await replicas.points(id).last, point.isPinned else {
+                throw error(.failed, "The disks of \(entry.name) were not pinned as a recovery point. The VM remains superseded.")
+            }
+            try await OwnershipEnforcer(runtime: runtime).commit(.failBack, to: entry)
+            return point
+        }
+    }
+
+    // MARK: Test copies
+
+    private func createCopy(of entry: ClusterMachine, at pointID: UUID?) async throws -> SiteFailoverResult {
+        let (original, maker) = (entry.machine.definition, service.maker)
+        let definition = try TestCopy.definition(of: original, id: UUID())
+        try DefinitionRules.check(definition)
+        try await maker.checkIsNew(definition)
+        return try await replicas.withPoint(original.id, pointID) { point, disks in
+            var copy = definition
+            // A disk may have been added since the point. The others keep their PCI addresses.
+            for (index, port) in original.diskPorts.enumerated() { copy.disks[index].port = port }
+            copy.disks.removeAll { disks[$0.name] == nil }
+            var parts = BackupParts(testOf: original.id)
+            if let variables = disks[VirtualMachine.firmwareVariablesName] {
+                parts.variables = try await variables.read(at: 0, count: Int(variables.byteCount))
+            }
+            let sources = disks.filter { original.disks.map(\.name).contains($0.key) }.mapValues(DiskSource.recoveryPoint)
+            let found = result(copy.name, point)
+            _ = try await maker.begin(copy.name, copy.id) { [copy, parts] (progress) async throws(APIError) in
+                try await maker.make(CreateMachineRequest(definition: copy), from: sources, nil, parts, progress)
+            }
+            return found
+        }
+    }
+
+    private func removeCopy(_ vm: isolated some SiteHandle) async throws {
+        if await service.maker.cancel(vm.name), tools.handle(of: vm.name) == nil { return }
+        try await whileStopped(vm, role: .test, doing: "Removing") { entry, _ in
+            try await registry.want(.stopped, of: entry.name, requestedBy: requester)
+            try await Deletion.destroy(vm)
+        }
+    }
+}

@@ -1,0 +1,44 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import Executors
+import NodeContext
+import VMRuntime
+
+extension SiteFailover {
+    /// Starts the VMs whose result has no problem, by priority and after their dependencies, and adds the outcome to the results.
+    func startInOrder(_ results: [SiteFailoverResult]) async throws(APIError) -> [SiteFailoverResult] {
+        let state = try await currentState()
+        var pending = results.filter { $0.problem == nil }.compactMap { state.machines[$0.vm] }.sorted { $0.rank < $1.rank }
+        var waits: [VMName: DependencyWait] = [:]
+        var outcomes: [VMName: SiteFailoverResult] = [:]
+        while !pending.isEmpty {
+            let current = await registry.state ?? state
+            let unstarted = Set(pending.map(\.name))
+            let candidates = pending.filter { unstarted.isDisjoint(with: $0.policy?.startAfter ?? []) }
+            let statuses = await candidates.flatMap { $0.policy?.startAfter ?? [] }.mapAtOnce {
+                await ReadinessMonitor.check($0, in: current, from: self)
+            }
+            var due: [ClusterMachine] = []
+            for entry in candidates {
+                let decision = waits[entry.name, default: DependencyWait(at: clock.now)].decide(
+                    for: entry.name, in: current, statuses: statuses, at: clock.now)
+                guard case .start(let warnings) = decision else { continue }
+                for warning in warnings { recordEvent(entry.name, warning, .warning) }
+                due.append(entry)
+            }
+            for (entry, outcome) in await zip(due, perform(.start, on: due)) { outcomes[entry.name] = outcome }
+            pending.removeAll { outcomes[$0.name] != nil }
+            if due.isEmpty, await !clock.sleep(for: .milliseconds(500)) { throw translate(CancellationError(), while: "Starting the VMs") }
+        }
+        return results.map { result in
+            guard let outcome = outcomes[result.vm] else { return result }
+            var result = result
+            result.node = outcome.node ?? result.node
+            result.problem = outcome.problem.map {
+                "The disks of \(outcome.vm) are ready, but it did not start. \($0) To retry, run: apus vm start \(outcome.vm)"
+            }
+            return result
+        }
+    }
+}

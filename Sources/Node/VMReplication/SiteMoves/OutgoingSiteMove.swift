@@ -1,0 +1,240 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import Executors
+import Foundation
+import Logging
+import MachineRules
+import MigrationRules
+import NodeContext
+import SiteLink
+import VMMigration
+import VMProcess
+import VMRuntime
+
+/// The source of a move to another site (decision 0058).
+struct OutgoingSiteMove: SitePart {
+    let vm: any SiteHandle
+    let job: SiteMoveJob
+    let move: StoredSiteMove
+    let offer: SiteMoveOffer
+    /// nil for a stopped VM.
+    let local: LocalMachine?
+
+    let runtime: SiteRuntime
+    private var name: VMName { job.order.vm }
+
+    /// Checks the request, and starts the move in the background.
+    static func start(_ vm: isolated some SiteHandle, _ request: SiteMoveRequest, in runtime: SiteRuntime) async throws -> MigrationStatus {
+        // A VM that has just arrived is busy until its source has become the replica.
+        for _ in 0..<50 where vm.siteMove.stage != nil && vm.stored.siteMove == nil { try await Task.sleep(for: .milliseconds(100)) }
+        let checked = try await SiteMovePreflight.check(vm, request)
+        guard checked.refusals.isEmpty else { throw vm.error(.refused, checked.refusals.joined(separator: "\n")) }
+        return try await vm.withOperationLock(for: .move) { () async throws(APIError) in
+            let entry = try await vm.entryForPowerChange()
+            let definition = entry.machine.definition
+            guard definition == checked.entry.machine.definition, entry.desired == checked.entry.desired, vm.stored.outgoing == nil,
+                checked.guest == nil || vm.local != nil
+            else { throw vm.error(.refused, "\(vm.name) changed while the move was being checked. Try again.") }
+            let job = SiteMoveJob(order: checked.order, source: vm.node)
+            let move = StoredSiteMove(
+                id: job.id, site: checked.site.id, generation: entry.replication?.generation ?? 1, epoch: entry.epoch, order: job.order)
+            let offer = SiteMoveOffer(
+                id: job.id, vm: definition.id, generation: move.generation, guest: checked.guest, hardware: definition.hardware,
+                startedAt: await vm.local?.guestInfo.startedAt)
+            do { try vm.update { $0.siteMove = move } } catch { throw vm.translate(error, while: "Moving \(vm.name)") }
+            vm.enter(.copyingDisks)
+            let outgoing = OutgoingSiteMove(vm: vm, job: job, move: move, offer: offer, local: vm.local, runtime: runtime)
+            vm.tools.siteMoves.start(job) { await outgoing.run() }
+            return job.status
+        }
+    }
+
+    private func run() async -> MigrationStatus {
+        var failure: String?
+        do {
+            try await begin()
+            try await SiteConnector(environment: environment).withChannel(
+                to: move.site, service: .move, target: .node(job.order.destination)
+            ) {
+                channel in
+                try await withThrowingTaskGroup(of: Void.self) { group in
+                    group.addTask { try await transfer(over: channel) }
+                    group.addTask { try await supervise() }
+                    group.addTask { while await pause(for: .seconds(2)) { try await channel.send(SiteMoveMessage.keepAlive) } }
+                    defer { group.cancelAll() }
+                    try await group.next()
+                }
+            }
+        } catch { failure = translate(error, while: "Moving \(name)").message }
+        await vm.enter(.exclusive)
+        // Without a proposed release, the guest need not wait for the log.
+        if !job.state.isCommitted, let memory {
+            do { try await memory.abort() } catch { await vm.log("failed to cancel a memory transfer, will retry later", error) }
+        }
+        do { try await SiteMoveCompletion(runtime: runtime).finishOutgoing(vm) } catch {
+            await vm.log("failed to end a site move, will retry later", error)
+        }
+        let state = await vm.logEntry?.replication
+        let isDecided = await vm.stored.siteMove == nil || !job.state.isCommitted
+        await vm.enter(nil)
+        await vm.reconcile()
+        await SiteMoveCompletion(runtime: runtime).recover(vm, isUrgent: failure == nil)
+        let record = await record(hasLeft: isDecided ? state?.role == .replica : nil, state: state, failure: failure)
+        tools.departures.note(record)
+        return record.asStatus
+    }
+
+    private var memory: SiteMemoryTransfer? {
+        offer.guest == nil ? nil : local.map { SiteMemoryTransfer(local: $0, job: job, streams: streams(of: $0)) }
+    }
+
+    private func begin() async throws {
+        if await vm.logEntry?.replication == nil {
+            try await vm.commit(.configure(site: move.site, settings: ReplicationSettings(keepHours: 0, isTemporary: true))) { $0 != nil }
+        }
+        try await vm.commit(.beginMove(id: move.id)) { $0?.move == move.id }
+    }
+
+    /// Reports the progress of the disks, and throws when the move must be abandoned.
+    private func supervise() async throws {
+        while await pause(for: .milliseconds(200)) {
+            let isCurrent = await vm.logEntry?.replication?.move == move.id
+            let state = job.state
+            if state.isCommitted { continue }
+            if state.isCanceled { throw CancellationError() }
+            guard isCurrent else { throw error(.failed, "The replication state of \(name) changed during the move.") }
+            if let deadline = state.deadline, deadline < .now {
+                throw error(.timeout, "The last disk changes did not reach the other site in time. Check the link between the sites.")
+            }
+            if state.progress.phase == .preparing, let disks = await sender.progress(of: offer.vm),
+                let activity = disks.activity, let fraction = disks.fraction
+            {
+                job.update { $0.progress.note = "Replication: \(activity), \(Int(fraction * 20) * 5)%." }
+            }
+        }
+    }
+
+    private func transfer(over channel: SiteChannel) async throws {
+        job.update { $0.progress.note = "Preparing the replica." }
+        let last = try await sender.withExclusiveCycles(offer.vm, node: job.order.destination) { cycles in
+            try await catchUp(cycles)
+            try await enter(memory == nil ? .exclusive : .copyingMemory)
+            try await SiteMoveMessage.offer(offer: offer).perform(on: channel, within: .seconds(120))
+            await tools.departures.pausePoint.wait(at: "site-prepared")
+            if let memory { return try await sendLive(memory, cycles, over: channel) }
+            if local != nil {
+                job.update { ($0.stoppedAt, $0.progress.note) = (.now, "Shutting down \(name).") }
+                try await vm.shutDownForSiteMove()
+            }
+            return try await sendLastChanges(cycles, over: channel)
+        }
+        await tools.departures.pausePoint.wait(at: "site-sent")
+        try job.commit()
+        let starts = await vm.stored.shouldRun
+        try await Self.store(RecoveryPoint(id: last.point, capturedAt: last.capturedAt, receivedAt: Date()), in: vm)
+        try await vm.commit(.release(handover: SiteHandover(move: move.id, point: last.point, starts: starts))) { $0?.role == .replica }
+        job.update { $0.progress.phase = .resuming }
+        await tools.departures.pausePoint.wait(at: "site-released")
+        try await SiteMoveMessage.released(starts: starts).perform(on: channel, within: .seconds(60))
+        job.update { $0.downtime = $0.stoppedAt?.duration(to: .now) ?? .zero }
+        try await SiteMoveCompletion(runtime: runtime).finishOutgoing(vm)
+        try await SiteMoveMessage.done.perform(on: channel)
+    }
+
+    private static func store(_ point: RecoveryPoint, in vm: isolated some VMHandle) throws { try vm.update { $0.siteMove?.point = point } }
+
+    /// Changes the stage, and waits for a reconciliation that began before.
+    private func enter(_ stage: SiteMoveActivity.Stage) async throws {
+        await vm.enter(stage)
+        try await vm.withOperationLock(for: .receive) {}
+        guard await vm.local === local else { throw error(.failed, "\(name) stopped or restarted during the move.") }
+    }
+
+    @discardableResult
+    private func run(_ cycles: ReplicationCycles, isGuestStopped: Bool = false) async throws -> CompletedCycle {
+        let cycle = try await cycles.run(isGuestStopped: isGuestStopped)
+        job.update { $0.diskBytes += cycle.sentBytes }
+        return cycle
+    }
+
+    private func catchUp(_ cycles: ReplicationCycles) async throws {
+        var durations: [Duration] = []
+        repeat { durations.append(try await run(cycles).duration) } while local != nil && SiteMoveRules.catchUp(after: durations) == .again
+        guard memory != nil, SiteMoveRules.catchUp(after: durations) == .diverges else { return }
+        throw error(.failed, "\(name) changes its disks faster than they are replicated. Raise the bandwidth limit, or use --restart.")
+    }
+
+    private func sendLive(
+        _ memory: SiteMemoryTransfer, _ cycles: ReplicationCycles, over control: SiteChannel
+    ) async throws -> CompletedCycle {
+        let connector = SiteConnector(environment: environment)
+        return try await connector.withChannel(to: move.site, service: .moveStream, target: .node(job.order.destination)) { stream in
+            try await stream.send(offer)
+            return try await memory.sending(over: stream) {
+                try await withThrowingTaskGroup(of: Void.self) { group in
+                    group.addTask { try await memory.waitForSwitchover() }
+                    group.addTask { try await keepUp(cycles) }
+                    for try await _ in group {}
+                }
+                try await enter(.exclusive)
+                await tools.departures.pausePoint.wait(at: "site-stopped")
+                let last = try await sendLastChanges(cycles, over: control)
+                // After the device state, only the log can resume the guest.
+                try await requireQuorum(to: "complete a move")
+                try await memory.sendDeviceState()
+                try await SiteMoveMessage.memorySent.perform(on: control)
+                return last
+            }
+        }
+    }
+
+    /// Runs cycles while the memory is copied, so that little is left when the guest stops.
+    private func keepUp(_ cycles: ReplicationCycles) async throws {
+        var next = ContinuousClock.now + .seconds(1)
+        while job.state.stoppedAt == nil {
+            if next <= .now {
+                try await run(cycles)
+                next = .now + .seconds(1)
+            }
+            try await Task.sleep(for: .milliseconds(5))
+        }
+    }
+
+    private func sendLastChanges(_ cycles: ReplicationCycles, over channel: SiteChannel) async throws -> CompletedCycle {
+        let last = try await run(cycles, isGuestStopped: true)
+        job.update { $0.deadline = nil }
+        try await SiteMoveMessage.disksSent(point: last.point).perform(on: channel)
+        return last
+    }
+
+    /// - Parameter hasLeft: nil if the log has not decided yet.
+    private func record(hasLeft: Bool?, state replication: ReplicationState?, failure: String?) async -> MigrationRecord {
+        let (state, target) = (job.state, job.order.target)
+        var record = MigrationRecord(
+            id: job.id, order: job.order, source: node, outcome: .failed, owner: nil, isRunning: false, startedAt: move.startedAt,
+            totalMilliseconds: job.status.progress.elapsedMilliseconds, transferredBytes: state.progress.transferredBytes + state.diskBytes,
+            passes: max(state.progress.pass, 1), message: failure ?? "")
+        record.requestedBy = job.requestedBy
+        if let downtime = state.downtime {
+            (record.outcome, record.owner, record.isRunning) = (.completed, job.order.destination, local != nil)
+            if local != nil { record.blackoutMilliseconds = downtime.milliseconds }
+            record.message =
+                replication?.settings.isTemporary == true
+                ? "The copy of \(name) at this site is deleted. See: apus vm list --deleted"
+                : "\(name) is now replicated from \(target) to this site."
+        } else if hasLeft == false {
+            if state.isCanceled { (record.outcome, record.message) = (.cancelled, "The move was canceled.") }
+            record.owner = node
+            record.isRunning = await vm.status.state == .running
+            record.message += " \(name) remains on \(node)."
+        } else if hasLeft == true {
+            record.message +=
+                " \(name) was handed over to \(target), which has not confirmed it. The other site takes the VM as soon as the sites "
+                + "are connected. If this site stays unreachable, run there: apus replica failover \(name)"
+        } else {
+            record.message += " The move completes or is canceled when \(node) has quorum again. See: apus cluster status"
+        }
+        return record
+    }
+}

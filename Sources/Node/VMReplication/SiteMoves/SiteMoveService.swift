@@ -1,0 +1,128 @@
+import ByteStreams
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import Foundation
+import MigrationRules
+import NodeClient
+import NodeContext
+import QEMU
+import SiteLink
+import VMDefinitions
+import VMProcess
+import VMRuntime
+
+/// Serves the `.move` and `.moveStream` services to paired sites.
+struct SiteMoveService: SitePart {
+    let runtime: SiteRuntime
+
+    let machines: MachineService
+
+    static let routes: [Route<SiteMoveService>] = [
+        Route(Endpoints.planSiteMove) { site, call in
+            if let owner = try await site.remoteOwner(of: call.name()) {
+                return try await owner.send(Endpoints.planSiteMove, call.parameters, body: call.body)
+            }
+            let vm = try await site.machines.handle(of: call.name())
+            let checked = try await SiteMovePreflight.check(vm, call.body)
+            return try await checked.plan(vm, site.sender)
+        },
+        Route(Endpoints.startSiteMove) { site, call in
+            if let owner = try await site.remoteOwner(of: call.name()) {
+                return try await owner.send(Endpoints.startSiteMove, call.parameters, body: call.body)
+            }
+            return try await OutgoingSiteMove.start(site.machines.handle(of: call.name()), call.body, in: site.runtime)
+        },
+    ]
+
+    private func remoteOwner(of name: VMName) async throws(APIError) -> NodeClient? {
+        try await requireQuorum(to: "migrate a VM")
+        return try await machines.remoteOwner(of: name)
+    }
+
+    /// Handles a connection to the `.move` service.
+    func serve(_ channel: SiteChannel) async throws {
+        while true {
+            switch try await channel.receive(SiteMoveMessage.self, within: SiteMoveMessage.silenceLimit) {
+            case .keepAlive: break
+            case .padding: _ = try await channel.receiveBytes(within: SiteMoveMessage.silenceLimit)
+            case .echo: try await channel.send(SiteMoveAcknowledgement())
+            case .check(let definition, let volume, let label, let node, let guest, let starts):
+                try await requireGrant(of: channel.site)
+                return try await channel.send(
+                    check(definition, volume: volume, from: channel.site, to: label, on: node, as: guest, starts: starts))
+            case .state(let id):
+                let entry = try await currentState().machine(withID: id)
+                return try await channel.send(entry.map { SiteMoveRecovery.PeerState($0.replication) } ?? .notOwner)
+            case .offer(let offer):
+                let vm = try await replica(offer.vm, of: channel.site)
+                return try await IncomingSiteMove(runtime: runtime).run(vm, offer, over: channel)
+            case .disksSent, .memorySent, .released, .done: throw IncomingSiteMove.unexpected
+            }
+        }
+    }
+
+    /// Handles a connection to the `.moveStream` service.
+    func serveStream(_ channel: SiteChannel) async throws {
+        let offer = try await channel.receive(SiteMoveOffer.self, within: SiteMoveMessage.silenceLimit)
+        let vm = try await replica(offer.vm, of: channel.site)
+        guard let move = await vm.stored.siteMove, move.id == offer.id, move.isIncoming, let process = await vm.local?.process else {
+            throw IncomingSiteMove.unexpected
+        }
+        try await SiteMemoryStream.relay(ByteStream.connect(to: SiteMemoryStream.socket(of: process)), channel)
+        if process.hasEnded { throw error(.failed, "QEMU at the destination exited. \(process.lastWords())") }
+    }
+
+    private func requireGrant(of site: PeerSite) async throws {
+        if let obstacle = try await currentState().obstacle(toMoveFrom: site.id) { throw error(.refused, obstacle) }
+    }
+
+    /// Waits briefly, because the replica may have been assigned to this node a moment ago.
+    private func replica(_ id: UUID, of site: PeerSite) async throws -> any SiteHandle {
+        try await requireGrant(of: site)
+        for _ in 0..<100 {
+            guard let entry = try await currentState().machine(withID: id), entry.replication?.site == site.id,
+                entry.replication?.role == .replica
+            else { break }
+            if let vm = tools.handle(of: entry.name) { return vm }
+            try await Task.sleep(for: .milliseconds(50))
+        }
+        throw error(.notFound, "The destination node \(node) does not have the replica. Try again.")
+    }
+
+    private func check(
+        _ remote: VMDefinition, volume: String, from site: PeerSite, to label: SiteName, on wanted: NodeName?, as guest: RunningGuest?,
+        starts: Bool
+    ) async throws -> SiteMoveVerdict {
+        let state = try await currentState()
+        let replica = state.machine(withID: remote.id)
+        let definition: VMDefinition
+        do {
+            try DefinitionRules.check(remote)
+            if let replica { try ReplicaAdmission.check(replica, from: site.id, generation: .max) }
+            let mapping = ReplicaMapping(from: site, in: state, directories: configuration.directories)
+            definition = try mapping.definition(for: remote, images: [:])
+            if replica == nil {
+                _ = try mapping.volume(for: volume)
+                try ReplicaSetup.checkQuota(toCreate: definition, for: site.id, in: state)
+            }
+        } catch { throw self.error(.refused, "\(error)") }
+        let owners = replica?.policy?.possibleOwners ?? []
+        let candidates = try await factsOfTakers(in: state).filter {
+            (wanted == nil || $0.value.node == wanted) && (owners.isEmpty || owners.contains($0.value.node))
+        }
+        // The replica's owner comes first, and then the node with the most free memory.
+        func rank(_ node: (key: NodeID, value: NodeFacts)) -> Int { node.key == replica?.owner ? .max : node.value.memoryAvailableMiB }
+        let verdicts = candidates.sorted { rank($0) > rank($1) }.map { _, facts in
+            let name = "\(label)/\(facts.node)"
+            return SiteMoveVerdict(
+                node: facts.node, refusals: starts ? refusals(toRun: definition, as: guest, on: facts, named: name) : [],
+                allowsRestart: refusals(toRun: definition, as: nil, on: facts, named: name).isEmpty)
+        }
+        guard let best = verdicts.first(where: \.refusals.isEmpty) ?? verdicts.first else {
+            throw error(
+                .refused, "Site \(label) has no active node\(wanted.map { " \($0)" } ?? "") that may run the VM. Run there: apus node list")
+        }
+        return best
+    }
+}

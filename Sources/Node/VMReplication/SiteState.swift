@@ -1,0 +1,37 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import Foundation
+import VMProcess
+import VMRuntime
+
+/// The in-memory state of replication on this node. The VM controllers reach it as their ``SecondSite``.
+package struct SiteState: SecondSite {
+    let sender = ReplicationSender()
+    let contacts = SiteContacts()
+    let replicaTable = ReplicaTable()
+
+    package init() {}
+
+    package func obstacle(toStarting entry: ClusterMachine, _ tools: MachineTools) async -> String? {
+        await StartGate(runtime: SiteRuntime(tools: tools, state: self)).obstacle(toStarting: entry)
+    }
+
+    package func resumeTracking(of vm: any SiteHandle, in local: LocalMachine) async -> ReplicaBaseline? {
+        await Baselines.resume(vm, in: local)
+    }
+
+    package func saveTracking(of vm: any SiteHandle, from local: LocalMachine) async { await Baselines.save(vm, from: local) }
+
+    package func recoverMove(of vm: any SiteHandle) async {
+        await SiteMoveCompletion(runtime: SiteRuntime(tools: vm.tools, state: self)).recover(vm)
+    }
+
+    package func suspendReplica(_ id: UUID, _ tools: MachineTools) async throws -> @Sendable () async -> Void {
+        let access = replicaTable.access(to: id, runtime: SiteRuntime(tools: tools, state: self))
+        try await access.suspend()
+        return { await access.unlock() }
+    }
+
+    package func fenceOutdatedWrites(_ known: [UUID: ClusterMachine]) throws(APIError) { try replicaTable.fenceOutdatedWrites(known) }
+}
