@@ -144,6 +144,7 @@ struct NodeTests {
             let secret = try await node.exec(["stat", "-c", "%a %U", try #require(configuration.san?.secretFile)])
             #expect(secret.output == "600 root\n")
             #expect(try await node.exec(["hostname"]).output == "n2\n")
+            #expect(try await !node.exec(["test", "-e", "/usr/lib/apus/host-update"]).isSuccess)
             // As after a boot, but for the lab's Corosync.
             #expect(try await node.exec(["ls", "/run"]).output == "apus\nlab\nlock\n")
             #expect(try await node.exec(["stat", "-c", "%a %t,%T", "/dev/net/tun"]).output == "666 a,c8\n")

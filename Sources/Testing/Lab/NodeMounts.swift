@@ -18,6 +18,8 @@ enum NodeMounts {
     static let node = """
         etc=$3 state=$4 run=$5 hosts=$6 corosync=$7 system=$8
         [ -z "$system" ] || mount --bind "$system/usr" /usr
+        # A lab node must not update the host. It behaves the same whether or not the host has the package apus-node.
+        [ ! -d /usr/lib/apus ] || mount -t tmpfs -o mode=755 apus-lab /usr/lib/apus
         room() {
           [ -d "$1/apus" ] && return
           mkdir "$root/$2" "$root/$2.work"
