@@ -79,6 +79,7 @@ extension MigrationTests {
 
             Case(.resuming, .killSourceQEMU, .onDestination),
             Case(.resuming, .killDestinationQEMU, .onSource),
+            Case(.resuming, .killDestinationQEMUAndDelayReply, .onSource, healedAfter: 2),
             Case(.resuming, .killSourceService, .onDestination),
             Case(.resuming, .killDestinationService, .onDestination),
             Case(.resuming, .cutClusterLink, .anywhere, healedAfter: 8),
@@ -93,6 +94,7 @@ extension MigrationTests {
         static let standard: [(Moment, Fault)] = [
             (.preparing, .killSourceService), (.firstPass, .breakMigrationConnections), (.preSwitchover, .killDestinationQEMU),
             (.committing, .killSourceQEMU), (.committing, .cutClusterLink), (.resuming, .killDestinationQEMU),
+            (.resuming, .killDestinationQEMUAndDelayReply),
         ]
         static let tested = TestPart.of(cases, standard: { test in standard.contains { $0.0 == test.moment && $0.1 == test.fault } })
 

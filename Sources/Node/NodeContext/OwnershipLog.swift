@@ -13,7 +13,11 @@ package protocol OwnershipLog: Sendable {
     func read(_ machine: VirtualMachine) async throws -> OwnershipRecord
     /// Like ``read(_:)``, for a machine that waits for its disk and is to leave the node: that disk cannot be read.
     func readToLeave(_ machine: VirtualMachine) async throws -> OwnershipRecord
-    /// The same, for a destination that its source ordered to run a machine under this epoch.
+    /// Whether `destination` itself returned the VM to this node after owning it at `epoch`. A failover does not count.
+    ///
+    /// Call it after reading that this node owns the VM at a later epoch.
+    func wasReturned(_ machine: VirtualMachine, by destination: NodeName, after epoch: UInt64) async -> Bool
+    /// Like ``read(_:)``, for a destination that its source ordered to run a machine under this epoch.
     func read(_ machine: VirtualMachine, orderedUnder epoch: UInt64) async throws -> OwnershipRecord
     /// Names the next owner; the caller owns the machine and has let go of it. Returns when the outcome is certain, or when it is certain
     /// that only forward is possible, which is what ``OwnershipWrite/unknown(_:)`` means.
@@ -76,6 +80,13 @@ package protocol MachineRegistry: OwnershipLog, OwnershipMode {
 extension MachineRegistry {
     /// The configuration in ``view``.
     package var state: ClusterState? { get async { await view?.state } }
+
+    package func wasReturned(_ machine: VirtualMachine, by destination: NodeName, after epoch: UInt64) async -> Bool {
+        // A static node list has no failover.
+        guard needsQuorum else { return true }
+        guard let state = await state, let nodeID, let sender = state.node(named: destination)?.id else { return false }
+        return state.machines[machine.name]?.wasReceived(by: nodeID, from: sender, under: epoch) == true
+    }
 
     /// Orders a change that gives room to somebody.
     ///

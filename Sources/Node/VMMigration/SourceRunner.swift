@@ -391,6 +391,10 @@ package actor SourceRunner {
     private func awaitSuccessor(after epoch: UInt64) async {
         while await pause(for: .milliseconds(500)) {
             guard let record = try? await tools.ownership.readToLeave(local.machine), record.epoch > epoch else { continue }
+            // A destination that returns the VM changes the owner before it replies. Its reply says whether the guest can resume here.
+            if record.owner == tools.node, await tools.ownership.wasReturned(local.machine, by: order.destination, after: epoch) {
+                continue
+            }
             return tell(.failedOver(to: record.owner))
         }
     }

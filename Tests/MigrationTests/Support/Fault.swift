@@ -12,6 +12,8 @@ enum Fault: String, CaseIterable, Sendable, CustomTestStringConvertible {
     case breakMigrationConnections
     case stopSourceQEMU, stopDestinationQEMU
     case fullDestinationDisk
+    /// The destination returns the VM to the source, which sees the log entry before it receives the reply.
+    case killDestinationQEMUAndDelayReply
 
     var testDescription: String { rawValue }
 
@@ -20,6 +22,11 @@ enum Fault: String, CaseIterable, Sendable, CustomTestStringConvertible {
         switch self {
         case .killSourceQEMU: try await signalQEMU(SIGKILL, machine, source)
         case .killDestinationQEMU: try await signalQEMU(SIGKILL, machine, destination)
+        case .killDestinationQEMUAndDelayReply:
+            try await signalQEMU(SIGKILL, machine, destination)
+            let rules = "table inet delay { chain out { type filter hook output priority 0; tcp sport 7060 drop; }; }"
+            let result = try await stage.node(destination).exec(["nft", rules])
+            try #require(result.isSuccess, "\(result)")
         case .stopSourceQEMU: try await signalQEMU(SIGSTOP, machine, source)
         case .stopDestinationQEMU: try await signalQEMU(SIGSTOP, machine, destination)
         case .killSourceService: try killService(stage, source)
@@ -52,6 +59,9 @@ enum Fault: String, CaseIterable, Sendable, CustomTestStringConvertible {
         let destination = other(source)
         switch self {
         case .killSourceQEMU, .killDestinationQEMU, .killSourceService, .killDestinationService, .breakMigrationConnections: break
+        case .killDestinationQEMUAndDelayReply:
+            let result = try await stage.node(destination).exec(["nft", "delete table inet delay"])
+            try #require(result.isSuccess, "\(result)")
         case .stopSourceQEMU: for process in try machine.processes(on: source) { kill(process, SIGCONT) }
         case .stopDestinationQEMU: for process in try machine.processes(on: destination) { kill(process, SIGCONT) }
         case .cutMigrationLink: try await stage.node(destination).restore(.migration)

@@ -112,6 +112,7 @@ struct GuestOwnership: OwnershipLog {
         OwnershipRecord(vmID: machine.definition.id, owner: source, epoch: 1)
     }
     func readToLeave(_ machine: VirtualMachine) async throws -> OwnershipRecord { try await read(machine) }
+    func wasReturned(_ machine: VirtualMachine, by destination: NodeName, after epoch: UInt64) async -> Bool { false }
     func read(_ machine: VirtualMachine, orderedUnder epoch: UInt64) async throws -> OwnershipRecord { try await read(machine) }
     func handOver(_ machine: VirtualMachine, to successor: OwnershipRecord) async -> OwnershipWrite { .written }
     func outrank(_ current: OwnershipRecord, with record: OwnershipRecord, of machine: VirtualMachine) async throws -> OwnershipRecord {
