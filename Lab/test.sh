@@ -127,6 +127,8 @@ run() {
       failed=$((failed > 0 ? failed : 1))
       grep -aE '✘|error:|Fatal|↳' "$log" | cut -c1-1500 | head -60
       [ -n "$total" ] || tail -20 "$log"
+      grep -aoP 'Lab logs of .*' "$log" | sed 's/^/   /'
+      [ -n "$total" ] || echo "   If the process left a lab, the next lab test saves its logs in /var/tmp/apus-test-logs."
       [ $status != 124 ] || echo "   The process exceeded its limit of $timeout s."
       echo "   FAILED: exit code $status, $expected tests expected"
     fi

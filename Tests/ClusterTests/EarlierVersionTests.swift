@@ -17,12 +17,7 @@ struct EarlierVersionTests {
 
     @Test("0.2.0: its machines, disks, votes and history are there, and it takes new orders", .timeLimit(.minutes(6)))
     func opens() async throws {
-        try await labPrefix.takeDownOrphans()
-        do { try await open() } catch {
-            try await LabBuilder.down(prefix: Self.prefix)
-            throw error
-        }
-        try await LabBuilder.down(prefix: Self.prefix)
+        try await TestLab.run(prefix: Self.prefix) { try await open() }
     }
 
     private func open() async throws {

@@ -123,10 +123,9 @@ struct SecondSiteTests {
     /// Builds two unpaired clusters of one node, and a browser that reaches both.
     private func withSites(_ body: @Sendable (_ hq: ConsoleStage, _ dr: ConsoleStage) async throws -> Void) async throws {
         let prefix = LabPrefix(letter: "w")
-        try await prefix.takeDownOrphans()
         let description = try LabDescription(prefix: prefix.own, nodeCount: 1, owner: getpid())
-        let lab = try await TwoSiteLab.up(hq: description, dr: description, tools: .find())
-        do {
+        try await TestLab.run(prefix: prefix.own) {
+            let lab = try await TwoSiteLab.up(hq: description, dr: description, tools: .find())
             var keys: [String] = []
             for site in lab.sites {
                 let user = UserRequest(role: .administrator, password: Secret(ConsoleStage.password))
@@ -142,8 +141,6 @@ struct SecondSiteTests {
                     try await story { hq, _ in try await body(hq, ConsoleStage(lab: lab.dr, browser: browser)) }
                 }
             }
-        } catch { Issue.record(error) }
-        // A separate task also cleans up after the time limit has canceled the test.
-        _ = try await Task { try await LabBuilder.down(prefix: prefix.own) }.value
+        }
     }
 }

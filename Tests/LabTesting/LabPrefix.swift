@@ -1,5 +1,4 @@
 import Foundation
-import Lab
 
 /// The lab of a test run is named after its process, so that runs do not meet.
 ///
@@ -21,6 +20,4 @@ public struct LabPrefix: Sendable {
         }
         return String(letter) + letters
     }
-
-    public func takeDownOrphans() async throws { try await LabBuilder.takeDownOrphans() }
 }

@@ -1,5 +1,6 @@
 import Foundation
 import Lab
+import LabTesting
 
 /// Everything by which a lab can be seen on this machine. Named after the prefix, because other labs may come and go meanwhile.
 struct Traces: CustomStringConvertible {
@@ -60,15 +61,6 @@ func withLab<Result: Sendable>(
 ) async throws -> Result {
     var tools = try LabTools.find()
     if let apusd { tools.apusd = apusd }
-    // Of a run that was ended by force.
-    try await LabBuilder.down(prefix: description.prefix)
-    let lab = try await LabBuilder(description, tools: tools, nodes: apusd == nil ? .bare : .fixed, serviceSeconds: serviceSeconds).up()
-    do {
-        let result = try await body(lab)
-        try await LabBuilder.down(prefix: description.prefix)
-        return result
-    } catch {
-        try await LabBuilder.down(prefix: description.prefix)
-        throw error
-    }
+    let builder = LabBuilder(description, tools: tools, nodes: apusd == nil ? .bare : .fixed, serviceSeconds: serviceSeconds)
+    return try await TestLab.run(prefix: description.prefix) { try await body(builder.up()) }
 }

@@ -11,8 +11,7 @@ import Testing
 struct FixedListTests {
     @Test("A machine is made, moves both ways, and is deleted; there is no cluster to be changed", .timeLimit(.minutes(5)))
     func machine() async throws {
-        let stage = try await Stage.build(prefix: labPrefix.own, nodes: .fixed)
-        do {
+        try await Stage.run(nodes: .fixed) { stage in
             let machine = stage.machine
             _ = try await machine.ready()
             let live = try await machine.migrate(to: Stage.n2)
@@ -36,10 +35,6 @@ struct FixedListTests {
             #expect(failover?.code == .refused && failover?.message.contains("fixed list") == true, "\(String(describing: failover))")
             try await machine.delete()
             #expect(try await client.machines().isEmpty)
-        } catch {
-            try await stage.close()
-            throw error
         }
-        try await stage.close()
     }
 }

@@ -15,19 +15,14 @@ struct MixedReleaseTests {
         .timeLimit(.minutes(15)))
     func mixed() async throws {
         let system = try await LabTools.find().system(of: "trixie")
-        let stage = try await Stage.build(prefix: labPrefix.own, image: Stage.image)
-        do {
+        try await Stage.run(image: Stage.image) { stage in
             try await upgrade(stage, Stage.n2, to: system)
             for destination in [Stage.n1, Stage.n2] { try await move(stage, to: destination) }
             try await validate(stage)
             try await freeze(stage, Stage.n2)
             try await cutPower(stage, of: Stage.n1)
             try await upgrade(stage, Stage.n1, to: system)
-        } catch {
-            try await stage.close()
-            throw error
         }
-        try await stage.close()
     }
 
     /// As an administrator does it by hand: the machine leaves, the host restarts with the release, the machine comes back.

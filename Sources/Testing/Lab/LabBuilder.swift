@@ -149,11 +149,13 @@ public struct LabBuilder: Sendable {
 
     /// Ends the labs whose owner (``LabDescription/owner``) is gone. Labs that somebody else keeps are left alone, whatever their names.
     public static func takeDownOrphans() async throws(LabError) {
-        for prefix in prefixes() {
-            guard let owner = owner(of: prefix), kill(owner, 0) != 0, errno == ESRCH else { continue }
-            try await down(prefix: prefix)
-        }
+        for prefix in prefixes() where isOrphan(prefix) { try await down(prefix: prefix) }
     }
+
+    /// The prefixes of the labs whose owner process has exited.
+    public static func orphans() -> [String] { prefixes().filter(isOrphan) }
+
+    private static func isOrphan(_ prefix: String) -> Bool { owner(of: prefix).map { kill($0, 0) != 0 && errno == ESRCH } ?? false }
 
     /// The process that a lab, finished or half built, is for; nil when it is for nobody in particular, or gone meanwhile.
     static func owner(of prefix: String) -> Int32? { (try? LabRecord.read(LabFolder(prefix: prefix)))?.description.owner }

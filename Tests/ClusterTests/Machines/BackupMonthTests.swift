@@ -23,9 +23,8 @@ struct BackupMonthTests {
     func month() async throws {
         try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(atPath: folder) }
-        try await labPrefix.takeDownOrphans()
         let prefix = labPrefix.own
-        do {
+        try await TestLab.run(prefix: prefix) {
             let stage = try await ClusterStage.build(prefix: prefix, nodes: 2, hasWitness: true, tools: try toolsWithClock())
             try await stage.settle()
             try await GuestMachine.prepare(stage)
@@ -37,11 +36,7 @@ struct BackupMonthTests {
             for machine in machines { try await machine.awaitRecords(beyond: 0) }
             try await BackupServer.with(stage.lab) { try await live(stage, machines, $0) }
             await stage.close()
-        } catch {
-            try await LabBuilder.down(prefix: prefix)
-            throw error
         }
-        try await LabBuilder.down(prefix: prefix)
     }
 
     private func toolsWithClock() throws -> LabTools {

@@ -22,9 +22,8 @@ struct FailureStormTests {
     @Test("whatever fails, in whatever order: the journals are whole, and have one writer at a time", .timeLimit(.minutes(240)))
     func storm() async throws {
         print("    Seed \(Self.seed), \(Self.length); to replay: make storm SEED=\(Self.seed) MINUTES=\(Self.length / .seconds(60))")
-        try await labPrefix.takeDownOrphans()
         let prefix = labPrefix.own
-        do {
+        try await TestLab.run(prefix: prefix) {
             let array = BadArray()
             let stage = try await ClusterStage.build(prefix: prefix, nodes: 2, hasWitness: true, usesMigrationNetwork: true) {
                 try await array.stand(before: $0)
@@ -40,12 +39,7 @@ struct FailureStormTests {
             try await rage(stage, array, machines)
             for machine in machines where machine.isThin { try await machine.checkImage() }
             await stage.close()
-        } catch {
-            // To look at what is left; `apus lab down` ends it.
-            if environment["KEEP"] == nil { try await LabBuilder.down(prefix: prefix) }
-            throw error
         }
-        try await LabBuilder.down(prefix: prefix)
     }
 
     private func rage(_ stage: ClusterStage, _ array: BadArray, _ machines: [GuestMachine]) async throws {

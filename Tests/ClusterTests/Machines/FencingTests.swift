@@ -16,9 +16,8 @@ struct FencingTests {
         "an array without reservations: lost nodes are switched off at a management board, reset themselves, or are off by an operator's word",
         .timeLimit(.minutes(6)))
     func otherLevels() async throws {
-        try await labPrefix.takeDownOrphans()
         let prefix = labPrefix.own
-        do {
+        try await TestLab.run(prefix: prefix) {
             let stage = try await ClusterStage.build(prefix: prefix, nodes: 3, hasWitness: false) { try await Self.refuseReservations($0) }
             try await GuestMachine.prepare(stage)
             let machine = GuestMachine(stage, number: 1)
@@ -26,11 +25,7 @@ struct FencingTests {
             try await watchdogStory(stage, machine)
             try await wordStory(stage, machine)
             await stage.close()
-        } catch {
-            try await LabBuilder.down(prefix: prefix)
-            throw error
         }
-        try await LabBuilder.down(prefix: prefix)
     }
 
     private func boardStory(_ stage: ClusterStage, _ machine: GuestMachine) async throws {

@@ -23,18 +23,13 @@ struct FirstClusterTests {
         defer { try? FileManager.default.removeItem(at: folder) }
         for (name, text) in page.files { try Data(text.utf8).write(to: folder.appending(path: name)) }
 
-        try await labPrefix.takeDownOrphans()
-        do {
+        try await TestLab.run(prefix: labPrefix.own) {
             try await play(page.steps, in: folder)
             let client = NodeClient(socketPath: try await Lab.open(prefix: labPrefix.own).node("n1").apiSocket).waiting(.seconds(60))
             try await checkValidation(client)
             try await checkJournal(client)
             await client.close()
-        } catch {
-            try await LabBuilder.down(prefix: labPrefix.own)
-            throw error
         }
-        try await LabBuilder.down(prefix: labPrefix.own)
     }
 
     private func play(_ steps: [PlayedPage.Step], in folder: URL) async throws {

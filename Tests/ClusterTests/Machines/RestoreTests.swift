@@ -16,16 +16,11 @@ struct RestoreTests {
 
     @Test("Refused while the old cluster lives; then its machine goes on at other nodes with all that it had", .timeLimit(.minutes(10)))
     func burnt() async throws {
-        try await labPrefix.takeDownOrphans()
         let prefix = labPrefix.own
-        do {
+        try await TestLab.run(prefix: prefix) {
             let description = try LabDescription(prefix: prefix, nodeCount: 4, owner: getpid())
             try await tell(try await LabBuilder(description, tools: .find(), nodes: .unjoined, serviceSeconds: 90).up())
-        } catch {
-            try await LabBuilder.down(prefix: prefix)
-            throw error
         }
-        try await LabBuilder.down(prefix: prefix)
     }
 
     private func tell(_ lab: Lab) async throws {

@@ -25,7 +25,7 @@ struct TwoSites: Sendable {
 
     /// Builds the lab, runs a test in it and removes it.
     ///
-    /// If the test throws, the node logs are saved in `/var/tmp/apus-site-logs`, and `KEEP=1` keeps the lab. `APUS_LOGS=1` always saves the logs.
+    /// ``TestLab`` saves the node logs if the test fails.
     ///
     /// - Parameters:
     ///   - hq: The number of nodes, like `dr`. A cluster with an even number has a witness disk.
@@ -36,31 +36,27 @@ struct TwoSites: Sendable {
         hq: Int = 1, dr: Int = 1, quota: String? = "6G", system: String? = nil, prepare: @Sendable (Lab) async throws -> Void = { _ in },
         test: (TwoSites) async throws -> Void
     ) async throws {
-        try await labPrefix.takeDownOrphans()
-        let (prefix, environment) = (labPrefix.own, ProcessInfo.processInfo.environment)
+        let prefix = labPrefix.own
         func describe(_ nodeCount: Int) throws -> LabDescription {
             var description = try LabDescription(prefix: prefix, nodeCount: nodeCount, owner: getpid())
             if let system { description.systems = Dictionary(uniqueKeysWithValues: description.nodes.map { ($0, system) }) }
             return description
         }
-        let lab = try await TwoSiteLab.up(hq: describe(hq), dr: describe(dr), tools: .find())
-        let sites = TwoSites(lab: lab, hq: TestSite(lab.hq), dr: TestSite(lab.dr))
-        var failure: (any Error)?
-        do {
-            for site in lab.sites { try await prepare(site) }
-            async let second: Void = sites.dr.formCluster()
-            try await sites.hq.formCluster()
-            try await second
-            if let quota { try await lab.pair(quota: quota) }
-            try await test(sites)
-        } catch { failure = error }
-        if failure != nil || environment["APUS_LOGS"] != nil {
-            do { try sites.saveLogs() } catch { Issue.record(error, "The node logs were not saved.") }
+        try await TestLab.run(prefix: prefix) {
+            let lab = try await TwoSiteLab.up(hq: describe(hq), dr: describe(dr), tools: .find())
+            let sites = TwoSites(lab: lab, hq: TestSite(lab.hq), dr: TestSite(lab.dr))
+            var failure: (any Error)?
+            do {
+                for site in lab.sites { try await prepare(site) }
+                async let second: Void = sites.dr.formCluster()
+                try await sites.hq.formCluster()
+                try await second
+                if let quota { try await lab.pair(quota: quota) }
+                try await test(sites)
+            } catch { failure = error }
+            for site in sites.all { await site.stage.close() }
+            if let failure { throw failure }
         }
-        for site in sites.all { await site.stage.close() }
-        // A separate task also cleans up after the time limit has canceled the test.
-        if failure == nil || environment["KEEP"] == nil { _ = try await Task { try await LabBuilder.down(prefix: prefix) }.value }
-        if let failure { throw failure }
     }
 
     /// Restores the link, powers on all nodes and waits until both clusters are healthy.
@@ -108,20 +104,5 @@ struct TwoSites: Sendable {
             try await guest.waitForWrites(at: site)
         }
         return guest
-    }
-
-    /// Copies the logs of all services and VMs, and prints their directory.
-    func saveLogs() throws {
-        let directory = "/var/tmp/apus-site-logs/\(lab.hq.description.prefix)-\(UUID().uuidString.prefix(4))"
-        try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
-        print("    Node logs: \(directory)")
-        for site in all {
-            for node in site.lab.nodes {
-                for path in try FileManager.default.subpathsOfDirectory(atPath: node.runtimeFolder) where path.hasSuffix(".log") {
-                    let copy = "\(directory)/\(site.name)-\(node.name)-\(path.replacing("/", with: "-"))"
-                    try FileManager.default.contents(atPath: node.runtimeFolder + "/" + path)?.write(to: URL(filePath: copy))
-                }
-            }
-        }
     }
 }

@@ -12,17 +12,12 @@ struct ClusterTrait: SuiteTrait, TestScoping {
     var links = 1
 
     func provideScope(for test: Test, testCase: Test.Case?, performing function: @Sendable () async throws -> Void) async throws {
-        try await labPrefix.takeDownOrphans()
         let prefix = labPrefix.own
-        do {
+        try await TestLab.run(prefix: prefix) {
             let stage = try await ClusterStage.build(prefix: prefix, nodes: nodes, hasWitness: hasWitness, links: links)
             try await ClusterStage.$current.withValue(stage) { try await function() }
             await stage.close()
-        } catch {
-            try await LabBuilder.down(prefix: prefix)
-            throw error
         }
-        try await LabBuilder.down(prefix: prefix)
     }
 }
 

@@ -16,18 +16,14 @@ struct ShellLab {
 
     /// Runs `body` with a new lab, then removes its hosts and its SAN.
     static func with<Value>(in folder: String, _ body: (ShellLab) async throws -> Value) async throws -> Value {
-        try await labPrefix.takeDownOrphans()
         let prefix = labPrefix.own
-        let outcome: Result<Value, any Error>
-        do {
+        return try await TestLab.run(prefix: prefix) {
             let description = try LabDescription(prefix: prefix, nodeCount: 2, owner: getpid())
             let lab = try await LabBuilder(description, tools: .find(), nodes: .unjoined, serviceSeconds: 90).up()
             try await lab.formCluster(of: lab.nodes, witness: .disk(try await lab.diskID(lun: 1)))
             try await lab.makeVolume()
-            outcome = .success(try await body(ShellLab(lab: lab, folder: folder)))
-        } catch { outcome = .failure(error) }
-        try await LabBuilder.down(prefix: prefix)
-        return try outcome.get()
+            return try await body(ShellLab(lab: lab, folder: folder))
+        }
     }
 
     /// Runs shell commands on a node and returns their standard error and standard output.

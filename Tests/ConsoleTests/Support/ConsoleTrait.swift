@@ -15,19 +15,14 @@ struct ConsoleTrait: SuiteTrait, TestScoping {
     private static let mostSeconds = 3_600
 
     func provideScope(for test: Test, testCase: Test.Case?, performing function: @Sendable () async throws -> Void) async throws {
-        try await Self.prefix.takeDownOrphans()
         let prefix = Self.prefix.own
-        do {
+        try await TestLab.run(prefix: prefix) {
             let lab = try await build(prefix)
             let keys = [try await lab.node("n1").publicKey(), try await lab.node("n2").publicKey()]
             try await Chromium.run(by: lab.client.entering([]), trusting: keys, seconds: Self.mostSeconds) { browser in
                 try await ConsoleStage.$current.withValue(ConsoleStage(lab: lab, browser: browser)) { try await function() }
             }
-        } catch {
-            try await LabBuilder.down(prefix: prefix)
-            throw error
         }
-        try await LabBuilder.down(prefix: prefix)
     }
 
     private func build(_ prefix: String) async throws -> Lab {

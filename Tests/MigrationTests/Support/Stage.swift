@@ -26,10 +26,20 @@ final class Stage: Sendable {
     /// The stage of the suite that runs.
     static func get() throws -> Stage { try #require(current, "This test runs without its lab.") }
 
+    /// Builds a lab, runs `body` and removes the lab.
+    ///
     /// - Parameters:
     ///   - nodes: What they are; ``LabNodes/fixed`` ones have a list of nodes in their files instead of a cluster.
     ///   - image: See ``MovingMachine/create(image:)``.
-    static func build(prefix: String, nodes: LabNodes = .unjoined, image: String? = nil) async throws -> Stage {
+    static func run(nodes: LabNodes = .unjoined, image: String? = nil, _ body: (Stage) async throws -> Void) async throws {
+        try await TestLab.run(prefix: labPrefix.own) {
+            let stage = try await build(prefix: labPrefix.own, nodes: nodes, image: image)
+            do { try await body(stage) } catch { Issue.record(error) }
+            for client in stage.clients.values { await client.close() }
+        }
+    }
+
+    private static func build(prefix: String, nodes: LabNodes, image: String?) async throws -> Stage {
         let description = try LabDescription(prefix: prefix, owner: getpid())
         let lab = try await LabBuilder(description, tools: .find(), nodes: nodes, serviceSeconds: 90).up()
         if nodes == .unjoined { try await lab.formCluster() }
@@ -47,11 +57,6 @@ final class Stage: Sendable {
         self.lab = lab
         self.clients = clients
         self.machine = machine
-    }
-
-    func close() async throws {
-        for client in clients.values { await client.close() }
-        try await LabBuilder.down(prefix: lab.description.prefix)
     }
 
     func client(of node: NodeName) throws -> NodeClient { try #require(clients[node]) }

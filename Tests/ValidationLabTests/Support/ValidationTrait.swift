@@ -6,17 +6,12 @@ import Testing
 /// Builds one lab of two nodes that belong to no cluster for the whole target, and takes it down whatever happened.
 struct ValidationTrait: SuiteTrait, TestScoping {
     func provideScope(for test: Test, testCase: Test.Case?, performing function: @Sendable () async throws -> Void) async throws {
-        try await labPrefix.takeDownOrphans()
         let prefix = labPrefix.own
-        do {
+        try await TestLab.run(prefix: prefix) {
             let stage = try await ValidationStage.build(prefix: prefix)
             try await ValidationStage.$current.withValue(stage) { try await function() }
             await stage.close()
-        } catch {
-            try await LabBuilder.down(prefix: prefix)
-            throw error
         }
-        try await LabBuilder.down(prefix: prefix)
     }
 }
 

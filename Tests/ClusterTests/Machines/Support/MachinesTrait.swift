@@ -18,9 +18,8 @@ struct MachinesTrait: SuiteTrait, TestScoping {
     static func get() throws -> GuestMachine { try #require(machine, "This test runs without its lab.") }
 
     func provideScope(for test: Test, testCase: Test.Case?, performing function: @Sendable () async throws -> Void) async throws {
-        try await labPrefix.takeDownOrphans()
         let prefix = labPrefix.own
-        do {
+        try await TestLab.run(prefix: prefix) {
             let stage = try await ClusterStage.build(prefix: prefix, nodes: 2, hasWitness: true, usesMigrationNetwork: usesMigrationNetwork)
             try await stage.settle()
             try await GuestMachine.prepare(stage)
@@ -32,11 +31,7 @@ struct MachinesTrait: SuiteTrait, TestScoping {
             }
             try await Self.$machine.withValue(machine) { try await function() }
             await stage.close()
-        } catch {
-            try await LabBuilder.down(prefix: prefix)
-            throw error
         }
-        try await LabBuilder.down(prefix: prefix)
     }
 }
 
