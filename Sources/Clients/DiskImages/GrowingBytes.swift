@@ -21,11 +21,7 @@ final class GrowingBytes: ImageBytes {
     func takeError() -> (any Error)? { lastError.withLock { $0.take() } }
 
     func read(at offset: UInt64, count: Int) async throws -> [UInt8] {
-        try await access { space in
-            let available = min(count, Int(space.byteCount - min(offset, space.byteCount)))
-            let bytes = available > 0 ? try await space.read(at: offset, count: available) : []
-            return available == count ? bytes : bytes + [UInt8](repeating: 0, count: count - available)
-        }
+        try await access { try await ResizedBytes($0, to: byteCount).read(at: offset, count: count) }
     }
 
     func write(_ bytes: [UInt8], at offset: UInt64) async throws {
@@ -38,7 +34,8 @@ final class GrowingBytes: ImageBytes {
 
     func synchronize() async throws { try await access { try await $0.synchronize() } }
 
-    private var space: any ImageBytes { allocated.withLock { $0 } }
+    /// The space that is allocated now.
+    var space: any ImageBytes { allocated.withLock { $0 } }
 
     private func access<Value>(upTo end: UInt64 = 0, _ body: (any ImageBytes) async throws -> Value) async throws -> Value {
         do {

@@ -49,6 +49,7 @@ extension ImageBytes {
         try await withThrowingTaskGroup(of: Void.self) { group in
             var (next, underWay) = (0 as UInt64, 0)
             while next < total {
+                try Task.checkCancellation()
                 let run = await source.run(at: next)
                 if run.isZero {
                     // What shares a block with data goes with that.

@@ -178,6 +178,8 @@ enum ImageTool {
                 throw CancellationError()
             }
         } catch {
+            // A cancellation kills the program, which is not a fault of the image.
+            try Task.checkCancellation()
             throw server.problem ?? error
         }
     }

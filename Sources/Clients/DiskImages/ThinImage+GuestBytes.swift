@@ -25,7 +25,12 @@ extension ThinImage {
             isConnected = true
             unlink(path)
             let disk = GuestBytes(client: client, space: space, byteCount: byteCount)
-            let value = try await body(disk)
+            let value = try await withTaskCancellationHandler {
+                try await body(disk)
+            } onCancel: {
+                // A read-only image needs no clean shutdown. Killing qemu-nbd also ends the request in progress.
+                if !writable { server.cancel() }
+            }
             if writable { try await disk.synchronize() }
             result = .success(value)
         } catch { result = .failure(error) }
@@ -34,6 +39,7 @@ extension ThinImage {
         let deadline = Task { if await pause(for: .seconds(30)) { server.cancel() } }
         let exit = await server.value
         deadline.cancel()
+        if !writable { try Task.checkCancellation() }
         if !isConnected { try exit.get() }
         let value = try result.get()
         try exit.get()
@@ -41,7 +47,10 @@ extension ThinImage {
     }
 
     /// Enlarges the disk as its guest sees it, durably. It is safe to repeat. The image must not be open.
-    public func resize(to byteCount: UInt64, grow: Grow? = nil) async throws {
+    ///
+    /// - Returns: The image in its space, which may have grown.
+    @discardableResult
+    public func resize(to byteCount: UInt64, grow: Grow? = nil) async throws -> ThinImage {
         let space = GrowingBytes(room, grow: grow)
         try await ImageTool.serving(space) { input in
             let result = try await Confinement.process("qemu-img", ["resize", "-q", ImageTool.name(.input, "qcow2"), String(byteCount)])
@@ -51,6 +60,7 @@ extension ThinImage {
             }
         }
         try await space.synchronize()
+        return ThinImage(in: space.space)
     }
 
     /// Runs `qemu-nbd` for one client.

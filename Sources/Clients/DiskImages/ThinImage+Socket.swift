@@ -5,7 +5,7 @@ extension ThinImage {
     /// Shows the disk that it holds at a Unix socket, by NBD with an empty name and for reading alone, for as long as `body` runs.
     ///
     /// - Parameter path: At most 107 bytes; only root may connect. Gone afterwards.
-    public func serve<Result: Sendable>(at path: String, _ body: @escaping @Sendable () async throws -> Result) async throws -> Result {
+    func serve<Result: Sendable>(at path: String, _ body: @escaping @Sendable () async throws -> Result) async throws -> Result {
         let listener = try ImageSocket.listen(at: path, for: 0)
         defer { unlink(path) }
         let theirs = dup(listener.number)

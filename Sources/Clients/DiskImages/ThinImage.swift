@@ -46,6 +46,7 @@ public struct ThinImage: Sendable {
         // The metadata takes at most ten bytes per cluster, and a few tables.
         var used = disk.byteCount / 6_000 + (4 << 20)
         for offset in stride(from: 0, to: disk.byteCount, by: disk.sequentialReadSize) {
+            try Task.checkCancellation()
             let bytes = try await disk.read(at: offset, count: Int(min(UInt64(disk.sequentialReadSize), disk.byteCount - offset)))
             for start in stride(from: 0, to: bytes.count, by: cluster) where !Array(bytes[start...].prefix(cluster)).isAllZero {
                 used += UInt64(cluster)
@@ -105,20 +106,8 @@ public struct ThinImage: Sendable {
     /// - Parameter progress: Of what is written, from 0 to 1.
     public func copy(to other: ThinImage, progress: @escaping @Sendable (Double) -> Void) async throws {
         let used = try await ImageTool.end(of: room, Self.driver)
-        try await other.room.copy(ImagePart(whole: room, byteCount: min(used, room.byteCount)), isBlank: false) {
+        try await other.room.copy(ResizedBytes(room, to: min(used, room.byteCount)), isBlank: false) {
             progress(Double($0) / Double(used))
         }
     }
-}
-
-/// The beginning of a disk.
-private struct ImagePart: ImageBytes {
-    let whole: any ImageBytes
-    let byteCount: UInt64
-    var blockByteCount: Int { whole.blockByteCount }
-
-    func read(at offset: UInt64, count: Int) async throws -> [UInt8] { try await whole.read(at: offset, count: count) }
-    func write(_ bytes: [UInt8], at offset: UInt64) async throws { try await whole.write(bytes, at: offset) }
-    func zero(at offset: UInt64, count: UInt64) async throws { try await whole.zero(at: offset, count: count) }
-    func synchronize() async throws { try await whole.synchronize() }
 }
