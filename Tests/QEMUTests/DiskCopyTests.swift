@@ -102,10 +102,10 @@ struct DiskCopyTests {
         do {
             let local = try await LocalMachine.attach(to: process, machine: machine, state: .starting, logger: Logger(label: "test"))
             try await local.run()
-            let notes = LocalMachine.ChangeNotes(last: nil, next: "test-1", family: "test-")
-            let unfrozen = try await local.showDisks(keepingOld: target.attachments, noting: notes) {
-                (socket: String, unfrozen: String?) async throws -> String? in
-                try await Self.discardAndZero(process, snapshotSocket: socket)
+            let id = UUID()
+            let unfrozen = try await local.endingExport(id) {
+                let unfrozen = try await local.beginExport(id, bitmaps: [:], keepingOld: target.attachments, freezes: true)
+                try await Self.discardAndZero(process, snapshotSocket: local.exportSocket)
                 return unfrozen
             }
             #expect(unfrozen?.contains("backupFreeze=no") == true)
@@ -114,6 +114,51 @@ struct DiskCopyTests {
             #expect(isZeroed, "the write-zeroes request did not reach the disk")
             let nodes = try await local.monitor.execute(.queryNamedBlockNodes).compactMap(\.nodeName)
             #expect(nodes.allSatisfy { !$0.hasPrefix("copy-") }, "\(nodes)")
+            try await local.end()
+        } catch {
+            try await process.kill()
+            throw error
+        }
+    }
+
+    @Test("Backup plans and replication keep their own bitmaps, and a canceled export leaves nothing in QEMU")
+    func bitmaps() async throws {
+        let bed = try await TestBed()
+        defer { bed.close() }
+        let (disks, target) = (try Disks(bed, "disk"), try Disks(bed, "target"))
+        defer { for servers in [disks, target] { servers.end() } }
+        var definition = Sample.definition(disks: 2)
+        for index in definition.disks.indices { definition.disks[index].byteCount = UInt64(Self.byteCount) }
+        let (machine, folder) = (Sample.machine(definition), bed.machineFolder("web1"))
+        let settings = Sample.settings(for: definition, folder: folder.path) { disks.attachments[$0.name]! }
+        let process = try await MachineProcess.start(try QEMUCommandLine(machine, on: settings), folder: folder, user: bed.user)
+        do {
+            let local = try await LocalMachine.attach(to: process, machine: machine, state: .starting, logger: Logger(label: "test"))
+            try await local.run()
+            // These names are in the QEMU processes and backups of version 0.3.0.
+            let (old, new) = (UUID(), UUID())
+            let (parent, others) = ("backup.daily.\(old)", ["backup.weekly.\(old)", "replica.\(old).data0", "foreign"])
+            for name in [parent] + others { try await local.monitor.execute(.bitmapAdd(name, to: "disk0", granularity: UInt32(4) << 20)) }
+            let daily = ChangeTracker(local, for: .backup(BackupPlanName(unchecked: "daily")))
+            #expect(try await ChangeTracker(local).keep(only: [old]).map(\.name) == [others[1]])
+            #expect(try await daily.keep(only: [old]).map(\.name) == [parent])
+            #expect(try await daily.recordingBitmaps(named: others[0]).map(\.disk) == ["data0"])
+            #expect(try await daily.begin(new) == ["data0": "backup.daily.\(new)", "data1": "backup.daily.\(new)"])
+
+            let export = Task { [targets = target.attachments] in
+                try await local.endingExport(new) {
+                    try await local.beginExport(new, bitmaps: ["data0": parent], keepingOld: targets)
+                    withUnsafeCurrentTask { $0?.cancel() }
+                    try Task.checkCancellation()
+                }
+            }
+            await #expect(throws: CancellationError.self) { try await export.value }
+            let nodes = try await local.monitor.execute(.queryNamedBlockNodes).compactMap(\.nodeName)
+            #expect(nodes.allSatisfy { !$0.hasPrefix("copy-") } && access(local.exportSocket, F_OK) != 0, "\(nodes)")
+            #expect(try await daily.recordingBitmaps(named: parent).isEmpty)
+            try await daily.keep(only: [])
+            let remaining = try await local.monitor.execute(.queryNamedBlockNodes).flatMap { $0.bitmaps ?? [] }.compactMap(\.name)
+            #expect(remaining.sorted() == others.sorted())
             try await local.end()
         } catch {
             try await process.kill()

@@ -3,19 +3,27 @@ import Foundation
 import QEMU
 import QMP
 
-/// The dirty bitmaps that record the writes of a guest for replication.
+/// The dirty bitmaps that record the writes of a guest for replication or for a backup plan.
 ///
-/// A bitmap is named after a recovery point, and contains at least every block that was written since that point. QEMU holds all state, so
-/// tracking survives a restart of the node service. The caller must exclude other operations on the VM.
+/// A bitmap is named after a recovery point or a backup, and contains at least every block that was written since then. QEMU holds all
+/// state, so tracking survives a migration and a restart of the node service. The caller must exclude other operations on the VM.
 package struct ChangeTracker: Sendable {
-    /// The bytes that one bit covers.
-    package static let granularity: UInt32 = 64 << 10
+    /// The owner of a set of bitmaps. A tracker removes only the bitmaps of its own consumer.
+    package enum Consumer: Hashable, Sendable {
+        case replication
+        case backup(BackupPlanName)
+
+        /// The bytes that one bit covers.
+        var granularity: UInt32 { self == .replication ? 64 << 10 : 4 << 20 }
+    }
+
     /// QEMU counts each bit as one byte that remains until the switchover (migration/block-dirty-bitmap.c). With a large bitmap, a
     /// migration therefore never reaches its downtime limit.
     private static let maximumMigratedBits: UInt64 = 1 << 15
 
     /// One bitmap of one disk.
     package struct Bitmap: Hashable, Sendable {
+        var consumer: Consumer
         package var point: UUID
         package var disk: String
         /// Whether a bit covers more than one block, so that marked blocks can be unchanged.
@@ -24,13 +32,22 @@ package struct ChangeTracker: Sendable {
         package var dirtyBytes: UInt64 = 0
         var node: String
 
-        /// The name in QEMU.
-        package var name: String { "replica\(isCoarse ? "-coarse" : "").\(point).\(disk)" }
+        /// The name in QEMU. It is a stored format: running QEMU processes and backups contain it.
+        package var name: String {
+            switch consumer {
+            case .replication: "replica\(isCoarse ? "-coarse" : "").\(point).\(disk)"
+            case .backup(let plan): "backup.\(plan).\(point)"
+            }
+        }
     }
 
     private let local: LocalMachine
+    private let consumer: Consumer
 
-    package init(_ local: LocalMachine) { self.local = local }
+    /// Creates the tracker for replication.
+    package init(_ local: LocalMachine) { self.init(local, for: .replication) }
+
+    package init(_ local: LocalMachine, for consumer: Consumer) { (self.local, self.consumer) = (local, consumer) }
 
     /// QEMU's block nodes, by disk name.
     private var nodes: [String: String] {
@@ -38,18 +55,37 @@ package struct ChangeTracker: Sendable {
         return Dictionary(uniqueKeysWithValues: zip(definition.disks.map(\.name), definition.diskPorts.map(MachineDevice.diskID)))
     }
 
-    /// Returns the replication bitmaps of all disks.
-    package func bitmaps() async throws -> [Bitmap] {
+    /// Returns the consumer's bitmaps of all disks.
+    package func bitmaps() async throws -> [Bitmap] { try await allBitmaps().filter { $0.consumer == consumer } }
+
+    private func allBitmaps() async throws -> [Bitmap] {
         try await local.monitor.execute(.queryNamedBlockNodes).flatMap { node in
-            (node.bitmaps ?? []).compactMap { found in
-                let parts = (found.name ?? "").split(separator: ".", maxSplits: 2).map(String.init)
-                guard parts.count == 3, parts[0].hasPrefix("replica"), let point = UUID(uuidString: parts[1]), let name = node.nodeName
-                else { return nil }
-                return Bitmap(
-                    point: point, disk: parts[2], isCoarse: parts[0] != "replica", isRecording: found.isRecording,
-                    dirtyBytes: found.dirtyBytes, node: name)
+            (node.bitmaps ?? []).compactMap { found -> Bitmap? in
+                guard let name = found.name, let node = node.nodeName, var bitmap = parse(name, on: node) else { return nil }
+                (bitmap.isRecording, bitmap.dirtyBytes) = (found.isRecording, found.dirtyBytes)
+                return bitmap
             }
         }
+    }
+
+    /// The inverse of ``Bitmap/name``. Returns nil for a bitmap that Apus did not create.
+    private func parse(_ name: String, on node: String) -> Bitmap? {
+        let parts = name.components(separatedBy: ".")
+        guard parts.count >= 3 else { return nil }
+        if parts[0].hasPrefix("replica"), let point = UUID(uuidString: parts[1]) {
+            let disk = parts.dropFirst(2).joined(separator: ".")
+            return Bitmap(consumer: .replication, point: point, disk: disk, isCoarse: parts[0] != "replica", node: node)
+        }
+        guard parts[0] == "backup", let point = UUID(uuidString: parts[parts.count - 1]),
+            let disk = nodes.first(where: { $0.value == node })?.key
+        else { return nil }
+        let plan = BackupPlanName(unchecked: parts.dropFirst().dropLast().joined(separator: "."))
+        return Bitmap(consumer: .backup(plan), point: point, disk: disk, node: node)
+    }
+
+    /// Returns the bitmaps of this name that have missed no write. They can belong to another plan that uses the same repository.
+    package func recordingBitmaps(named name: String?) async throws -> [Bitmap] {
+        try await allBitmaps().filter { $0.name == name && $0.isRecording }
     }
 
     /// Starts to record the writes to every disk.
@@ -58,21 +94,21 @@ package struct ChangeTracker: Sendable {
     /// - Returns: The names of the new bitmaps, by disk name.
     @discardableResult
     package func begin(_ point: UUID, copying sources: [String: Bitmap] = [:]) async throws -> [String: String] {
-        await local.note(.smallBitmaps, isMet: false)
+        if consumer == .replication { await local.note(.smallBitmaps, isMet: false) }
         var names: [String: String] = [:]
         for (disk, node) in nodes {
-            let name = Bitmap(point: point, disk: disk, node: node).name
+            let name = Bitmap(consumer: consumer, point: point, disk: disk, node: node).name
             if let source = sources[disk] {
-                try await local.monitor.execute(.bitmapCopy(source.name, to: name, of: node, granularity: Self.granularity))
+                try await local.monitor.execute(.bitmapCopy(source.name, to: name, of: node, granularity: consumer.granularity))
             } else {
-                try await local.monitor.execute(.bitmapAdd(name, to: node, granularity: Self.granularity))
+                try await local.monitor.execute(.bitmapAdd(name, to: node, granularity: consumer.granularity))
             }
             names[disk] = name
         }
         return names
     }
 
-    /// Removes all bitmaps except the recording bitmaps of `points`.
+    /// Removes the consumer's bitmaps, except the recording bitmaps of `points`.
     ///
     /// - Returns: The remaining bitmaps.
     @discardableResult
@@ -90,14 +126,14 @@ package struct ChangeTracker: Sendable {
         return kept
     }
 
-    /// Replaces the bitmaps of large disks with coarse ones, which a migration can transfer within its downtime.
+    /// Replaces the replication bitmaps of large disks with coarse ones, which a migration can transfer within its downtime.
     package func prepareMigration() async throws {
-        guard await local.mayNeed(.smallBitmaps) else { return }
+        guard consumer == .replication, await local.mayNeed(.smallBitmaps) else { return }
         let all = try await keep(only: Set(bitmaps().map(\.point)))
         for disk in local.machine.definition.disks {
-            var granularity = Self.granularity
+            var granularity = consumer.granularity
             while disk.byteCount / UInt64(granularity) > Self.maximumMigratedBits, granularity < 1 << 30 { granularity *= 2 }
-            for bitmap in all where bitmap.disk == disk.name && !bitmap.isCoarse && granularity > Self.granularity {
+            for bitmap in all where bitmap.disk == disk.name && !bitmap.isCoarse && granularity > consumer.granularity {
                 var coarse = bitmap
                 coarse.isCoarse = true
                 if !all.contains(where: { $0.name == coarse.name }) {

@@ -90,45 +90,7 @@ extension LocalMachine {
         try await clearAwayCopies()
     }
 
-    /// Shows disks as they are at one moment, for as long as `body` runs. The guest goes on meanwhile.
-    ///
-    /// - Parameters:
-    ///   - targets: Keep what the guest writes over meanwhile, by ``VMDisk/name``; each exactly as large as the disk, and empty.
-    ///   - notes: The last are shown with the disks of which they are complete.
-    ///   - body: Gets the path of a socket where they are, by NBD under their names; and why the guest's file systems were not frozen for that
-    ///     moment, if they were not.
-    package func showDisks<Result: Sendable>(
-        keepingOld targets: [String: DiskAttachment], noting notes: ChangeNotes, _ body: @Sendable (String, String?) async throws -> Result
-    ) async throws -> Result {
-        try await clearAwayCopies()
-        note(.endOfCopies, isMet: false)
-        let outcome: Swift.Result<Result, any Error>
-        do {
-            let socket = process.folder.file("shown.sock")
-            let unfrozen = try await copyGate.run { () async throws in
-                let noted = try await self.beginNotes(notes, on: self.machine.definition.diskPorts.map(MachineDevice.diskID))
-                let copies = try await self.prepareCopies(in: targets, thin: [])
-                let unfrozen = try await self.frozen { try await self.keepDisks(copies) }
-                try await self.monitor.execute(.nbdServerStart(path: socket))
-                for (copy, disk) in zip(copies, self.machine.definition.disks.map(\.name).filter { targets[$0] != nil }) {
-                    var bitmap: (node: String, name: String)?
-                    if let last = notes.last, noted.contains(copy.disk) {
-                        try await self.monitor.execute(.bitmapDisable(last, of: copy.disk))
-                        bitmap = (copy.disk, last)
-                    }
-                    try await self.monitor.execute(
-                        .blockExportAdd(id: copy.view, nodeName: copy.view, name: disk, writable: false, bitmap: bitmap))
-                }
-                return unfrozen
-            }
-            outcome = .success(try await body(socket, unfrozen))
-        } catch { outcome = .failure(error) }
-        note(.endOfCopies, isMet: false)
-        do { try await clearAwayCopies() } catch { if case .success = outcome { throw error } }
-        return try outcome.get()
-    }
-
-    /// The NBD socket of ``beginExport(_:bitmaps:keepingOld:)``.
+    /// The NBD socket of ``beginExport(_:bitmaps:keepingOld:freezes:)``.
     package nonisolated var exportSocket: String { process.folder.file("export.sock") }
 
     /// Exports all disks read-only under their names, until ``endExport(_:)`` or ``clearAwayCopies()``.
@@ -137,13 +99,20 @@ extension LocalMachine {
     ///   - id: Identifies the export. End it also if this call fails.
     ///   - bitmaps: The bitmap to disable and export with each disk, by ``VMDisk/name``.
     ///   - targets: With copy-before-write targets, the export shows one instant. Without, it shows the live disks.
-    package func beginExport(_ id: UUID, bitmaps: [String: String], keepingOld targets: [String: DiskAttachment] = [:]) async throws {
+    ///   - freezes: Whether to freeze the guest's file systems for that instant.
+    /// - Returns: The reason if a requested freeze did not succeed.
+    @discardableResult
+    package func beginExport(
+        _ id: UUID, bitmaps: [String: String], keepingOld targets: [String: DiskAttachment] = [:], freezes: Bool = false
+    ) async throws -> String? {
         try await clearAwayCopies()
         note(.endOfCopies, isMet: false)
         exportID = id
-        try await copyGate.run { () async throws in
+        return try await copyGate.run { () async throws -> String? in
             try await self.monitor.execute(.nbdServerStart(path: self.exportSocket))
-            try await self.keepDisks(self.prepareCopies(in: targets, thin: []))
+            let copies = try await self.prepareCopies(in: targets, thin: [])
+            var unfrozen: String?
+            if freezes { unfrozen = try await self.frozen { try await self.keepDisks(copies) } } else { try await self.keepDisks(copies) }
             let definition = self.machine.definition
             for (disk, port) in zip(definition.disks, definition.diskPorts) {
                 let copy = DiskCopy(disk: MachineDevice.diskID(port))
@@ -154,7 +123,19 @@ extension LocalMachine {
                         id: copy.view, nodeName: targets[disk.name] == nil ? copy.disk : copy.view, name: disk.name, writable: false,
                         bitmap: bitmap.map { (copy.disk, $0) }))
             }
+            return unfrozen
         }
+    }
+
+    /// Runs `body`, which begins and reads the export `id`. Then it ends the export, also after an error or a cancellation.
+    package nonisolated(nonsending) func endingExport<Value>(
+        _ id: UUID, after body: nonisolated(nonsending) () async throws -> Value
+    ) async throws -> Value {
+        let outcome: Result<Value, any Error>
+        do { outcome = .success(try await body()) } catch { outcome = .failure(error) }
+        // The first error explains more. The next operation on the VM repeats a failed cleanup.
+        do { try await endExport(id) } catch { if case .success = outcome { throw error } }
+        return try outcome.get()
     }
 
     /// Ends an export, unless it was revoked. It needs no operation lock, because it never touches a later copy.

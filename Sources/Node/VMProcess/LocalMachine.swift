@@ -32,7 +32,7 @@ package actor LocalMachine {
     package nonisolated let poller: GuestPoller
     /// Copies are begun and cleared away by one at a time.
     package let copyGate = SerialGate()
-    /// Identifies the current export for replication. ``clearAwayCopies()`` revokes it.
+    /// Identifies the current export. ``clearAwayCopies()`` revokes it.
     package internal(set) var exportID: UUID?
 
     /// What it may need of its node. Of a QEMU that was found nobody knows it.

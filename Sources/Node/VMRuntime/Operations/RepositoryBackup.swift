@@ -79,27 +79,27 @@ enum RepositoryBackup {
                 try FileManager.default.createDirectory(
                     atPath: vm.configuration.directories.runtime + "/backups", withIntermediateDirectories: true)
                 let last = try await parentBackup(vm, of: definition.id, in: repository, at: place)
-                // A plan has a family of its own: another one may write into another repository, and its last backup is another one.
-                let family = "backup.\(plan)."
-                let notes = LocalMachine.ChangeNotes(last: last?.bitmap, next: family + UUID().uuidString, family: family)
-                let add = { @Sendable [definition] (disks: [String: NBDReader], unfrozen: String?) async throws in
+                let add = { @Sendable [definition] (source: Source) async throws in
                     let date = Date()
                     var variables: [UInt8]?
                     if let extent = machine.firmwareVariables {
                         variables = try await vm.storage.bytes(of: [extent]).read(at: 0, count: Int(extent.byteCount))
                     }
                     let count = try await repository.add(
-                        disks, after: last, bitmap: notes.next, definition: text, variables: variables, of: definition, asOf: date,
+                        source.disks, after: last, bitmap: source.bitmap, definition: text, variables: variables, of: definition,
+                        asOf: date,
                         by: plan, at: place
                     ) { progress.advance(to: $0) }
                     vm.logger.info(
                         "backup completed", metadata: ["vm": "\(definition.name)", "plan": "\(plan)", "read": "\(count >> 20) MiB"])
-                    return Made(date: date, unfrozen: unfrozen)
+                    return Made(date: date, unfrozen: source.unfrozen)
                 }
                 guard let local = vm.local, !definition.disks.isEmpty else {
-                    return try await showing(vm, machine, at: place) { try await add($0, nil) }
+                    return try await exportStopped(vm, machine, at: place, add)
                 }
-                let made = try await vm.yielding { () async throws in try await showing(vm, local, notes, add) }
+                let made = try await vm.yielding { () async throws in
+                    try await exportRunning(vm, local, for: plan, since: last?.bitmap, add)
+                }
                 guard let made else { throw vm.error(.refused, "\(vm.name) was powered off while its disks were being copied.") }
                 return made
             } catch { throw vm.translate(error, while: "Backing up \(vm.name)") }
@@ -120,39 +120,50 @@ enum RepositoryBackup {
         return backups.last { !truncated.contains($0.id) }.flatMap { damaged.contains($0.id) ? nil : $0 }
     }
 
-    /// The disks of a machine that is stopped.
-    private static func showing<Result: Sendable>(
-        _ vm: isolated some VMHandle, _ machine: VirtualMachine, at place: String,
-        _ body: @escaping @Sendable ([String: NBDReader]) async throws -> Result
-    ) async throws -> Result {
-        @Sendable func show(_ left: ArraySlice<VMDisk>, _ readers: [String: NBDReader]) async throws -> Result {
-            guard let disk = left.first else { return try await body(readers) }
-            let (socket, extents) = ("\(place).\(readers.count)", machine.extents(of: disk.name))
-            let next = { @Sendable () async throws in
-                try await show(left.dropFirst(), readers.merging([disk.name: try await NBDReader.open(socket, user: 0)]) { $1 })
-            }
-            if disk.isThin == true { return try await ThinImage(in: vm.storage.bytes(of: extents)).serve(at: socket, next) }
-            return try await ImageSocket.serve(vm.storage.bytes(of: extents, byteCount: disk.byteCount), at: socket, for: 0, next)
-        }
-        return try await show(machine.definition.disks[...], [:])
+    /// The disks of a VM at one instant.
+    private struct Source: Sendable {
+        var disks: [String: NBDReader] = [:]
+        /// The bitmap that records the writes after that instant; nil for a stopped VM.
+        var bitmap: String?
+        /// See ``BackupRecord/unfrozen``.
+        var unfrozen: String?
     }
 
-    /// Those of one that runs, as they are at this moment.
-    private static func showing<Result: Sendable>(
-        _ vm: isolated some VMHandle, _ local: LocalMachine, _ notes: LocalMachine.ChangeNotes,
-        _ body: @escaping @Sendable ([String: NBDReader], _ unfrozen: String?) async throws -> Result
-    ) async throws -> Result {
-        let disks = local.machine.definition.disks
-        var rooms: [String: SpareRoom] = [:]
-        for disk in disks { rooms[disk.name] = try await SpareRoom(in: vm.configuration.directories.state, byteCount: disk.byteCount) }
-        return try await local.serving(rooms) { targets in
-            try await local.showDisks(keepingOld: targets, noting: notes) { socket, unfrozen in
-                var readers: [String: NBDReader] = [:]
+    private static func exportStopped(
+        _ vm: isolated some VMHandle, _ machine: VirtualMachine, at place: String, _ body: @escaping @Sendable (Source) async throws -> Made
+    ) async throws -> Made {
+        @Sendable func export(_ remaining: ArraySlice<VMDisk>, _ readers: [String: NBDReader]) async throws -> Made {
+            guard let disk = remaining.first else { return try await body(Source(disks: readers)) }
+            let socket = "\(place).\(readers.count)"
+            return try await vm.storage.open(disk, of: machine).serve(at: socket) {
+                try await export(remaining.dropFirst(), readers.merging([disk.name: try await NBDReader.open(socket, user: 0)]) { $1 })
+            }
+        }
+        return try await export(machine.definition.disks[...], [:])
+    }
+
+    /// Exports the disks with the changes in `parentBitmap`. A disk without that bitmap is read completely.
+    private static func exportRunning(
+        _ vm: isolated some VMHandle, _ local: LocalMachine, for plan: BackupPlanName, since parentBitmap: String?,
+        _ body: @escaping @Sendable (Source) async throws -> Made
+    ) async throws -> Made {
+        let (disks, tracker, id) = (local.machine.definition.disks, ChangeTracker(local, for: .backup(plan)), UUID())
+        var files: [String: SpareRoom] = [:]
+        for disk in disks { files[disk.name] = try await SpareRoom(in: vm.configuration.directories.state, byteCount: disk.byteCount) }
+        let parents = try await tracker.recordingBitmaps(named: parentBitmap)
+        try await tracker.keep(only: Set(parents.map(\.point)))
+        // The new bitmap starts before the snapshot, and its parent stops after it, so no write is missed. All disks use the same name.
+        let bitmap = try await tracker.begin(id).values.first
+        let exported = Dictionary(uniqueKeysWithValues: parents.map { ($0.disk, $0.name) })
+        return try await local.serving(files) { targets in
+            try await local.endingExport(id) {
+                var source = Source(bitmap: bitmap)
+                source.unfrozen = try await local.beginExport(id, bitmaps: exported, keepingOld: targets, freezes: true)
                 for disk in disks {
-                    readers[disk.name] = try await NBDReader.open(
-                        socket, export: disk.name, user: local.process.user.userID, bitmap: notes.last)
+                    source.disks[disk.name] = try await NBDReader.open(
+                        local.exportSocket, export: disk.name, user: local.process.user.userID, bitmap: exported[disk.name])
                 }
-                return try await body(readers, unfrozen)
+                return try await body(source)
             }
         }
     }
