@@ -93,10 +93,10 @@ extension LocalMachine {
     /// The NBD socket of ``beginExport(_:bitmaps:keepingOld:freezes:)``.
     package nonisolated var exportSocket: String { process.folder.file("export.sock") }
 
-    /// Exports all disks read-only under their names, until ``endExport(_:)`` or ``clearAwayCopies()``.
+    /// Exports all disks read-only under their names, until the export ends or ``clearAwayCopies()`` revokes it.
     ///
     /// - Parameters:
-    ///   - id: Identifies the export. End it also if this call fails.
+    ///   - id: Identifies the export. Call this function inside ``endingExport(_:after:)``.
     ///   - bitmaps: The bitmap to disable and export with each disk, by ``VMDisk/name``.
     ///   - targets: With copy-before-write targets, the export shows one instant. Without, it shows the live disks.
     ///   - freezes: Whether to freeze the guest's file systems for that instant.
@@ -139,7 +139,7 @@ extension LocalMachine {
     }
 
     /// Ends an export, unless it was revoked. It needs no operation lock, because it never touches a later copy.
-    package func endExport(_ id: UUID) async throws {
+    private func endExport(_ id: UUID) async throws {
         try await toItsEnd { () async throws in
             try await self.copyGate.run { () async throws in if await self.exportID == id { try await self.removeCopies() } }
         }

@@ -84,25 +84,22 @@ struct ReplicaDisks: SitePart {
         _ disks: [VMDisk], besides opened: [String: any ImageBytes], _ body: @Sendable ([String: any ImageBytes]) async throws -> Value
     ) async throws -> Value {
         guard let disk = disks.first else { return try await body(opened) }
-        func openRest(_ bytes: any ImageBytes) async throws -> Value {
-            try await open(Array(disks.dropFirst()), besides: opened.merging([disk.name: bytes]) { $1 }, body)
-        }
-        guard disk.isThin == true else { return try await openRest(bytes(of: disk.name, byteCount: disk.byteCount)) }
         let growImage: ThinImage.Grow = { minimum in
             try await grow(disk.name, to: minimum, preferred: minimum + ThinRoom.next(after: minimum, for: disk.byteCount))
         }
-        let result: Value? = try await ThinImage(in: bytes(of: disk.name)).withGuestBytes(writable: true, grow: growImage) {
-            $0.byteCount < disk.byteCount ? nil : .some(try await openRest($0))
+        return try await storage.open(disk, of: entry().machine, through: guarded).withWritableBytes(grow: growImage) { bytes in
+            try await open(Array(disks.dropFirst()), besides: opened.merging([disk.name: bytes]) { $1 }, body)
         }
-        if let result { return result }
-        try await ThinImage(in: bytes(of: disk.name)).resize(to: disk.byteCount, grow: growImage)
-        return try await ThinImage(in: bytes(of: disk.name)).withGuestBytes(writable: true, grow: growImage) { try await openRest($0) }
     }
 
     // MARK: Extents
 
-    private func bytes(of disk: String, byteCount: UInt64? = nil) async throws -> any ImageBytes {
-        GuardedBytes(base: try await storage.bytes(of: entry().machine.extents(of: disk), byteCount: byteCount)) { write in
+    private func bytes(of disk: String) async throws -> any ImageBytes {
+        guarded(try await storage.bytes(of: entry().machine.extents(of: disk)))
+    }
+
+    private func guarded(_ bytes: StoredBytes) -> any ImageBytes {
+        GuardedBytes(base: bytes) { write in
             try Task.checkCancellation()
             _ = try await entry()
             try await fence.write(under: verified.epoch, write)

@@ -59,12 +59,14 @@ enum Baselines {
         do {
             guard try await local.condition() == .shutdown else { return }
             for bitmap in try await ChangeTracker(local).bitmaps() where bitmap.isRecording && !bitmap.isCoarse {
-                try await local.beginExport(UUID(), bitmaps: [bitmap.disk: bitmap.name])
-                let ranges = try await ExportedDisk(bitmap.disk, of: local).changes(in: bitmap.name)
+                let id = UUID()
+                let ranges = try await local.endingExport(id) {
+                    try await local.beginExport(id, bitmaps: [bitmap.disk: bitmap.name])
+                    return try await ExportedDisk(bitmap.disk, of: local).changes(in: bitmap.name)
+                }
                 let points = bitmap.point == earlier?.bitmap ? earlier?.changes(of: bitmap.disk) ?? [:] : [bitmap.point: []]
                 for (point, before) in points { baseline.set(before + ranges, of: bitmap.disk, since: point) }
             }
-            try await local.clearAwayCopies()
             try vm.update { $0.replicaBaseline = baseline }
         } catch { vm.log("failed to save the changed blocks, the next replication cycle compares the disks", error) }
     }

@@ -69,16 +69,11 @@ struct StoredDisk: BlockSource {
 
     func read(_ ranges: [Range<UInt64>]) async throws -> [[UInt8]] {
         var content: [[UInt8]] = []
-        for range in ranges { content.append(try await read(range)) }
+        for range in ranges {
+            content.append(try await bytes.read(at: range.lowerBound, count: range.count))
+            try await validate()
+        }
         return content
-    }
-
-    private func read(_ range: Range<UInt64>) async throws -> [UInt8] {
-        // A thin disk that was enlarged offline keeps its old size until the VM starts.
-        let stored = range.clamped(to: 0..<bytes.byteCount)
-        let data = stored.isEmpty ? [] : try await bytes.read(at: stored.lowerBound, count: stored.count)
-        try await validate()
-        return stored == range ? data : data + Data(count: range.count - stored.count)
     }
 
     func zeroRanges(in range: Range<UInt64>) async throws -> [Range<UInt64>] {

@@ -9,6 +9,7 @@ import NBDClient
 import NodeContext
 import QEMU
 import VMProcess
+import VMRuntime
 
 /// Captures one instant of the disks of a running VM, in the passes that ``CapturePlan`` selects (decision 0056).
 ///
@@ -145,7 +146,7 @@ actor LiveCapture {
     /// - Returns: The recovery point, if the pass copied a complete snapshot.
     private func copy(_ pass: CapturePlan.Pass, keepingOld targets: [String: DiskAttachment] = [:]) async throws -> CompletedCycle? {
         let cycle = CompletedCycle(capturing: UUID())
-        let result = await Result { () async throws -> CompletedCycle? in
+        return try await local.endingExport(cycle.point) { () async throws -> CompletedCycle? in
             if pass == .snapshot { firmware = try await vm.firmware() }
             let disks = try await whenIdle { try await self.export(cycle.point, for: pass, keepingOld: targets) }
             let isConsistent = pass == .snapshot ? try await isFirmwareUnchanged() : false
@@ -161,8 +162,6 @@ actor LiveCapture {
             }
             return isConsistent ? cycle : nil
         }
-        do { try await local.endExport(cycle.point) } catch { if case .success = result { throw error } }
-        return try result.get()
     }
 
     /// Starts the bitmap of `point`, exports the disks, and adds the blocks of the previous bitmap to the transfer.

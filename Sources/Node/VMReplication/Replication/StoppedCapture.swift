@@ -4,6 +4,7 @@ import ClusterRules
 import DiskImages
 import Foundation
 import NodeStorage
+import VMRuntime
 
 /// Captures the disks of a VM without QEMU. It reads without the operation lock, and ends if the VM starts or changes.
 struct StoppedCapture {
@@ -51,11 +52,8 @@ struct StoppedCapture {
     }
 
     private func send(_ disk: VMDisk, _ validate: @escaping @Sendable () async throws -> Void) async throws {
-        let (storage, extents) = (vm.controller.storage, machine.extents(of: disk.name))
-        let send = { @Sendable (bytes: any ImageBytes) async throws in
+        try await vm.controller.storage.open(disk, of: machine).withBytes { bytes in
             try await transfer.send(from: [disk.name: StoredDisk(bytes: bytes, validate: validate)])
         }
-        guard disk.isThin == true else { return try await send(storage.bytes(of: extents, byteCount: disk.byteCount)) }
-        try await ThinImage(in: storage.bytes(of: extents)).withGuestBytes(writable: false) { try await send($0) }
     }
 }

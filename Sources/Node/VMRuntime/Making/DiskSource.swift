@@ -7,12 +7,10 @@ import Restic
 package enum DiskSource: Sendable {
     /// An image on this node.
     case file(DiskImage)
-    /// What lies on a volume already: an image of the cluster's, or another machine's disk.
+    /// An image of the library.
     case stored(StoredBytes)
-    /// Another machine's thin disk.
-    ///
-    /// - Parameter byteCount: As its guest sees it.
-    case thin(ThinImage, byteCount: UInt64)
+    /// A disk of another VM.
+    case disk(GuestDisk)
     /// In a backup that is open as long as the machine is made.
     case backup(PiecedDisk)
     /// A disk of a replica at one of its recovery points.
@@ -22,7 +20,7 @@ package enum DiskSource: Sendable {
         switch self {
         case .file(let image): image.byteCount
         case .stored(let bytes): bytes.byteCount
-        case .thin(_, let byteCount): byteCount
+        case .disk(let disk): disk.byteCount
         case .backup(let disk): disk.byteCount
         case .recoveryPoint(let disk): disk.byteCount
         }
@@ -36,8 +34,10 @@ package enum DiskSource: Sendable {
         case .backup(let disk): ThinRoom.first(for: disk.byteCount, used: disk.thinByteCount)
         case .recoveryPoint(let source):
             ThinRoom.first(for: disk.byteCount, used: try await ThinImage.neededByteCount(for: source) { _ in })
-        // With its snapshots.
-        case .thin(let image, _): max(image.room.byteCount, ThinRoom.first(for: disk.byteCount))
+        case .disk(let source):
+            // The copy of a thin disk includes its snapshots.
+            source.thinImage.map { max($0.room.byteCount, ThinRoom.first(for: disk.byteCount)) }
+                ?? ThinRoom.first(for: disk.byteCount, used: source.byteCount)
         }
     }
 
@@ -54,7 +54,7 @@ package enum DiskSource: Sendable {
             let total = Double(bytes.byteCount)
             try await disk.copy(bytes, isBlank: true) { progress(Double($0) / total) }
         case .recoveryPoint(let source): try await disk.copy(source, isBlank: true) { progress(Double($0) / Double(source.byteCount)) }
-        case .thin(let image, _): try await image.write(to: disk, progress: progress)
+        case .disk(let source): try await source.write(to: disk, progress: progress)
         case .backup(let source):
             let total = Double(source.byteCount)
             let end = source.byteCount / UInt64(disk.blockByteCount) * UInt64(disk.blockByteCount)
@@ -71,7 +71,7 @@ package enum DiskSource: Sendable {
             let total = Double(bytes.byteCount)
             try await disk.fill(from: bytes) { progress(Double($0) / total) }
         case .recoveryPoint(let source): try await disk.fill(from: source) { progress(Double($0) / Double(source.byteCount)) }
-        case .thin(let image, _): try await image.copy(to: disk, progress: progress)
+        case .disk(let source): try await source.write(to: disk, progress: progress)
         case .backup(let source):
             let total = Double(source.byteCount)
             try await disk.fill(from: source) { progress(Double($0) / total) }

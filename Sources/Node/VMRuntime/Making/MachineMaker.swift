@@ -202,11 +202,7 @@ package actor MachineMaker: MachinePart {
         var sources: [String: DiskSource] = [:]
         for disk in machine.definition.disks where definition.disks.contains(where: { $0.name == disk.name }) {
             do {
-                let extents = machine.extents(of: disk.name)
-                sources[disk.name] =
-                    disk.isThin == true
-                    ? .thin(ThinImage(in: try await storage.bytes(of: extents)), byteCount: disk.byteCount)
-                    : .stored(try await storage.bytes(of: extents, byteCount: disk.byteCount))
+                sources[disk.name] = .disk(try await storage.open(disk, of: machine))
             } catch { throw translate(error, while: "Copying \(machine.name)") }
         }
         return sources

@@ -42,8 +42,8 @@ enum DiskConversion {
         guard !disks.isEmpty else {
             throw vm.error(.refused, "These disks of \(vm.name) are already \(request.isThin ? "thin" : "thick").")
         }
-        for disk in disks where disk.isThin == true {
-            guard try await ThinImage(in: vm.storage.bytes(of: machine.extents(of: disk.name))).snapshots().isEmpty else {
+        for disk in disks {
+            guard try await vm.storage.open(disk, of: machine).thinImage?.snapshots().isEmpty != false else {
                 throw vm.error(.refused, "Disk \(disk.name) of \(vm.name) has snapshots, which would be lost. Delete them first.")
             }
         }
@@ -55,10 +55,11 @@ enum DiskConversion {
         guard let id = extents.first?.disk, case .clusterSharedVolume(_, let volume)? = await vm.registry.state?.disks[id]?.use else {
             throw vm.error(.failed, "The volume of disk \(disk.name) is not part of the cluster. See: apus disk list")
         }
-        let source = try await vm.storage.bytes(of: extents, byteCount: wasThin ? nil : disk.byteCount)
+        let source = try await vm.storage.open(disk, of: vm.stored.machine)
         var size = disk.byteCount
         if !wasThin {
-            size = ThinRoom.first(for: size, used: try await ThinImage.neededByteCount(for: source) { progress.advance(to: $0) })
+            let used = try await source.withBytes { bytes in try await ThinImage.neededByteCount(for: bytes) { progress.advance(to: $0) } }
+            size = ThinRoom.first(for: size, used: used)
         }
         let order = RoomOrder.move(machine: vm.name, disks: [disk.name], volume: volume, sizes: [disk.name: size])
         guard let machine = try await vm.allocator.change(order).machine, let move = machine.moves?[disk.name] else {
@@ -69,11 +70,11 @@ enum DiskConversion {
         if wasThin {
             try await target.zero(at: 0, count: target.byteCount) { progress.advance(to: $0) }
             progress.endStep(of: disk.byteCount)
-            try await ThinImage(in: source).write(to: target) { progress.advance(to: UInt64($0 * Double(disk.byteCount))) }
+            try await source.write(to: target) { progress.advance(to: UInt64($0 * Double(disk.byteCount))) }
         } else {
             progress.endStep(of: disk.byteCount)
             try await ThinImage(in: target).make(byteCount: disk.byteCount, in: vm.configuration.directories.state)
-            try await ThinImage(in: target).fill(from: source) { progress.advance(to: $0) }
+            try await source.write(to: ThinImage(in: target)) { progress.advance(to: UInt64($0 * Double(disk.byteCount))) }
         }
         progress.endStep(of: disk.byteCount)
         var converted = machine.completing([disk.name])

@@ -159,14 +159,7 @@ enum FileBackup {
     ) async throws {
         for disk in machine.definition.disks {
             guard let file = files[disk.name] else { continue }
-            let extents = machine.extents(of: disk.name)
-            if disk.isThin == true {
-                try await ThinImage(in: vm.storage.bytes(of: extents)).write(to: file) {
-                    progress.advance(to: UInt64($0 * Double(disk.byteCount)))
-                }
-            } else {
-                try await file.copy(vm.storage.bytes(of: extents, byteCount: disk.byteCount), isBlank: true) { progress.advance(to: $0) }
-            }
+            try await vm.storage.open(disk, of: machine).write(to: file) { progress.advance(to: UInt64($0 * Double(disk.byteCount))) }
             progress.endStep(of: disk.byteCount)
         }
     }
