@@ -6,7 +6,7 @@ struct DescriptionTests {
     @Test(
         "Rates are read with their units",
         arguments: [
-            ("1Gbit", 1_000_000_000), ("2.5Gbit/s", 2_500_000_000), ("100mbit", 100_000_000), ("64 kbit", nil), ("64kbps", 64_000),
+            ("1Gbit", 1_000_000_000), ("2.5Gbit/s", 2_500_000_000), ("100mbit", 100_000_000), ("64 kbit", 64_000), ("64kbps", 64_000),
             ("1000", 1_000), ("999", nil), ("0", nil), ("", nil), ("bit", nil), ("Gbit", nil), ("-1Gbit", nil), ("1e9", nil),
             ("200Gbit", nil), ("99999999999999999999Gbit", nil), ("1furlong", nil), ("1.2.3Gbit", nil), ("١Gbit", nil),
         ] as [(String, UInt64?)])

@@ -26,20 +26,20 @@ struct TextTests {
 
     @Test(
         "What operators write for a time",
-        arguments: [("300ms", 300), ("1.5s", 1_500), ("2 min", 120_000), ("1MS", 1), ("60min", 3_600_000)])
+        arguments: [("300ms", 300), ("1.5s", 1_500), ("2 min", 120_000), ("1MS", 1), ("60min", 3_600_000), ("1h", 3_600_000), ("10m", 600_000)])
     func readTimes(text: String, milliseconds: Int) throws { #expect(try Units.parseMilliseconds(text) == milliseconds) }
 
     @Test(
-        "What is no time", arguments: ["", "300", "ms", "-1ms", "0ms", "61min", "1e9ms", "1h", "0x10ms", "1..5s", "999999999999999999999s"])
+        "What is no time", arguments: ["", "300", "ms", "-1ms", "0ms", "61min", "1e9ms", "2h", "0x10ms", "1..5s", "999999999999999999999s"])
     func refusedTimes(text: String) { #expect(throws: ValidationError.self) { try Units.parseMilliseconds(text) } }
 
     @Test(
         "What operators write for a bandwidth",
-        arguments: [("1Gbit", 1_000_000_000), ("500 Mbit/s", 500_000_000), ("2.5gbit", 2_500_000_000), ("1000kbit", 1_000_000)]
+        arguments: [("1Gbit", 1_000_000_000), ("500 Mbit/s", 500_000_000), ("2.5gbit", 2_500_000_000), ("1000kbit", 1_000_000), ("5MB/s", 40_000_000)]
             as [(String, UInt64)])
     func readRates(text: String, rate: UInt64) throws { #expect(try Units.parseBitsPerSecond(text) == rate) }
 
-    @Test("What is no bandwidth", arguments: ["", "1", "1G", "1GB", "0Gbit", "-1Gbit", "999999Tbit", "1bit", "Gbit", "nanGbit"])
+    @Test("What is no bandwidth", arguments: ["", "1", "1G", "0Gbit", "-1Gbit", "999999Tbit", "1bit", "Gbit", "nanGbit"])
     func refusedRates(text: String) { #expect(throws: ValidationError.self) { try Units.parseBitsPerSecond(text) } }
 
     @Test("Columns are aligned, nothing is a dash, and text from a node cannot break the table")

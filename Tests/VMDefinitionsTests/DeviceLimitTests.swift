@@ -40,7 +40,7 @@ struct DeviceLimitTests {
         arguments: [
             ("iops.root", "0"), ("iops.root", "-5"), ("iops.root", ""), ("iops.root", "99999999999999999999"), ("iops.lan", "100"),
             ("bandwidth.root", "50"), ("bandwidth.root", "50Mb/s"), ("bandwidth.root", "999999999TiB/s"), ("rate.lan", "100"),
-            ("rate.lan", "10MB/s"), ("rate.lan", "1.5Mbit/s"), ("rate.lan", "101Gbit/s"), ("rate.root", "1Mbit/s"),
+            ("rate.lan", "10M"), ("rate.lan", "1.5Mbit/s"), ("rate.lan", "101Gbit/s"), ("rate.root", "1Mbit/s"),
         ])
     func rejected(key: String, value: String) throws {
         let definition = try parse()

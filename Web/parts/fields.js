@@ -1,4 +1,5 @@
-import { h, together, useId, useState } from './element.js'
+import { parseQuantity, units } from '../words/quantities.js'
+import { h, together, useEffect, useId, useRef, useState } from './element.js'
 
 /**
  * A row of a list of fields.
@@ -11,22 +12,48 @@ function Field({ label, hint, field }) {
 
 /**
  * @param {{
- *   label: string, hint?: string, value: string | number, set: (value: string) => void, attributes?: Attributes, tag?: string
- * }} props
+ *   label: string, hint?: string, value: string | number, set: (value: string) => void, attributes?: Attributes, tag?: string,
+ *   unit?: import('../words/quantities.js').Unit
+ * }} props unit: makes it a field for a duration, a size or a rate
  */
-export const TextField = ({ label, hint, value, set, attributes, tag = 'input' }) =>
-  h(Field, { label, hint, field: id => typeof value === 'number' ? h(NumberInput, { value, set, attributes: { id, ...attributes } })
+export const TextField = ({ label, hint, value, set, attributes, unit, tag = 'input' }) =>
+  h(Field, { label, hint, field: id => unit ? h(QuantityInput, { value, set, unit, attributes: { id, ...attributes } })
+    : typeof value === 'number' ? h(NumberInput, { value, set, attributes: { id, ...attributes } })
     : h(`${tag}.input`, { id, value, ...attributes, onChange: event => set(event.target.value) }) })
 
 /**
  * An input for a value that the form stores as a number. It keeps the typed text, so a cleared field stays empty instead of showing 0.
  * @param {{ value: number, set: (text: string) => void, attributes: Attributes }} props
  */
-export function NumberInput({ value, set, attributes }) {
+function NumberInput({ value, set, attributes }) {
   const [typed, setTyped] = useState(String(value))
   return h('input.input', {
     type: 'number', ...attributes, value: Number(typed) === value ? typed : String(value),
     onChange: event => { setTyped(event.target.value); set(event.target.value) },
+  })
+}
+
+/**
+ * An input for a duration, a size or a rate. `set` receives a number in `unit` as text, or empty text for an empty field.
+ * Invalid text does not reach the form: it marks the input, and the wizard then does not continue.
+ * @param {{ value: string | number, set: (text: string) => void, unit: import('../words/quantities.js').Unit, attributes: Attributes }} props
+ */
+export function QuantityInput({ value, set, unit, attributes }) {
+  const input = useRef(/** @type {HTMLInputElement | null} */ (null))
+  const [typed, setTyped] = useState({ text: String(value), value: Number(value) })
+  const convert = (/** @type {string} */ text) => /^(|none|never|off|unlimited)$/i.test(text.trim()) ? '' : String(parseQuantity(text, unit))
+  // The form can round the value, for example to whole bytes per second.
+  const text = Math.abs(typed.value - Number(value)) < 1e-5 ? typed.text : String(value)
+  const isInvalid = convert(text) === 'NaN'
+  const title = `Enter a number, or a value with a unit, such as ${units[unit].example}.`
+  useEffect(() => { input.current?.setCustomValidity(isInvalid ? title : '') }, [isInvalid])
+  return h('input.input.quantity', {
+    ...attributes, ...isInvalid && { 'aria-invalid': true }, ref: input, title, value: text,
+    onChange: event => {
+      const converted = convert(event.target.value)
+      setTyped({ text: event.target.value, value: Number(converted === 'NaN' ? value : converted) })
+      if (converted !== 'NaN') set(converted)
+    },
   })
 }
 

@@ -31,7 +31,7 @@ export function AutomaticBalancing() {
         }),
         h(TextField, {
           label: 'Sustained for (seconds)', hint: '30 to 3600.', value: settings.sustainedSeconds,
-          set: text => set({ sustainedSeconds: Number(text) }), attributes: { min: 30, max: 3600 },
+          set: text => set({ sustainedSeconds: Number(text) }), unit: 'seconds',
         })),
       h(Problem, { text: problem })),
   }] })

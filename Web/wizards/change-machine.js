@@ -93,10 +93,10 @@ function Fields({ machine, known, form, set }) {
   const times = timesOf(machine, form)
   const problem = form.name === name ? undefined : nameProblem(form.name, cluster)
   const { bridges } = hardwareOf(cluster)
-  /** @param {string} key @param {string} label @param {number} index */
-  const limit = (key, label, index) => h(TextField, {
+  /** @param {string} key @param {string} label @param {number} index @param {'MiB/s' | 'Mbit/s'} [unit] */
+  const limit = (key, label, index, unit) => h(TextField, {
     key: `${index}/${key}`, label, value: form.limits[key] ?? '', set: text => set({ limits: { ...form.limits, [key]: text } }),
-    attributes: { type: 'number', min: 1, placeholder: 'Unlimited' },
+    unit, attributes: { ...!unit && { type: 'number', min: 1 }, placeholder: 'Unlimited' },
   })
   return together(
     h('div.fields',
@@ -106,7 +106,7 @@ function Fields({ machine, known, form, set }) {
       }),
       h(TextField, {
         label: 'Memory (GiB)', hint: times.hardware, value: form.memory, set: memory => set({ memory: Number(memory) }),
-        attributes: { type: 'number', min: .25, step: .25, autoFocus: true },
+        unit: 'GiB', attributes: { autoFocus: true },
       }),
       h(TextField, {
         label: 'vCPUs', hint: times.hardware, value: form.vcpus, set: vcpus => set({ vcpus: Number(vcpus) }),
@@ -124,8 +124,8 @@ function Fields({ machine, known, form, set }) {
     form.disks.length + form.interfaces.length > 0 && h(Part, { title: 'Limits', time: times.restarts }),
     h('div.fields',
       form.disks.flatMap(({ name }, index) =>
-        [limit(`iops.${name}`, `Disk ${name} (IOPS)`, index), limit(`bandwidth.${name}`, `Disk ${name} (MiB/s)`, index)]),
-      form.interfaces.map(({ name }, index) => limit(`rate.${name}`, `Adapter ${name} (Mbit/s)`, index))),
+        [limit(`iops.${name}`, `Disk ${name} (IOPS)`, index), limit(`bandwidth.${name}`, `Disk ${name} (MiB/s)`, index, 'MiB/s')]),
+      form.interfaces.map(({ name }, index) => limit(`rate.${name}`, `Adapter ${name} (Mbit/s)`, index, 'Mbit/s'))),
     h(Part, { title: 'Options' }),
     h(CheckField, { label: 'Enable display (VNC)', hint: times.hardware, isOn: form.vnc, set: vnc => set({ vnc }) }),
     h(CheckField, { label: 'Restart after a crash', hint: times.restarts, isOn: form.restarts, set: restarts => set({ restarts }) }),

@@ -1,5 +1,5 @@
 import { h, together } from '../parts/element.js'
-import { NumberInput } from '../parts/fields.js'
+import { QuantityInput } from '../parts/fields.js'
 import { diskProblem, putBack } from '../state/machine-change.js'
 import { nextName } from '../words/names.js'
 import { listed } from '../words/numbers.js'
@@ -34,8 +34,8 @@ const diskCells = (disks, known) => (/** @type {Disk} */ disk, /** @type {(part:
     h('input.input', {
       'aria-label': 'Disk name', value: disk.name, readOnly: disk.isKept, onChange: event => change({ name: event.target.value }),
     }),
-    h(NumberInput, {
-      value: disk.size, set: size => change({ size: Number(size) }),
+    h(QuantityInput, {
+      value: disk.size, unit: 'GiB', set: size => change({ size: Number(size) }),
       attributes: {
         'aria-label': `Size of ${disk.name} in GiB`, min: known.find(({ name }) => name === disk.name)?.size ?? 1,
         'aria-invalid': problem !== undefined,

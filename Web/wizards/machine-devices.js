@@ -1,5 +1,5 @@
 import { h, together } from '../parts/element.js'
-import { NumberInput } from '../parts/fields.js'
+import { QuantityInput } from '../parts/fields.js'
 import { linkLabel, newAdapter } from '../state/adapters.js'
 import { nextName } from '../words/names.js'
 import { ImageFields } from './image-fields.js'
@@ -29,7 +29,7 @@ export const DisksAndNetworks = ({ wish, wish: { volume, disks, interfaces }, se
 /** @param {Disk} disk @param {(part: Partial<Disk>) => void} change */
 const diskCells = (disk, change) => together(
   h('input.input', { 'aria-label': 'Disk name', value: disk.name, onChange: event => change({ name: event.target.value }) }),
-  h(NumberInput, { value: disk.size, set: size => change({ size: Number(size) }), attributes: { 'aria-label': 'Size (GiB)', min: 1 } }),
+  h(QuantityInput, { value: disk.size, unit: 'GiB', set: size => change({ size: Number(size) }), attributes: { 'aria-label': 'Size (GiB)' } }),
   'GiB',
   h('label', { title: 'A thin-provisioned disk uses space on its volume only as data is written, and supports snapshots.' },
     h('input', { type: 'checkbox', checked: disk.isThin, onChange: event => change({ isThin: event.target.checked }) }), ' Thin'))

@@ -26,7 +26,7 @@ export function Hardware({ wish, set, machineTypes }) {
       }),
       h(TextField, {
         label: 'Memory (GiB)', value: wish.memory, set: memory => set({ memory: Number(memory) }),
-        attributes: { type: 'number', min: .25, step: .25 },
+        unit: 'GiB',
       }),
       h(TextField, {
         label: 'vCPUs', value: wish.vcpus, set: vcpus => set({ vcpus: Number(vcpus) }), attributes: { type: 'number', min: 1, max: 240 },

@@ -1,5 +1,5 @@
 import { h, together, useState } from '../parts/element.js'
-import { NumberInput, Option } from '../parts/fields.js'
+import { Option, QuantityInput } from '../parts/fields.js'
 import { heads } from '../parts/heading.js'
 import { ConditionText } from '../parts/sign.js'
 import { route, useAnswer } from '../state/calls.js'
@@ -52,7 +52,7 @@ const commandFor = (name, node, kind, most) =>
 /** @param {{ most: number, setMost: (most: number) => void }} props */
 const MostBlackout = ({ most, setMost }) => h('p', h('label',
   'Maximum downtime ',
-  h(NumberInput, { value: most, set: text => setMost(Number(text)), attributes: { min: 1, max: 60000 } }),
+  h(QuantityInput, { value: most, set: text => setMost(Number(text)), unit: 'ms', attributes: { size: 6 } }),
   ' ms'))
 
 /** @param {{ kind: MigrationKind, setKind: (kind: MigrationKind) => void }} props */

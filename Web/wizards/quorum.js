@@ -100,17 +100,15 @@ const CountingOptions = ({ counting, setCounting }) => together(
   h('div.fields',
     h(TextField, {
       label: 'Isolation limit (seconds)', hint: 'An isolated node is fenced after this time. Leave it empty for no limit.',
-      value: counting.isolationLimit, set: isolationLimit => setCounting({ ...counting, isolationLimit }),
-      attributes: { type: 'number', min: 0, max: longestIsolation },
+      value: counting.isolationLimit, set: isolationLimit => setCounting({ ...counting, isolationLimit }), unit: 'seconds',
     }),
     h(TextField, {
       label: 'Pause limit (seconds)', hint: 'VMs that are paused without quorum are stopped after this time. Leave it empty for no limit.',
-      value: counting.pauseLimit, set: pauseLimit => setCounting({ ...counting, pauseLimit }),
-      attributes: { type: 'number', min: 0, max: longestPause },
+      value: counting.pauseLimit, set: pauseLimit => setCounting({ ...counting, pauseLimit }), unit: 'seconds',
     }),
     h(TextField, {
-      label: 'Token timeout (ms)', hint: 'Detecting a failed node takes about twice as long.',
-      value: counting.token, set: token => setCounting({ ...counting, token }), attributes: { type: 'number', min: 1000, max: 5000 },
+      label: 'Token timeout (ms)', hint: '1000 to 5000. Detecting a failed node takes about twice as long.',
+      value: counting.token, set: token => setCounting({ ...counting, token }), unit: 'ms',
     })))
 
 /** @param {ClusterStatusReport} status @returns {Counting} */

@@ -41,15 +41,15 @@ export function Replicate({ scope: initial = '' }) {
           }),
           h(ChoiceField, { label: 'Site', value: site, set: setSite, options: optionsOf(sites.answer.map(({ name }) => name)) }),
           h(TextField, {
-            label: 'Interval (seconds)', hint: '1 to 86400.', value: settings.intervalSeconds, attributes: { min: 1, max: 86_400 },
+            label: 'Interval (seconds)', hint: '1 to 86400.', value: settings.intervalSeconds, unit: 'seconds',
             set: text => setOptions({ ...options, intervalSeconds: Number(text) }),
           }),
           h(TextField, {
             label: 'Retention (hours)', hint: 'How long hourly recovery points are kept: 0 to 168.', value: settings.keepHours,
-            attributes: { min: 0, max: 168 }, set: text => setOptions({ ...options, keepHours: Number(text) }),
+            unit: 'hours', set: text => setOptions({ ...options, keepHours: Number(text) }),
           }),
           h(TextField, {
-            label: 'Bandwidth (Mbit/s)', hint: 'The limit for each VM: at least 0.8, or 0 for no limit.', attributes: { min: 0 },
+            label: 'Bandwidth (Mbit/s)', hint: 'The limit for each VM: at least 0.8, or 0 for no limit.', unit: 'fractional Mbit/s',
             value: settings.bytesPerSecond / bytesPerMegabit,
             set: text => setOptions({ ...options, bytesPerSecond: Math.round(Number(text) * bytesPerMegabit) }),
           })),

@@ -31,7 +31,7 @@ function useGrant(current) {
   const fields = together(
     h(TextField, {
       label: 'Quota (GiB)', hint: 'Space in this cluster for replicas from the other site. Failback and moves need it too.', value: quota,
-      set: quota => setTyped({ ...typed, quota }), attributes: { type: 'number', min: 0 },
+      set: quota => setTyped({ ...typed, quota }), unit: 'GiB',
     }),
     h(TextField, {
       label: 'Network mappings', hint: 'REMOTE=LOCAL, separated by commas. Example: lan=br0', value: networks,

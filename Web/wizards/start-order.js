@@ -34,11 +34,11 @@ export function StartOrder({ name, policy: { startAfter = [], readiness, readine
         label: 'Port', hint: 'For example 389, or 192.0.2.5:389 if the guest has no agent.', value, set: text => set({ readiness: `port:${text.trim()}` }),
       }),
       kind === 'delay' && h(TextField, {
-        label: 'Delay (seconds)', value, set: text => set({ readiness: `${text}s` }), attributes: { type: 'number', min: 1 },
+        label: 'Delay (seconds)', value, set: text => set({ readiness: `${text}s` }), unit: 'seconds',
       }),
       h(TextField, {
         label: 'Readiness timeout (seconds)', hint: 'After this time, the dependent VMs start anyway.', value: String(readinessTimeoutSeconds ?? ''),
         set: text => set({ readinessTimeoutSeconds: text ? Number(text) : undefined }),
-        attributes: { type: 'number', min: 1, max: 3600, placeholder: '300' },
+        unit: 'seconds', attributes: { placeholder: '300' },
       })))
 }

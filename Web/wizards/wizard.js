@@ -35,6 +35,8 @@ export function Wizard({ title, note, cancel, steps }) {
   }, [at])
   const canGoOn = !step.buttons && step.isReady !== false && !isBusy
   const next = async () => {
+    const invalid = /** @type {HTMLInputElement | null} */ (document.querySelector('.body .quantity:invalid'))
+    if (invalid) return void invalid.reportValidity()
     setBusy(true)
     await (step.next ?? (() => goTo(at + 1)))()
     setBusy(false)

@@ -57,12 +57,12 @@ extension ApplyStep {
 
     private static func resources(of vm: VMDefinition, images: [String: String]) -> [String] {
         let disks = vm.disks.map { disk in
-            let size = disk.byteCount == 0 ? nil : VMDefinitionFile.size(mebibytes: disk.byteCount >> 20)
+            let size = disk.byteCount == 0 ? nil : Quantity.text(mebibytes: disk.byteCount >> 20)
             let image = images[disk.name].map { "from \(VMDefinitionFile.plain($0))" }
             return "disk \(disk.name): " + [size, image].compactMap(\.self).joined(separator: ", ")
         }
         let adapters = vm.interfaces.map { "network \($0.name): \($0.place)" }
-        return ["memory: \(VMDefinitionFile.size(mebibytes: UInt64(vm.memoryMiB)))", "vcpus: \(vm.vcpus)"] + disks + adapters
+        return ["memory: \(Quantity.text(mebibytes: UInt64(vm.memoryMiB)))", "vcpus: \(vm.vcpus)"] + disks + adapters
     }
 
     private static func differences(_ new: [ManifestField], from old: [ManifestField]?) -> [String] {

@@ -107,7 +107,7 @@ extension DefinitionReader {
         check(plan.mistake, "repository")
         plan.machines = fields["vms"].map { node in (words(node, path: "vms") ?? []).compactMap { parsedName($0, "vms") } }
         check(plan.mistake, "vms")
-        let interval = value(fields, "every", "an interval such as 30min, 1h or 1d", BackupPlan.minutes(ofInterval:))
+        let interval = value(fields, "every", "an interval such as 30min, 1h or 1d") { Quantity.duration($0, in: .minutes) }
         plan.intervalMinutes = interval == BackupPlan.minutesOfDay ? nil : interval
         check(plan.mistake, "every")
         plan.tag = text(fields, "tag").flatMap { parsedName($0, "tag") }

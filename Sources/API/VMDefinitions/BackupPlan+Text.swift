@@ -13,10 +13,4 @@ extension BackupPlan {
         else { return nil }
         return hour < 24 ? hour * 60 + minute : nil
     }
-
-    /// Converts an interval such as `30min`, `4h` or `1d` to minutes; nil if it is invalid.
-    public static func minutes(ofInterval text: String) -> Int? {
-        guard let match = text.lowercased().wholeMatch(of: /([0-9]{1,4}) ?(min|h|d)/), let count = Int(match.1) else { return nil }
-        return count * (match.2 == "d" ? minutesOfDay : match.2 == "h" ? 60 : 1)
-    }
 }

@@ -57,7 +57,7 @@ extension VMDefinition {
         }
         return scalars
             + definition.disks.map { disk in
-                ("disk \(disk.name)", VMDefinitionFile.size(mebibytes: disk.byteCount >> 20) + (disk.isThin == true ? ", thin" : ""))
+                ("disk \(disk.name)", Quantity.text(mebibytes: disk.byteCount >> 20) + (disk.isThin == true ? ", thin" : ""))
             }
             + definition.interfaces.map { ("network \($0.name)", "\($0.place), \($0.mac)\($0.queuesSuffix), sends from \($0.senders)") }
     }

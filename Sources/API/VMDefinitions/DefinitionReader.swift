@@ -325,7 +325,7 @@ package struct DefinitionReader {
     }
 
     private mutating func mebibytes(_ text: String, path: String) -> UInt64? {
-        let size = BinarySize.mebibytes(text)
+        let size = Quantity.mebibytes(text)
         if size == nil {
             note(path, "\(quoted(text)) is not a valid size. Use a whole number with MiB, GiB or TiB, such as 512 MiB.", line: lines[path])
         }

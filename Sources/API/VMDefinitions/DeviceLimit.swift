@@ -1,5 +1,4 @@
 public import ClusterModel
-import Foundation
 
 /// A limit of a disk or a network adapter. The raw value is its key in a definition file and in `apus vm set`.
 enum DeviceLimit: String, CaseIterable {
@@ -41,25 +40,15 @@ enum DeviceLimit: String, CaseIterable {
 
     /// - Returns: nil for `none`.
     func parse(_ text: String) throws(Invalid) -> UInt64? {
-        if text.lowercased() == "none" { return nil }
-        let amount = text.hasSuffix("/s") ? String(text.dropLast(2)) : text
+        if Quantity.isUnlimited(text) { return nil }
         let units: UInt64? =
             switch self {
             case .iops: UInt64(text)
-            // "Mb/s" usually means bits, so reading it as bytes would be wrong by a factor of eight.
-            case .bandwidth: amount.hasSuffix("Mb") || amount.hasSuffix("Gb") ? nil : BinarySize.mebibytes(amount)
-            case .rate: Self.megabits(amount)
+            case .bandwidth: Quantity.mebibytesPerSecond(text)
+            case .rate: Quantity.megabitsPerSecond(text)
             }
         guard let units, range.contains(units) else { throw Invalid(message: "\(quoted(text)) is not a valid limit. \(hint)") }
         return units * unit
-    }
-
-    private static func megabits(_ text: String) -> UInt64? {
-        guard let match = text.wholeMatch(of: /([0-9]{1,9})(?:\.([0-9]{1,3}))? *([mgMG])(?:[bB]it|bps)/),
-            let thousandths = UInt64(String(match.output.1) + (String(match.output.2 ?? "") + "000").prefix(3))
-        else { return nil }
-        if match.output.3.lowercased() == "g" { return thousandths }
-        return thousandths.isMultiple(of: 1_000) ? thousandths / 1_000 : nil
     }
 
     /// Formats a value so that ``parse(_:)`` returns it.
@@ -67,7 +56,7 @@ enum DeviceLimit: String, CaseIterable {
         let units = UInt64(clamping: value) / unit
         return switch self {
         case .iops: "\(units)"
-        case .bandwidth: VMDefinitionFile.size(mebibytes: units) + "/s"
+        case .bandwidth: Quantity.text(mebibytes: units) + "/s"
         case .rate: units.isMultiple(of: 1_000) ? "\(units / 1_000) Gbit/s" : "\(units) Mbit/s"
         }
     }

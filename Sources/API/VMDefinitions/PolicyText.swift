@@ -38,7 +38,7 @@ public enum PolicyText {
             let numbers = value.lowercased().split(separator: "/").map(String.init)
             if value.lowercased() == "any" {
                 policy.failureLimit = nil
-            } else if numbers.count == 2, numbers[1].hasSuffix("h"), let count = Int(numbers[0]), let hours = Int(numbers[1].dropLast()) {
+            } else if numbers.count == 2, let count = Int(numbers[0]), let hours = Quantity.duration(numbers[1], in: .hours) {
                 policy.failureLimit = .init(count: count, hours: hours)
             } else {
                 throw wrong("a count and a number of hours, such as 3/6h, or any")

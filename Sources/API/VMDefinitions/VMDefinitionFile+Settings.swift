@@ -70,7 +70,7 @@ extension VMDefinitionFile {
         }
         let parts = value.split(separator: ",", maxSplits: 1, omittingEmptySubsequences: false)
             .map { $0.trimmingCharacters(in: .whitespaces) }
-        guard parts.count == 1 || parts[1].lowercased() == "thin", let size = BinarySize.mebibytes(parts[0]), size < 1 << 40 else {
+        guard parts.count == 1 || parts[1].lowercased() == "thin", let size = Quantity.mebibytes(parts[0]), size < 1 << 40 else {
             throw DefinitionErrors([
                 DefinitionProblem(
                     field: "disk.\(name)",

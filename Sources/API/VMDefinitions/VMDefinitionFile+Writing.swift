@@ -14,7 +14,7 @@ extension VMDefinitionFile {
         }
         if let tags = definition.tags { lines.append("tags: [\(tags.map { plain($0.rawValue) }.joined(separator: ", "))]") }
         lines += [
-            "memory: \(size(mebibytes: UInt64(clamping: definition.memoryMiB)))",
+            "memory: \(Quantity.text(mebibytes: UInt64(clamping: definition.memoryMiB)))",
             "vcpus: \(definition.vcpus)",
             "cpu: \(plain(definition.cpuModel))",
             "machine: \(plain(definition.machineType))",
@@ -33,7 +33,7 @@ extension VMDefinitionFile {
         lines.append(definition.disks.isEmpty ? "disks: []" : "disks:")
         for disk in definition.disks {
             lines.append("  - name: \(plain(disk.name))")
-            if disk.byteCount > 0 { lines.append("    size: \(size(mebibytes: disk.byteCount >> 20))") }
+            if disk.byteCount > 0 { lines.append("    size: \(Quantity.text(mebibytes: disk.byteCount >> 20))") }
             if disk.isThin == true { lines.append("    thin: true") }
             if let limit = disk.iopsLimit { lines.append("    iops: \(limit)") }
             if let limit = disk.bytesPerSecondLimit { lines.append("    bandwidth: \(DeviceLimit.bandwidth.text(limit))") }
@@ -91,13 +91,6 @@ extension VMDefinitionFile {
     private static func indented(_ text: String) -> [String] {
         let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
         return (text.hasSuffix("\n") ? lines.dropLast() : lines[...]).map { $0.isEmpty ? "" : "    " + $0 }
-    }
-
-    /// The largest unit that gives a whole number.
-    package static func size(mebibytes: UInt64) -> String {
-        if mebibytes > 0, mebibytes % (1 << 20) == 0 { return "\(mebibytes >> 20) TiB" }
-        if mebibytes > 0, mebibytes % (1 << 10) == 0 { return "\(mebibytes >> 10) GiB" }
-        return "\(mebibytes) MiB"
     }
 
     /// Unquoted where that reads back as the same text: letters, digits and hyphens, but not YAML's words for nothing.

@@ -48,7 +48,7 @@ extension MachineDraft {
                 images.larger[disk.name] = byteCount
                 continue
             }
-            let sizes = "\(Self.size(disk.byteCount)), but its image \(image) contains \(Self.size(byteCount))"
+            let sizes = "\(Quantity.text(bytes: disk.byteCount)), but its image \(image) contains \(Quantity.text(bytes: byteCount))"
             guard byteCount > disk.byteCount else {
                 throw ImportProblem(
                     path,
@@ -87,12 +87,5 @@ extension MachineDraft {
             }
             notes.append("Disks \(other.name) and \(disk.name) both use the source image \(image). Each gets its own copy.")
         }
-    }
-
-    /// Exactly, in the largest unit that does it.
-    private static func size(_ byteCount: UInt64) -> String {
-        let units = [("TiB", 40), ("GiB", 30), ("MiB", 20), ("KiB", 10)] as [(String, UInt64)]
-        let unit = units.first { byteCount >= 1 << $0.1 && byteCount.isMultiple(of: 1 << $0.1) }
-        return unit.map { "\(byteCount >> $0.1) \($0.0)" } ?? "\(byteCount) bytes"
     }
 }

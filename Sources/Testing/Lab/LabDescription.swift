@@ -107,20 +107,11 @@ public struct BitRate: Hashable, Sendable, Codable, CustomStringConvertible {
         self.bitsPerSecond = bitsPerSecond
     }
 
-    /// Understands `1Gbit`, `2.5Gbit`, `100Mbit`, `64kbit`, in any case, with `bit/s` or `bps` as well.
+    /// Parses a rate such as `1Gbit`. `100M` and a number without a unit are bits. `bps` is bits in any letter case.
     public init?(_ text: String) {
-        var text = Substring(text.lowercased())
-        for ending in ["bit/s", "bits", "bit", "bps"] where text.hasSuffix(ending) {
-            text = text.dropLast(ending.count)
-            break
-        }
-        let factors: [Character: Double] = ["k": 1e3, "m": 1e6, "g": 1e9]
-        let factor = text.last.flatMap { factors[$0] }
-        let digits = factor == nil ? text : text.dropLast()
-        guard !digits.isEmpty, digits.utf8.count <= 20, digits.allSatisfy({ $0.isASCII && ($0.isNumber || $0 == ".") }),
-            let value = Double(digits), value * (factor ?? 1) <= 1e12
-        else { return nil }
-        self.init(bitsPerSecond: UInt64((value * (factor ?? 1)).rounded()))
+        let text = text.lowercased().hasSuffix("bps") ? text.lowercased() : text
+        guard let bits = Quantity.bitsPerSecond(text) ?? Quantity.bitsPerSecond(text + "bit") else { return nil }
+        self.init(bitsPerSecond: bits)
     }
 
     public var description: String {

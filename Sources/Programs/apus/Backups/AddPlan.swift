@@ -66,7 +66,7 @@ struct AddPlan: RemoteCommand {
         return minute
     }
     static func interval(_ text: String) throws -> Int {
-        guard let minutes = BackupPlan.minutes(ofInterval: text) else {
+        guard let minutes = Quantity.duration(text, in: .minutes) else {
             throw ValidationError("Invalid interval \"\(text)\". Use a value such as 30min, 1h or 1d.")
         }
         return minutes

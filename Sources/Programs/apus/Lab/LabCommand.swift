@@ -69,7 +69,7 @@ struct LabUp: AsyncParsableCommand {
     @Option(help: "The number of Corosync links, 1 or 2. The second link uses the network cluster2.") var links = 1
     @Option(help: ArgumentHelp("Limit the bandwidth of each node on the migration network, for example to 1Gbit.", valueName: "rate"))
     var migrationLimit: String?
-    @Option(name: .customLong("csv-gib"), help: "The size of each of the two LUNs for volumes, in GiB.") var csvGiB = 8
+    @Option(name: .customLong("csv-gib"), help: "The size of each of the two LUNs for volumes, in GiB.", transform: parseGibibytes) var csvGiB = 8
     @Option(help: ArgumentHelp("The apusd executable. (default: the one installed with this program)", valueName: "path")) var apusd:
         String?
     @Flag(exclusivity: .exclusive) var kind = Kind.cluster
@@ -287,6 +287,14 @@ func cancelledByInterrupt<Result: Sendable>(_ work: @escaping @Sendable () async
     watch.cancel()
     if await watch.value { Reader.leave() }
     return try result.get()
+}
+
+private func parseGibibytes(_ text: String) throws -> Int {
+    if let count = Int(text) { return count }
+    guard let mebibytes = Quantity.mebibytes(text), mebibytes.isMultiple(of: 1_024) else {
+        throw ValidationError("\"\(text)\" is not a whole number of GiB. Use a number, or a size such as 16G.")
+    }
+    return Int(mebibytes / 1_024)
 }
 
 func parseRate(_ text: String, option: String) throws -> BitRate {

@@ -1,4 +1,5 @@
 import ArgumentParser
+import ClusterModel
 import Lab
 
 /// `apus lab link ...`: faults on the link between the two sites of a lab.
@@ -53,7 +54,7 @@ struct LabLinkCommand: AsyncParsableCommand {
         @Argument(help: "A rate such as 1Gbit or 100Mbit, or none.") var rate: String
 
         func run() async throws {
-            let limit = rate == "none" ? nil : try parseRate(rate, option: "limit")
+            let limit = Quantity.isUnlimited(rate) ? nil : try parseRate(rate, option: "limit")
             try await change(lab) { try await $0.limit(to: limit) }
         }
     }
@@ -66,7 +67,7 @@ struct LabLinkCommand: AsyncParsableCommand {
         @Argument(help: "A time from 1ms to 5000ms, or none. The round trip takes twice as long.") var time: String
 
         func run() async throws {
-            guard let milliseconds = time == "none" ? 0 : time.hasSuffix("ms") ? Int(time.dropLast(2)) : nil else {
+            guard let milliseconds = Quantity.isUnlimited(time) ? 0 : Quantity.duration(time, in: .milliseconds) else {
                 throw ValidationError("Invalid delay \"\(time)\". Use a value such as 20ms, or none.")
             }
             try await change(lab) { try await $0.delay(milliseconds: milliseconds) }

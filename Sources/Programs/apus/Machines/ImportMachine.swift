@@ -221,7 +221,7 @@ struct ImportMachine: RemoteCommand {
 }
 
 private func parseMemory(_ text: String) throws -> Int {
-    guard let mebibytes = BinarySize.mebibytes(text) else {
+    guard let mebibytes = Quantity.mebibytes(text) else {
         throw ValidationError("Invalid size \"\(text)\". Use a whole number with MiB, GiB or TiB, such as 4GiB.")
     }
     return Int(clamping: mebibytes)

@@ -130,10 +130,7 @@ struct StartNode: RemoteCommand {
 
 /// `90s`, `10m`, `2h`, or seconds.
 func parseLifetime(_ text: String) throws -> Int {
-    let units: [Character: Int] = ["s": 1, "m": 60, "h": 3_600]
-    let unit = text.last.flatMap { units[$0] }
-    let digits = unit == nil ? text[...] : text.dropLast()
-    guard digits.utf8.count <= 6, let number = Int(digits), case let seconds = number * (unit ?? 1), (60...86_400).contains(seconds) else {
+    guard let seconds = Quantity.duration(text, in: .seconds, allowsBareNumber: true), (60...86_400).contains(seconds) else {
         throw ValidationError("\"\(text)\" is not a valid token lifetime. Use a value from 1m to 24h.")
     }
     return seconds

@@ -18,7 +18,7 @@ struct LoadCommand: RemoteCommand {
               apus load n1 --hours 6 --json
             """)
     @Argument(help: "The name of a VM, node or volume.") var name: String?
-    @Option(help: "Show this many hours of history, up to 1440.") var hours = 24
+    @Option(help: "Show this many hours of history, up to 1440.", transform: Units.parser(of: .hours)) var hours = 24
     @OptionGroup var connection: ConnectionOptions
 
     func validate() throws {

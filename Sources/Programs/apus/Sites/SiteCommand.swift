@@ -44,7 +44,7 @@ struct SiteGrantOptions: ParsableArguments {
     }
 
     private static func bytes(_ text: String) throws -> UInt64 {
-        guard let mebibytes = text == "0" ? 0 : BinarySize.mebibytes(text), mebibytes < 1 << 40 else {
+        guard let mebibytes = Quantity.mebibytes(text), mebibytes < 1 << 40 else {
             throw ValidationError("\"\(text)\" is not a valid quota. Use a size such as 500G or 2T, or 0.")
         }
         return mebibytes << 20
@@ -79,7 +79,7 @@ struct CreateSiteToken: RemoteCommand {
     @Option(help: "Set the local name of the other site. (default: its cluster name)", transform: SiteName.parse) var name: SiteName?
     @Option(help: ArgumentHelp("Let the other cluster take the place of this site.", valueName: "site"), transform: SiteName.parse)
     var replace: SiteName?
-    @Option(help: "Set the lifetime of the token, from 1 to 1440 minutes.") var minutes = 60
+    @Option(help: "Set the lifetime of the token, from 1 to 1440 minutes.", transform: Units.parser(of: .minutes)) var minutes = 60
     @OptionGroup var connection: ConnectionOptions
 
     func validate() throws {

@@ -26,7 +26,7 @@ struct SupportBundle: RemoteCommand {
               apus support bundle /tmp/apus.tar.gz --days 14
             """)
     @Argument(help: "The file to write. (default: ./apus-support-NODE-TIME.tar.gz)", completion: .file()) var file: String?
-    @Option(help: "Include this many days of logs.") var days = 3
+    @Option(help: "Include this many days of logs.", transform: Units.parser(of: .days)) var days = 3
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {

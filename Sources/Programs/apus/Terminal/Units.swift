@@ -1,4 +1,5 @@
 import ArgumentParser
+import ClusterModel
 import Foundation
 
 /// Numbers as people read and write them.
@@ -60,30 +61,28 @@ enum Units {
     /// `300ms`, `1.5s`, `2min`. Spaces are ignored.
     /// - Throws: `ValidationError` unless it is between 1 ms and an hour.
     static func parseMilliseconds(_ text: String) throws -> Int {
-        let complaint = ValidationError("\"\(text)\" is not a valid duration. Use a value from 1ms to 60min, such as 300ms or 1.5s.")
-        let (number, unit) = split(text)
-        let factors = ["ms": 1.0, "s": 1_000, "min": 60_000]
-        guard let value = number, let factor = factors[unit] else { throw complaint }
-        let result = (value * factor).rounded()
-        guard (1...3_600_000).contains(result) else { throw complaint }
-        return Int(result)
+        guard let milliseconds = Quantity.duration(text, in: .milliseconds), (1...3_600_000).contains(milliseconds) else {
+            throw ValidationError("\"\(text)\" is not a valid duration. Use a value from 1ms to 60min, such as 300ms or 1.5s.")
+        }
+        return milliseconds
     }
 
-    /// `1Gbit`, `500 Mbit/s`, decimal as links are sold.
+    /// Returns the parser for an option that is named after its unit, such as `--days`. It accepts a number or a duration.
+    static func parser(of unit: Quantity.TimeUnit) -> @Sendable (String) throws -> Int {
+        { text in
+            guard let count = Int(text) ?? Quantity.duration(text, in: unit) else {
+                throw ValidationError("\"\(text)\" is not a whole number of \(unit). Use a number, or a duration such as 1d.")
+            }
+            return count
+        }
+    }
+
+    /// `1Gbit`, `500 Mbit/s`, `50MB/s`.
     /// - Throws: `ValidationError` unless it is between 1 Mbit/s and 10 Tbit/s.
     static func parseBitsPerSecond(_ text: String) throws -> UInt64 {
-        let complaint = ValidationError("\"\(text)\" is not a valid bandwidth. Use a value from 1Mbit to 10Tbit, such as 500Mbit or 1Gbit.")
-        let (number, unit) = split(text)
-        let factors = ["kbit": 1e3, "mbit": 1e6, "gbit": 1e9, "tbit": 1e12]
-        guard let value = number, let factor = factors[unit.hasSuffix("/s") ? String(unit.dropLast(2)) : unit] else { throw complaint }
-        let result = (value * factor).rounded()
-        guard (1e6...1e13).contains(result) else { throw complaint }
-        return UInt64(result)
-    }
-
-    private static func split(_ text: String) -> (number: Double?, unit: String) {
-        let compact = text.filter { !$0.isWhitespace }.lowercased()
-        let number = compact.prefix { ("0"..."9").contains($0) || $0 == "." }
-        return (number.count <= 15 ? Double(number) : nil, String(compact.dropFirst(number.count)))
+        guard let bits = Quantity.bitsPerSecond(text), (1_000_000...10_000_000_000_000).contains(bits) else {
+            throw ValidationError("\"\(text)\" is not a valid bandwidth. Use a value from 1Mbit to 10Tbit, such as 500Mbit or 1Gbit.")
+        }
+        return bits
     }
 }

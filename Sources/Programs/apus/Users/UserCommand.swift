@@ -204,7 +204,7 @@ struct MakeToken: RemoteCommand {
     @Argument(help: "The user name.", transform: parseUserName) var name: UserName
     @Argument(help: "The token name. An existing token with this name is replaced.", transform: parseTokenLabel) var label: TokenLabel
     @Option(help: "Limit the token to this role. (default: the user's role)", transform: parseRole) var role: UserRole?
-    @Option(help: "Expire the token after this many days. (default: never)") var days: Int?
+    @Option(help: "Expire the token after this many days. (default: never)", transform: Units.parser(of: .days)) var days: Int?
     @Option(help: ArgumentHelp("Save the token in this directory instead of printing it.", valueName: "path"), completion: .directory)
     var directory: String?
     /// The previous name of `--directory`.

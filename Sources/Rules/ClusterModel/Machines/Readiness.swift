@@ -46,11 +46,7 @@ extension MachinePolicy {
 
         /// Parses a time such as `90s` or `5min`. Returns nil if it is not within ``secondsRange``.
         public static func seconds(_ text: String) -> Int? {
-            let digits = text.prefix(while: \.isNumber)
-            guard let count = UInt16(digits), let factor = ["s": 1, "m": 60, "min": 60][text.dropFirst(digits.count).lowercased()] else {
-                return nil
-            }
-            return secondsRange.contains(Int(count) * factor) ? Int(count) * factor : nil
+            Quantity.duration(text, in: .seconds).flatMap { secondsRange.contains($0) ? $0 : nil }
         }
     }
 

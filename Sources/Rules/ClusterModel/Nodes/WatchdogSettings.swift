@@ -11,6 +11,10 @@ public struct WatchdogSettings: Hashable, Sendable, Codable {
     public init(from decoder: any Decoder) throws {
         let container = try decoder.container(keyedBy: CodingKeys.self)
         device = try container.decodeIfPresent(String.self, forKey: .device) ?? device
-        seconds = try container.decodeIfPresent(Int.self, forKey: .seconds) ?? seconds
+        if let text = try? container.decode(String.self, forKey: .seconds), let parsed = Quantity.duration(text, in: .seconds) {
+            seconds = parsed
+        } else {
+            seconds = try container.decodeIfPresent(Int.self, forKey: .seconds) ?? seconds
+        }
     }
 }
