@@ -94,12 +94,16 @@ extension ConsoleTests {
                 }
                 try await tag("till", [shop])
                 try await stage.visit("add-user")
-                try await browser.write(name.rawValue, into: "Name")
+                try await browser.write(ConsoleStage.user.rawValue, into: "Name")
                 try await browser.click(.radio, "VMs with specific tags")
                 try await browser.write("shop", into: "Tags")
                 try await browser.write(ConsoleStage.password, into: "Password")
                 try await browser.write(ConsoleStage.password, into: "Confirm password")
                 try await browser.picture("role for some machines")
+                try await browser.click(.button, "Add user")
+                try await browser.see("User \(ConsoleStage.user) already exists.")
+                #expect(try await client.call(Endpoints.users).first { $0.name == ConsoleStage.user }?.role == .administrator)
+                try await browser.write(name.rawValue, into: "Name")
                 try await browser.click(.button, "Add user")
                 try await browser.see(row: name.rawValue, "the tag shop")
 
@@ -175,7 +179,7 @@ extension ConsoleTests {
 
         @Test("a webhook is told of events, tested, changed and removed", .timeLimit(.minutes(8)))
         func receivers() async throws {
-            try await story { stage, browser in
+            try await story(expecting: ["/receivers - Failed to load resource"]) { stage, browser in
                 let hook = try await Hook(stage.lab)
                 defer { hook.close() }
                 try await stage.visit("")
@@ -199,6 +203,11 @@ extension ConsoleTests {
                 try await browser.picture("notifications")
 
                 try await browser.click(.link, "Edit…")
+                try await browser.choose("Errors", from: "Severity")
+                _ = try await stage.lab.apus(["events", "notify", "ops", "--severity", "information"])
+                try await browser.click(.button, "Save")
+                try await browser.see("Receiver ops was changed by another request.")
+                try await browser.click(.button, "Reload form")
                 try await browser.choose("Errors", from: "Severity")
                 try await browser.click(.button, "Save")
                 try await browser.see(row: "ops", "Errors")

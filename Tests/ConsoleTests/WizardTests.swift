@@ -2,6 +2,7 @@ import BrowserTesting
 import ClusterAPI
 import ClusterModel
 import Foundation
+import Lab
 import LabTesting
 import NodeClient
 import Testing
@@ -126,16 +127,27 @@ extension ConsoleTests {
 
         @Test("a machine is told where and when to run", .timeLimit(.minutes(8)))
         func policy() async throws {
-            try await story { stage, browser in
+            try await story(expecting: ["/policy - Failed to load resource"]) { stage, browser in
                 try await stage.machine("web1")
                 try await stage.visit("machines/web1")
                 try await browser.click(.link, "High availability…")
                 try await browser.choose("High", from: "Priority")
+                _ = try await stage.lab.apus(["vm", "set", "web1", "apart=shop"])
+                try await browser.click(.button, "Save")
+                try await browser.see("The high availability policy of web1 was changed by another request.")
+                try await browser.picture("concurrent change")
+                try await browser.click(.button, "Reload form")
+                try await browser.wait(until: "the form has the other change", "find('field', 'Anti-affinity group')?.value === 'shop'")
+                try await browser.choose("High", from: "Priority")
+                try await browser.write("2 parsecs", into: "Readiness timeout (seconds)")
+                try await browser.click(.button, "Save")
+                #expect(try await browser.value("document.activeElement.matches('.quantity:invalid')"))
+                try await browser.write("1m30s", into: "Readiness timeout (seconds)")
                 try await browser.click(.checkbox, "Preferred owner n2")
                 try await browser.click(.button, "Save")
                 try await browser.see("Preferred owners n2")
                 let policy = try await stage.client("n1").machine(VMName(unchecked: "web1")).policy
-                #expect(policy?.priority == .high)
+                #expect(policy?.priority == .high && policy?.apart == "shop" && policy?.readinessTimeoutSeconds == 90)
             }
         }
 
@@ -154,10 +166,20 @@ extension ConsoleTests {
 
         @Test("votes are counted in another way", .timeLimit(.minutes(8)))
         func quorum() async throws {
-            try await story { stage, browser in
+            try await story(expecting: ["/quorum - Failed to load resource"]) { stage, browser in
                 try await stage.visit("quorum")
                 try await browser.click(.button, "Next")
                 try await browser.write("90", into: "Pause limit (seconds)")
+                _ = try await stage.lab.apus(["cluster", "quorum", "set", "--isolation-limit", "1w"])
+                try await browser.click(.button, "Next")
+                try await browser.click(.button, "Apply")
+                try await browser.see("The quorum configuration was changed by another request.")
+                try await browser.click(.button, "Reload form")
+                try await browser.click(.button, "Next")
+                try await browser.wait(
+                    until: "the form has the other change", "find('field', 'Isolation limit (seconds)')?.value === '604800'")
+                try await browser.write("none", into: "Isolation limit (seconds)")
+                try await browser.write("1.5min", into: "Pause limit (seconds)")
                 try await browser.click(.button, "Next")
                 try await browser.see("Stopped after 90 s")
                 try await browser.click(.button, "Apply")

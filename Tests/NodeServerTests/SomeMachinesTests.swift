@@ -117,6 +117,9 @@ struct SomeMachinesTests {
                 return try await browser.order(
                     "/v1/machines/web/definition", ChangeMachineRequest(definition: definition, basis: nil), as: "tom")
             }
+            var withPolicy = ChangeMachineRequest(definition: Samples.definition.visible(to: .reader), basis: nil)
+            withPolicy.policy = MachinePolicy(priority: .high)
+            #expect(try await browser.order("/v1/machines/web/definition", withPolicy, as: "tom").body.contains("availability policy"))
             #expect(try await change { $0.tags = [Self.shop] }.body.contains("tags of a VM"))
             #expect(try await change { $0.interfaces[0].bridge = "management" }.body.contains("to bridge management"))
             for widen: (inout VMInterface) -> Void in [{ $0.hasMACFilter = nil }, { $0.addresses = nil }, { $0.name = "other" }] {

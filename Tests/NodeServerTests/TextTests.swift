@@ -26,7 +26,9 @@ struct TextTests {
 
     @Test(
         "What operators write for a time",
-        arguments: [("300ms", 300), ("1.5s", 1_500), ("2 min", 120_000), ("1MS", 1), ("60min", 3_600_000), ("1h", 3_600_000), ("10m", 600_000)])
+        arguments: [
+            ("300ms", 300), ("1.5s", 1_500), ("2 min", 120_000), ("1MS", 1), ("60min", 3_600_000), ("1h", 3_600_000), ("10m", 600_000),
+        ])
     func readTimes(text: String, milliseconds: Int) throws { #expect(try Units.parseMilliseconds(text) == milliseconds) }
 
     @Test(
@@ -35,7 +37,10 @@ struct TextTests {
 
     @Test(
         "What operators write for a bandwidth",
-        arguments: [("1Gbit", 1_000_000_000), ("500 Mbit/s", 500_000_000), ("2.5gbit", 2_500_000_000), ("1000kbit", 1_000_000), ("5MB/s", 40_000_000)]
+        arguments: [
+            ("1Gbit", 1_000_000_000), ("500 Mbit/s", 500_000_000), ("2.5gbit", 2_500_000_000), ("1000kbit", 1_000_000),
+            ("5MB/s", 40_000_000),
+        ]
             as [(String, UInt64)])
     func readRates(text: String, rate: UInt64) throws { #expect(try Units.parseBitsPerSecond(text) == rate) }
 

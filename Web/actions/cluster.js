@@ -59,7 +59,7 @@ export function clusterActions(cluster, session) {
       { label: 'Balance VMs…', to: pageOf('balance'), reason: refusal(session, 'operator') },
       automaticBalancing(session),
       { label: 'What if nodes fail…', to: pageOf('what-if') },
-      { label: 'Memory overcommit…', run: () => promiseMemory(status?.memoryPercent ?? 100), reason: mayNot },
+      { label: 'Memory overcommit…', run: () => promiseMemory(status?.memoryPercent ?? 100, status?.memoryRevision), reason: mayNot },
       writeNote(session),
     ],
     configurationActions(session),
@@ -82,11 +82,12 @@ const setMaintenance = isWitnessInMaintenance => {
   order(title, 'POST', route('cluster', 'quorum'), { isWitnessInMaintenance })
 }
 
-/** @param {number} now in percent */
-const promiseMemory = now => ask({
+/** @param {number} now in percent @param {string} [revision] */
+const promiseMemory = (now, revision) => ask({
   title: 'Memory overcommit', yes: 'Save', field: { label: 'Limit (percent of host memory)', first: String(now) },
   text: 'Guests allocate memory on first use. Above 100%, a host can run out of memory, and Linux then kills a VM.',
-  submit: ({ text }, callbacks) => order('Changing memory overcommit', 'POST', route('cluster', 'memory'), { percent: Number(text) || 0 }, callbacks),
+  submit: ({ text }, callbacks) =>
+    order('Changing memory overcommit', 'POST', route('cluster', 'memory'), { percent: Number(text) || 0 }, { ...callbacks, revision }),
 })
 
 const note = () => ask({

@@ -41,7 +41,7 @@ function NumberInput({ value, set, attributes }) {
 export function QuantityInput({ value, set, unit, attributes }) {
   const input = useRef(/** @type {HTMLInputElement | null} */ (null))
   const [typed, setTyped] = useState({ text: String(value), value: Number(value) })
-  const convert = (/** @type {string} */ text) => /^(|none|never|off|unlimited)$/i.test(text.trim()) ? '' : String(parseQuantity(text, unit))
+  const convert = (/** @type {string} */ text) => /^(|none)$/i.test(text.trim()) ? '' : String(parseQuantity(text, unit))
   // The form can round the value, for example to whole bytes per second.
   const text = Math.abs(typed.value - Number(value)) < 1e-5 ? typed.text : String(value)
   const isInvalid = convert(text) === 'NaN'

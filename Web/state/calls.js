@@ -24,14 +24,16 @@ export class Ending extends Refusal {}
  * @param {unknown} [body]
  * @param {AbortSignal} [signal]
  * @param {boolean} [isLeft] whether the node may go on with it as a task, and answer before it is done
+ * @param {string} [revision] the revision that a change is based on
  * @returns {Promise<Response>}
  */
-async function send(method, path, body, signal, isLeft) {
+async function send(method, path, body, signal, isLeft, revision) {
   /** @type {Record<string, string>} */
   const headers = {}
   if (body !== undefined) headers['Content-Type'] = 'application/json'
   // A browser opens six connections to one host: none is to wait for a guest that takes its time.
   if (isLeft) headers.Prefer = 'respond-async'
+  if (revision) headers['Apus-Revision'] = revision
   if (method !== 'GET') headers['Apus-Session'] = current().session?.token ?? ''
   const answer = await fetch(path, { method, headers, body: JSON.stringify(body), signal: whileShown(signal) }).catch(async () => {
     await unlessLeft()
@@ -39,7 +41,7 @@ async function send(method, path, body, signal, isLeft) {
   })
   if (answer.status === 401) {
     await admittedAgain()
-    return send(method, path, body, signal, isLeft)
+    return send(method, path, body, signal, isLeft, revision)
   }
   if (!answer.ok) throw new Refusal(await reason(answer))
   return answer
@@ -75,10 +77,11 @@ export const textOf = async path => (await send('GET', path)).text()
  * @param {string} method
  * @param {string} path
  * @param {unknown} [body]
+ * @param {string} [revision]
  * @returns {Promise<{ task?: ClusterTask, answer?: any }>} task: it goes on as this one
  */
-export async function begin(method, path, body) {
-  const answer = await send(method, path, body, undefined, true)
+export async function begin(method, path, body, revision) {
+  const answer = await send(method, path, body, undefined, true, revision)
   const value = await valueOf(answer)
   return answer.status === 202 ? { task: value } : { answer: value }
 }

@@ -16,6 +16,7 @@ const longestUntilSeen = 15_000
  * @typedef {object} Hearing
  * @property {(problem: string) => void} [refused] takes the reason, in the place of the tasks
  * @property {() => void} [accepted] told when the node has taken it over: it may refuse it before that, and fail afterwards
+ * @property {string} [revision] the revision of the settings when the form was opened, or `none` for a new object
  * @property {Order['again']} [again] where the user can correct a failed request
  */
 
@@ -29,8 +30,8 @@ const longestUntilSeen = 15_000
  * @returns {Promise<any>} the answer, or the task that it was; undefined when there is none, or when it was refused
  */
 export async function order(title, method, path = '', body, hearing = {}) {
-  const { refused, accepted, again } = hearing
-  const wish = JSON.stringify([title, path, body])
+  const { refused, accepted, again, revision } = hearing
+  const wish = JSON.stringify([title, path, body, revision])
   if (asked.has(wish)) return
   asked.add(wish)
   const id = ++lastID
@@ -43,7 +44,7 @@ export async function order(title, method, path = '', body, hearing = {}) {
     isAccepted = true
   }
   try {
-    const { task, answer } = typeof method === 'string' ? await begin(method, path, body) : { task: undefined, answer: await method(part => tell(id, part)) }
+    const { task, answer } = typeof method === 'string' ? await begin(method, path, body, revision) : { task: undefined, answer: await method(part => tell(id, part)) }
     taskID = task?.id
     if (taskID) tell(id, { taskID })
     accept()

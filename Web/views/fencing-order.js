@@ -21,7 +21,8 @@ export function FencingOrder() {
   const { answer: report, problem } = /** @type {Answer<FencingReport>} */ (useAnswer(route('cluster', 'fencing'), changes))
   const prefer = async (/** @type {FencingLevel} */ level) => {
     const next = [level, ...report?.order.filter(other => other !== level) ?? []]
-    if (await order('Changing the fencing order', 'POST', route('cluster', 'fencing'), { order: next })) setChanges(changes + 1)
+    await order('Changing the fencing order', 'POST', route('cluster', 'fencing'), { order: next }, { revision: report?.revision })
+    setChanges(changes + 1)
   }
   return h(Page, { title: 'Fencing', actions: [[{ label: 'All nodes', to: pageOf('nodes') }]], shell: 'apus cluster fencing' },
     h(Heading, {

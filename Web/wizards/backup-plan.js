@@ -10,7 +10,7 @@ import { backupTime, shortID } from '../words/backups.js'
 import { inConsole } from '../words/commands.js'
 import { counted } from '../words/numbers.js'
 import { PlanFields } from './backup-plan-fields.js'
-import { Problem, Wizard, useStep } from './wizard.js'
+import { Problem, Wizard, reloadable, useStep } from './wizard.js'
 
 /** @typedef {import('../state/backup-plan.js').PlanForm} PlanForm */
 /** @typedef {{ request: SetBackupPlanRequest, preview: BackupPlanPreview, isConfirmed: boolean }} Review a request and its effect */
@@ -18,11 +18,13 @@ import { Problem, Wizard, useStep } from './wizard.js'
 /** @param {string | undefined} name */
 const titleOf = name => name ? `Edit ${name}` : 'Create backup plan'
 
+export const PlanEditor = reloadable(PlanEditorForm)
+
 /**
  * Creates a backup plan, or edits the plan `name`.
- * @param {{ name?: string }} props
+ * @param {{ name?: string, reload: () => void }} props
  */
-export function PlanEditor({ name }) {
+function PlanEditorForm({ name, reload }) {
   const { answer: statuses, problem } = /** @type {Answer<BackupPlanStatus[]>} */ (useAnswer(route('cluster', 'backups')))
   if (!statuses) {
     const show = () => h('p.quiet', problem ?? 'Loading…')
@@ -31,11 +33,12 @@ export function PlanEditor({ name }) {
   const plans = statuses.map(({ plan }) => plan)
   const original = plans.find(plan => plan.name === name)
   if (name && !original) return h(Missing, { what: 'backup plan', name })
-  return h(PlanWizard, { original, otherPlans: plans.filter(plan => plan !== original).map(plan => plan.name) })
+  const revision = original ? statuses.find(({ plan }) => plan === original)?.revision : 'none'
+  return h(PlanWizard, { original, revision, reload, otherPlans: plans.filter(plan => plan !== original).map(plan => plan.name) })
 }
 
-/** @param {{ original?: BackupPlan, otherPlans: string[] }} props */
-function PlanWizard({ original, otherPlans }) {
+/** @param {{ original?: BackupPlan, revision?: string, reload: () => void, otherPlans: string[] }} props */
+function PlanWizard({ original, revision, reload, otherPlans }) {
   const { goTo } = useStep()
   const [form, setForm] = useState(original ? planFormOf(original) : newPlanForm)
   const [review, setReview] = useState(/** @type {Review | undefined} */ (undefined))
@@ -53,7 +56,8 @@ function PlanWizard({ original, otherPlans }) {
   const save = async request => {
     setError('')
     const isFirst = !original && otherPlans.length === 0
-    const saved = await order(`Saving the backup plan ${request.plan.name}`, 'POST', route('cluster', 'backups'), request, { refused: setError })
+    const saved = await order(`Saving the backup plan ${request.plan.name}`, 'POST', route('cluster', 'backups'), request,
+      { revision, refused: setError })
     if (saved) go(pageOf(isFirst ? 'backup-key' : 'backups'))
   }
   const previewAndSave = async () => {
@@ -71,15 +75,16 @@ function PlanWizard({ original, otherPlans }) {
     goTo(2)
   }
 
+  const problem = h(Problem, { text: error, reload: original && reload })
   /** @type {import('./wizard.js').Step[]} */
   const steps = [{
     title: 'Plan settings', word: 'Save plan', next: previewAndSave, isReady: canSave(form, otherPlans),
-    show: () => together(h(PlanFields, { form, set, isNew: !original, problems: planProblems(form, otherPlans) }), h(Problem, { text: error })),
+    show: () => together(h(PlanFields, { form, set, isNew: !original, problems: planProblems(form, otherPlans) }), problem),
   }]
   if (review) steps.push({
     title: 'Existing backups', word: 'Confirm and save', next: () => save(review.request),
     isReady: review.isConfirmed || review.preview.deleted.length === 0,
-    show: () => together(h(Effects, { review, confirm: isConfirmed => setReview({ ...review, isConfirmed }) }), h(Problem, { text: error })),
+    show: () => together(h(Effects, { review, confirm: isConfirmed => setReview({ ...review, isConfirmed }) }), problem),
   })
   return h(Wizard, { title: titleOf(original?.name), cancel: pageOf('backups'), steps })
 }

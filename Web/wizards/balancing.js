@@ -3,25 +3,33 @@ import { CheckField, TextField } from '../parts/fields.js'
 import { go, pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
 import { order } from '../state/orders.js'
-import { Problem, Wizard } from './wizard.js'
+import { Problem, Wizard, reloadable } from './wizard.js'
 
 const path = route('cluster', 'balancing')
 const percentField = { hint: '20 to 100. Use 100 to ignore this resource.', attributes: { min: 20, max: 100 } }
 
-/** The settings of automatic balancing. */
-export function AutomaticBalancing() {
-  const { answer, problem: loadProblem } = /** @type {Answer<BalancingSettings>} */ (useAnswer(path))
+export const AutomaticBalancing = reloadable(AutomaticBalancingForm)
+
+/**
+ * The settings of automatic balancing.
+ * @param {{ reload: () => void }} props
+ */
+function AutomaticBalancingForm({ reload }) {
+  // The revision is read first, so it is never newer than the settings.
+  const status = /** @type {Answer<ClusterStatusReport>} */ (useAnswer(route('cluster')))
+  const { answer, problem: loadProblem } = /** @type {Answer<BalancingSettings>} */ (useAnswer(status.answer && path))
   const [changes, setChanges] = useState(/** @type {Partial<BalancingSettings>} */ ({}))
   const [problem, setProblem] = useState('')
   const settings = answer && { ...answer, ...changes }
   const set = (/** @type {Partial<BalancingSettings>} */ part) => setChanges({ ...changes, ...part })
   const save = () => {
     setProblem('')
-    return order('Changing automatic balancing', 'POST', path, changes, { refused: setProblem, accepted: () => go(pageOf('balance')) })
+    return order('Changing automatic balancing', 'POST', path, changes,
+      { revision: status.answer?.balancingRevision, refused: setProblem, accepted: () => go(pageOf('balance')) })
   }
   return h(Wizard, { title: 'Automatic balancing', cancel: pageOf('balance'), steps: [{
     title: 'Settings', word: 'Save', next: save, isReady: Object.keys(changes).length > 0,
-    show: () => !settings ? h('p.quiet', loadProblem ?? 'Loading…') : together(
+    show: () => !settings ? h('p.quiet', status.problem ?? loadProblem ?? 'Loading…') : together(
       h('p', 'If a node stays above a threshold, the cluster live-migrates VMs to less busy nodes. All placement rules apply.'),
       h(CheckField, { label: 'Enable automatic balancing', isOn: settings.isEnabled, set: isEnabled => set({ isEnabled }) }),
       h('div.fields',
@@ -33,6 +41,6 @@ export function AutomaticBalancing() {
           label: 'Sustained for (seconds)', hint: '30 to 3600.', value: settings.sustainedSeconds,
           set: text => set({ sustainedSeconds: Number(text) }), unit: 'seconds',
         })),
-      h(Problem, { text: problem })),
+      h(Problem, { text: problem, reload })),
   }] })
 }

@@ -1,4 +1,4 @@
-import { h, together, useEffect, useRef, useState } from '../parts/element.js'
+import { h, together, useState } from '../parts/element.js'
 import { CheckField, TextField } from '../parts/fields.js'
 import { newAdapter } from '../state/adapters.js'
 import { go, pageOf } from '../state/address.js'
@@ -18,7 +18,7 @@ import { adapterCells } from './machine-devices.js'
 import { nameProblem } from './machine-hardware.js'
 import { Notes } from './notes.js'
 import { Rows } from './rows.js'
-import { ShellLine, Wizard } from './wizard.js'
+import { Problem, ShellLine, Wizard, reloadable } from './wizard.js'
 
 /** @typedef {import('../state/machine-change.js').MachineForm} MachineForm */
 /** @typedef {import('../state/adapters.js').AdapterForm} Adapter */
@@ -29,16 +29,17 @@ const longestWait = 3000
 /** @param {VMStatus | undefined} known @param {VMStatus} after */
 const isAlike = (known, after) => known !== undefined && !differences(wantedOf(known), wantedOf(after)).length
 
+export const ChangeMachine = reloadable(ChangeMachineForm)
+
 /**
  * What a machine is.
- * @param {{ name: string }} props
+ * @param {{ name: string, reload: () => void }} props
  */
-export function ChangeMachine({ name }) {
+function ChangeMachineForm({ name, reload }) {
   const cluster = useCluster()
   const machine = cluster.machines.get(name)
-  const [loads, setLoads] = useState(0)
   if (!machine) return h(Missing, { what: 'VM', name, isLoading: !cluster.status })
-  return h(ChangeWizard, { key: loads, machine, reload: () => setLoads(loads + 1) })
+  return h(ChangeWizard, { machine, reload })
 }
 
 /** @param {{ machine: VMStatus, reload: () => void }} props reload: begins anew with the machine as it is then */
@@ -66,7 +67,7 @@ function ChangeWizard({ machine, reload }) {
     title: 'Hardware and devices', word: 'Save', next: save, isReady: Boolean(command) && isFree && isComplete(form, known),
     show: () => together(
       h(Fields, { machine, known, form, set: part => setForm({ ...form, ...part }) }),
-      problem && h(Refused, { problem, reload }),
+      h(Problem, { text: problem, reload }),
       command && h(ShellLine, { command })),
   }] })
 }
@@ -139,14 +140,3 @@ function Fields({ machine, known, form, set }) {
 
 /** @param {{ title: string, time?: string }} props time: when a change of it takes hold */
 const Part = ({ title, time }) => h('h3.subhead', title, time && h('span.quiet', time))
-
-/**
- * What the node said, where it is seen.
- * @param {{ problem: string, reload: () => void }} props
- */
-function Refused({ problem, reload }) {
-  const place = useRef(/** @type {HTMLElement | null} */ (null))
-  useEffect(() => { place.current?.scrollIntoView({ block: 'nearest' }) }, [problem])
-  return h('div.refused', { ref: place, role: 'alert' },
-    h('p', h('bdi', problem)), h('button.button.is-slim', { onClick: reload }, 'Reload form'))
-}

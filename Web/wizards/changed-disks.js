@@ -36,10 +36,7 @@ const diskCells = (disks, known) => (/** @type {Disk} */ disk, /** @type {(part:
     }),
     h(QuantityInput, {
       value: disk.size, unit: 'GiB', set: size => change({ size: Number(size) }),
-      attributes: {
-        'aria-label': `Size of ${disk.name} in GiB`, min: known.find(({ name }) => name === disk.name)?.size ?? 1,
-        'aria-invalid': problem !== undefined,
-      },
+      attributes: { 'aria-label': `Size of ${disk.name} in GiB`, 'aria-invalid': problem !== undefined },
     }),
     'GiB',
     h('label', h('input', {

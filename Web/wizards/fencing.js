@@ -5,20 +5,20 @@ import { pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
 import { order } from '../state/orders.js'
 import { bad, good } from '../words/conditions.js'
-import { ShellLine, Wizard } from './wizard.js'
+import { Problem, ShellLine, Wizard, reloadable } from './wizard.js'
 
 const title = 'Fence device'
 
+export const Fencing = reloadable(FencingForm)
+
 /**
  * What switches a node off when it is lost.
- * @param {{ name: string }} props
+ * @param {{ name: string, reload: () => void }} props
  */
-export function Fencing({ name }) {
-  const [changes, setChanges] = useState(0)
-  const { answer: report, problem } = /** @type {Answer<FencingReport>} */ (useAnswer(route('cluster', 'fencing'), changes))
+function FencingForm({ name, reload }) {
+  const { answer: report, problem } = /** @type {Answer<FencingReport>} */ (useAnswer(route('cluster', 'fencing')))
   const node = report?.nodes.find(node => node.name === name)
-  // Anew after each change, and once more when the node has told what came of it.
-  if (node) return h(DeviceWizard, { key: `${changes} ${JSON.stringify(node)}`, node, reload: () => setChanges(changes + 1) })
+  if (node) return h(DeviceWizard, { node, reload })
   const show = () => h('p.quiet', problem ?? 'Loading…')
   return h(Wizard, { title: name, cancel: pageOf('nodes', name), steps: [{ title, isReady: false, show }] })
 }
@@ -30,11 +30,12 @@ function DeviceWizard({ node, reload }) {
   const [agent, setAgent] = useState(node.agent ?? '')
   const [options, setOptions] = useState(Object.entries(node.options).map(pair => pair.join('=')).join('\n'))
   const [password, setPassword] = useState('')
+  const [problem, setProblem] = useState('')
   const pairs = options.split('\n').filter(line => line.trim()).map(line => line.trim().split(/=(.*)/s).slice(0, 2))
   const isReady = /^fence_\w+$/.test(agent) && pairs.every(pair => pair.length === 2)
   /** @param {string} title @param {unknown} body */
   const change = async (title, body) => {
-    if (await order(`${title} ${name}`, 'POST', path, body)) reload()
+    if (await order(`${title} ${name}`, 'POST', path, body, { revision: node.revision, refused: setProblem })) reload()
   }
   const device = { agent, options: Object.fromEntries(pairs), password: password || undefined }
   const set = () => change('Changing the fence device of', { device })
@@ -54,6 +55,7 @@ function DeviceWizard({ node, reload }) {
         value: password, set: setPassword, attributes: { type: 'password', autoComplete: 'new-password' },
       })),
     node.agent && h(DeviceTest, { name, path, remove: () => change('Removing the fence device of', {}) }),
+    h(Problem, { text: problem, reload }),
     h(ShellLine, { command: `apus node fencing ${name} --test` }))
   return h(Wizard, { title: name, cancel: pageOf('nodes', name), steps: [{ title, word: 'Save', next: set, isReady, show }] })
 }

@@ -2,38 +2,43 @@ import { h, together, useState } from '../parts/element.js'
 import { ChoiceField, TextField } from '../parts/fields.js'
 import { heads } from '../parts/heading.js'
 import { go, pageOf } from '../state/address.js'
-import { route } from '../state/calls.js'
+import { route, useAnswer } from '../state/calls.js'
 import { order } from '../state/orders.js'
 import { useCluster } from '../state/store.js'
 import { Missing } from '../views/missing.js'
 import { counted } from '../words/numbers.js'
 import { drainActionOf, drainActions } from '../words/policy.js'
 import { StartOrder } from './start-order.js'
-import { Problem, Wizard } from './wizard.js'
+import { Problem, Wizard, reloadable } from './wizard.js'
 
 /** @type {MachinePolicy} */
 const usual = { startsByItself: true, priority: 'normal', possibleOwners: [], preferredOwners: [] }
 
+export const Policy = reloadable(PolicyForm)
+
 /**
  * Where and when the cluster runs a machine by itself.
- * @param {{ name: string }} props
+ * @param {{ name: string, reload: () => void }} props
  */
-export function Policy({ name }) {
+function PolicyForm({ name, reload }) {
   const cluster = useCluster()
   const machine = cluster.machines.get(name)
-  if (!machine) return h(Missing, { what: 'VM', name, isLoading: !cluster.status })
-  return h(PolicyWizard, { name, first: machine.policy ?? usual })
+  // The stream of changes can lag, so the form reads the current policy and its revision.
+  const { answer, problem } = /** @type {Answer<VMStatus>} */ (useAnswer(machine && route('machines', name)))
+  if (!machine || !answer && !problem) return h(Missing, { what: 'VM', name, isLoading: !cluster.status || Boolean(machine) })
+  return h(PolicyWizard, { name, machine: answer ?? machine, reload })
 }
 
-/** @param {{ name: string, first: MachinePolicy }} props */
-function PolicyWizard({ name, first }) {
-  const [policy, setPolicy] = useState(first)
+/** @param {{ name: string, machine: VMStatus, reload: () => void }} props */
+function PolicyWizard({ name, machine, reload }) {
+  const [policy, setPolicy] = useState(machine.policy ?? usual)
+  const [revision] = useState(machine.policyRevision)
   const [problem, setProblem] = useState('')
   const set = (/** @type {Partial<MachinePolicy>} */ part) => setPolicy({ ...policy, ...part })
   const save = async () => {
     const title = `Changing the high availability policy of ${name}`
     setProblem('')
-    if (await order(title, 'POST', route('machines', name, 'policy'), policy, { refused: setProblem })) go(pageOf('machines', name))
+    if (await order(title, 'POST', route('machines', name, 'policy'), policy, { revision, refused: setProblem })) go(pageOf('machines', name))
   }
   return h(Wizard, { title: name, cancel: pageOf('machines', name), steps: [{
     title: 'High availability', word: 'Save', next: save,
@@ -41,7 +46,7 @@ function PolicyWizard({ name, first }) {
       h('div.fields', h(Failover, { policy, set }), h(Company, { policy, set })),
       h(StartOrder, { name, policy, set }),
       h(Owners, { policy, set }),
-      h(Problem, { text: problem })),
+      h(Problem, { text: problem, reload })),
   }] })
 }
 

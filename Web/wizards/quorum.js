@@ -1,12 +1,12 @@
 import { h, together, useState } from '../parts/element.js'
 import { CheckField, Option, TextField } from '../parts/fields.js'
 import { pageOf } from '../state/address.js'
-import { route } from '../state/calls.js'
+import { route, useAnswer } from '../state/calls.js'
 import { order } from '../state/orders.js'
 import { useCluster } from '../state/store.js'
 import { ChangeProgress, useChange } from './change.js'
 import { WitnessOptions, isWitnessComplete } from './witness-options.js'
-import { Close, Wizard, useStep } from './wizard.js'
+import { Close, Problem, Wizard, reloadable, useStep } from './wizard.js'
 
 const longestPause = 86400
 const longestIsolation = 604800
@@ -32,24 +32,32 @@ const models = [
  * @property {boolean} usesMigrationNetwork
  */
 
-export function Quorum() {
+export const Quorum = reloadable(QuorumForm)
+
+/** @param {{ reload: () => void }} props */
+function QuorumForm({ reload }) {
   const { status } = useCluster()
-  if (status) return h(QuorumWizard, { status })
-  const show = () => h('p.quiet', 'Loading…')
+  const { answer: basis, problem } = /** @type {Answer<ClusterStatusReport>} */ (useAnswer(route('cluster')))
+  if (status && basis) return h(QuorumWizard, { status, basis, reload })
+  const show = () => h('p.quiet', problem ?? 'Loading…')
   return h(Wizard, { title: 'Quorum and witness', cancel: pageOf(), steps: [{ title: 'Witness', isReady: false, show }] })
 }
 
-/** @param {{ status: ClusterStatusReport }} props */
-function QuorumWizard({ status }) {
+/** @param {{ status: ClusterStatusReport, basis: ClusterStatusReport, reload: () => void }} props basis: the status when the form was opened */
+function QuorumWizard({ status, basis, reload }) {
   const { disks } = useCluster()
   const { work, goTo } = useStep()
   const [witness, setWitness] = useState(/** @type {string | undefined} */ (undefined))
-  const [counting, setCounting] = useState(countingOf(status))
+  const [refusal, setRefusal] = useState('')
+  const [counting, setCounting] = useState(countingOf(basis))
   const { value: change, problem } = useChange(work === 'counting' ? undefined : work)
-  const changes = changesTo(status, counting)
+  const changes = changesTo(basis, counting)
   const hasChanges = Object.keys(changes).length > 0
+  // The witness is replaced in several steps, so the two changes cannot be applied as one.
+  const isMixed = hasChanges && Boolean(witness)
   const apply = async () => {
-    if (hasChanges && !await order('Changing the quorum settings', 'POST', route('cluster', 'quorum'), changes)) return
+    const options = { revision: basis.quorumRevision, refused: setRefusal }
+    if (hasChanges && !await order('Changing the quorum settings', 'POST', route('cluster', 'quorum'), changes, options)) return
     const change = witness && await order('Changing the witness', 'POST', route('cluster', 'witness'), { witness, force: false })
     if (change || !witness) goTo(4, change?.id ?? 'counting')
   }
@@ -62,10 +70,11 @@ function QuorumWizard({ status }) {
         }, 'Keep the current setting'),
         h(WitnessOptions, { witness: witness ?? '', setWitness, disks: [...disks.values()] })) },
       {
-        title: 'Quorum settings', isReady: isValid(counting),
-        show: () => h(CountingOptions, { counting, setCounting }),
+        title: 'Quorum settings', isReady: isValid(counting) && !isMixed,
+        show: () => together(h(CountingOptions, { counting, setCounting }),
+          isMixed && h(Problem, { text: 'You cannot change the witness and other settings at once. Change the witness first.' })),
       },
-      { title: 'Confirmation', word: 'Apply', next: apply, isReady: Boolean(witness) || hasChanges, show: () => together(
+      { title: 'Confirmation', word: 'Apply', next: apply, isReady: Boolean(witness) !== hasChanges, show: () => together(
         h('p', 'The changes are applied while the cluster runs. VMs are not affected.'),
         h('dl.facts',
           h('dt', 'Witness'), h('dd', witness ?? 'Unchanged'),
@@ -74,7 +83,8 @@ function QuorumWizard({ status }) {
           h('dt', 'Isolated nodes'), h('dd', counting.isolationLimit ? `Fenced after ${counting.isolationLimit} s` : 'Keep their VMs running'),
           h('dt', 'Paused VMs'), h('dd', counting.pauseLimit ? `Stopped after ${counting.pauseLimit} s` : 'Never stopped'),
           h('dt', 'Token timeout'), h('dd', `${counting.token} ms`),
-          h('dt', 'Fallback network'), h('dd', counting.usesMigrationNetwork ? 'Migration network' : 'None'))) },
+          h('dt', 'Fallback network'), h('dd', counting.usesMigrationNetwork ? 'Migration network' : 'None')),
+        h(Problem, { text: refusal, reload })) },
       {
         title: 'Applying changes', buttons: () => h(Close, { to: pageOf() }),
         show: () => work === 'counting' ? h('p', status.tolerance) : h(ChangeProgress, { change, problem }),

@@ -7,32 +7,36 @@ import { channelOf, firstReceiver, isComplete, keepsSecret, wishOf } from '../st
 import { Missing } from '../views/missing.js'
 import { toldOf } from '../views/receivers.js'
 import { isOperatorName } from '../words/names.js'
-import { Wizard } from './wizard.js'
+import { Problem, Wizard, reloadable } from './wizard.js'
 
 /** @typedef {import('../state/receiver-wish.js').ReceiverWish} ReceiverWish */
 /** @typedef {{ wish: ReceiverWish, set: (part: Partial<ReceiverWish>) => void, hasSecret: boolean }} Props */
 
 export const AddReceiver = () => h(ReceiverWizard, {})
 
-/** @param {{ name: string }} props */
-export function ChangeReceiver({ name }) {
+export const ChangeReceiver = reloadable(ChangeReceiverForm)
+
+/** @param {{ name: string, reload: () => void }} props */
+function ChangeReceiverForm({ name, reload }) {
   const { answer: all, problem } = /** @type {Answer<ReceiverStatus[]>} */ (useAnswer(route('cluster', 'receivers')))
   const status = all?.find(({ receiver }) => receiver.name === name)
-  if (status) return h(ReceiverWizard, { status })
+  if (status) return h(ReceiverWizard, { status, reload })
   if (all) return h(Missing, { what: 'receiver', name })
   const show = () => h('p.quiet', problem ?? 'Loading…')
   return h(Wizard, { title: name, cancel: pageOf('receivers'), steps: [{ title: 'Receiver settings', isReady: false, show }] })
 }
 
-/** @param {{ status?: ReceiverStatus }} props status: absent for a new one */
-function ReceiverWizard({ status }) {
+/** @param {{ status?: ReceiverStatus, reload?: () => void }} props status: absent for a new one */
+function ReceiverWizard({ status, reload }) {
   const [wish, setWish] = useState(status ? wishOf(status.receiver) : firstReceiver)
+  const [problem, setProblem] = useState('')
   const set = (/** @type {Partial<ReceiverWish>} */ part) => setWish({ ...wish, ...part })
   const hasSecret = status?.hasSecret ?? false
   const save = async () => {
     const receiver = { name: wish.name, leastSeverity: wish.leastSeverity, channel: channelOf(wish) }
     const body = { receiver, keepsSecret: status && keepsSecret(wish, status) }
-    if (await order(`${status ? 'Changing' : 'Adding'} ${wish.name}`, 'POST', route('cluster', 'receivers'), body)) go(pageOf('receivers'))
+    const options = { revision: status ? status.revision : 'none', refused: setProblem }
+    if (await order(`${status ? 'Changing' : 'Adding'} ${wish.name}`, 'POST', route('cluster', 'receivers'), body, options)) go(pageOf('receivers'))
   }
   return h(Wizard, { title: status ? wish.name : 'Add receiver', cancel: pageOf('receivers'), steps: [{
     title: 'Receiver settings', word: status ? 'Save' : 'Add receiver', next: save,
@@ -55,7 +59,8 @@ function ReceiverWizard({ status }) {
       h(Option, {
         name: 'kind', isChosen: wish.kind === 'mail', choose: () => set({ kind: 'mail' }), note: 'Sends email through an SMTP server that all nodes can reach.',
       }, 'Email'),
-      h('div.fields.after', h(wish.kind === 'webhook' ? WebhookFields : MailFields, { wish, set, hasSecret }))),
+      h('div.fields.after', h(wish.kind === 'webhook' ? WebhookFields : MailFields, { wish, set, hasSecret })),
+      h(Problem, { text: problem, reload })),
   }] })
 }
 

@@ -6,15 +6,17 @@ import { sortedMachines } from '../state/machines.js'
 import { order } from '../state/orders.js'
 import { scopeOptions, selectionOf } from '../state/replication.js'
 import { useCluster } from '../state/store.js'
-import { Problem, Wizard } from './wizard.js'
+import { Problem, Wizard, reloadable } from './wizard.js'
 
 const bytesPerMegabit = 125_000
 
+export const Replicate = reloadable(ReplicateForm)
+
 /**
  * Starts the replication of a VM or a tag, or edits its settings.
- * @param {{ scope?: string }} props the initial selection: `vm:NAME` or `tag:NAME`
+ * @param {{ scope?: string, reload: () => void }} props the initial selection: `vm:NAME` or `tag:NAME`
  */
-export function Replicate({ scope: initial = '' }) {
+function ReplicateForm({ scope: initial = '', reload }) {
   const machines = sortedMachines(useCluster()).filter(({ replication }) => !replication || replication.role === 'primary')
   const sites = /** @type {Answer<SiteStatus[]>} */ (useAnswer(route('sites')))
   const replicas = /** @type {Answer<ReplicaStatus[]>} */ (useAnswer(route('replicas')))
@@ -28,7 +30,7 @@ export function Replicate({ scope: initial = '' }) {
   const settings = { intervalSeconds: 30, keepHours: 24, bytesPerSecond: 0, ...current?.settings, ...options }
   const site = chosenSite || (current?.site ?? sites.answer?.[0]?.name ?? '')
   const save = () => order('Configuring replication', 'POST', route('replicas'), { selection: selectionOf(scope), site, options },
-    { refused: setProblem, accepted: () => go(pageOf('replication')) })
+    { revision: current ? current.revision : 'none', refused: setProblem, accepted: () => go(pageOf('replication')) })
   return h(Wizard, { title: 'Replicate VMs', cancel: pageOf('replication'), steps: [{
     title: 'Settings', word: current ? 'Save' : 'Start replication', next: save, isReady: Boolean(scope && site),
     show: () => !sites.answer || !replicas.answer || !rules.answer
@@ -53,6 +55,6 @@ export function Replicate({ scope: initial = '' }) {
             value: settings.bytesPerSecond / bytesPerMegabit,
             set: text => setOptions({ ...options, bytesPerSecond: Math.round(Number(text) * bytesPerMegabit) }),
           })),
-        h(Problem, { text: problem })),
+        h(Problem, { text: problem, reload })),
   }] })
 }

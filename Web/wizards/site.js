@@ -8,7 +8,7 @@ import { Missing } from '../views/missing.js'
 import { isOperatorName } from '../words/names.js'
 import { mappingText } from '../words/replication.js'
 import { moment } from '../words/times.js'
-import { Close, Problem, Wizard, useStep } from './wizard.js'
+import { Close, Problem, Wizard, reloadable, useStep } from './wizard.js'
 
 const back = pageOf('replication')
 const gibibyte = 2 ** 30
@@ -92,8 +92,10 @@ export function AddSite() {
   }] })
 }
 
-/** @param {{ name: string }} props */
-export function EditSite({ name }) {
+export const EditSite = reloadable(EditSiteForm)
+
+/** @param {{ name: string, reload: () => void }} props */
+function EditSiteForm({ name, reload }) {
   const { answer: sites, problem: loadProblem } = /** @type {Answer<SiteStatus[]>} */ (useAnswer(route('sites')))
   const site = sites?.find(site => site.name === name)
   const { grant, fields, moves, isValid } = useGrant(site?.grant)
@@ -104,7 +106,8 @@ export function EditSite({ name }) {
   const request = { ...grant, ifUnreachable, addresses: addresses === undefined ? undefined : typedList(addresses) }
   return h(Wizard, { title: `Edit site ${name}`, cancel: back, steps: [{
     title: 'Settings', word: 'Save', isReady: isValid,
-    next: () => order(`Changing the site ${name}`, 'POST', route('sites', name), request, { refused: setProblem, accepted: () => go(back) }),
+    next: () => order(`Changing the site ${name}`, 'POST', route('sites', name), request,
+      { revision: site?.revision, refused: setProblem, accepted: () => go(back) }),
     show: () => !site ? h('p.quiet', loadProblem ?? 'Loading…') : together(
       h('div.fields',
         h(TextField, { ...addressField, value: addresses ?? site.addresses.join(', '), set: setAddresses }),
@@ -115,6 +118,6 @@ export function EditSite({ name }) {
           options: [['auto', 'Start, except after a full outage'], ['start', 'Always start'], ['wait', 'Wait for confirmation']],
         })),
       moves,
-      h(Problem, { text: problem })),
+      h(Problem, { text: problem, reload })),
   }] })
 }

@@ -7,7 +7,7 @@ import { useCluster } from '../state/store.js'
 import { allTags, tagProblem, typedTags } from '../state/tags.js'
 import { Missing } from '../views/missing.js'
 import { roles } from '../words/roles.js'
-import { ShellLine, Wizard } from './wizard.js'
+import { Problem, ShellLine, Wizard, reloadable } from './wizard.js'
 
 export const shortestPassword = 8
 
@@ -15,18 +15,20 @@ export const shortestPassword = 8
 
 export const AddUser = () => h(UserWizard, {})
 
-/** @param {{ name: string }} props */
-export function ChangeUser({ name }) {
+export const ChangeUser = reloadable(ChangeUserForm)
+
+/** @param {{ name: string, reload: () => void }} props */
+function ChangeUserForm({ name, reload }) {
   const { answer: users, problem } = /** @type {Answer<UserStatus[]>} */ (useAnswer(route('users')))
   const user = users?.find(user => user.name === name)
-  if (user) return h(UserWizard, { user })
+  if (user) return h(UserWizard, { user, reload })
   if (users) return h(Missing, { what: 'user', name })
   const show = () => h('p.quiet', problem ?? 'Loading…')
   return h(Wizard, { title: name, cancel: pageOf('users'), steps: [{ title: 'Role and password', isReady: false, show }] })
 }
 
-/** @param {{ user?: UserStatus }} props user: absent for a new one */
-function UserWizard({ user }) {
+/** @param {{ user?: UserStatus, reload?: () => void }} props user: absent for a new one */
+function UserWizard({ user, reload }) {
   const [name, setName] = useState(user?.name ?? '')
   const [role, setRole] = useState(/** @type {Role} */ (user?.role ?? 'operator'))
   const [tags, setTags] = useState(user?.tags?.join(', ') ?? '')
@@ -36,10 +38,12 @@ function UserWizard({ user }) {
   const [way, setWay] = useState(/** @type {Way} */ (user ? '' : 'own'))
   const [password, setPassword] = useState('')
   const [again, setAgain] = useState('')
+  const [problem, setProblem] = useState('')
   const isProven = way !== 'own' || password.length >= shortestPassword && password === again
   const save = async () => {
     const wish = { role, tags: wanted, password: way === 'own' ? password : undefined, signsInWithHost: way === 'host' || undefined }
-    if (await order(user ? `Changing ${name}` : `Adding ${name}`, 'POST', route('users', name), wish)) go(pageOf('users'))
+    const options = { revision: user ? user.revision : 'none', refused: setProblem }
+    if (await order(user ? `Changing ${name}` : `Adding ${name}`, 'POST', route('users', name), wish, options)) go(pageOf('users'))
   }
   const reach = wanted.map(tag => ` --tag ${tag}`).join('')
   const command = user ? `apus user role ${name} ${role}${reach}${way && ` && apus user set ${name} --${way === 'host' ? 'host' : 'password'}`}`
@@ -60,6 +64,7 @@ function UserWizard({ user }) {
       ways(user).map(({ choice, title, note }) =>
         h(Option, { key: choice, name: 'way', isChosen: way === choice, choose: () => setWay(choice), note }, title)),
       way === 'own' && h(NewPassword, { password, setPassword, again, setAgain }),
+      h(Problem, { text: problem, reload }),
       h(ShellLine, { command })),
   }] })
 }

@@ -80,12 +80,25 @@ export const Close = ({ to, word = 'Close', note }) => together(h('span.quiet', 
 
 /**
  * Why it cannot go on so, where it is seen.
- * @param {{ text?: string }} props
+ * @param {{ text?: string, reload?: () => void }} props reload: offers to replace the input with the current settings
  */
-export function Problem({ text }) {
+export function Problem({ text, reload }) {
   const element = useRef(/** @type {HTMLElement | null} */ (null))
   useEffect(() => { element.current?.scrollIntoView({ block: 'nearest' }) }, [Boolean(text)])
-  return text ? h('p.refused', { ref: element, role: 'alert' }, h('bdi', text)) : null
+  if (!text) return null
+  return h('div.refused', { ref: element, role: 'alert' },
+    h('p', h('bdi', text)), reload && h('button.button.is-slim', { onClick: reload }, 'Reload form'))
+}
+
+/**
+ * Gives a form the property `reload`, which discards its state, so that it reads the settings and their revision again.
+ * @template {object} Props
+ * @param {(props: Props & { reload: () => void }) => ReactNode} Form
+ * @returns {(props: Omit<Props, 'reload'>) => ReactNode}
+ */
+export const reloadable = Form => props => {
+  const [loads, setLoads] = useState(0)
+  return h(Form, /** @type {any} */ ({ ...props, key: loads, reload: () => setLoads(loads + 1) }))
 }
 
 /** @param {{ command: string }} props */

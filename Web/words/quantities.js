@@ -32,7 +32,10 @@ function bitsPerSecond(text) {
   return match ? Math.round(Number(match[1]) * factor(match[2], 1000) * (match[3] === 'B' || /y/i.test(match[3]) ? 8 : 1)) : NaN
 }
 
-/** A disk rate is a size per second, or a rate in bits. `Mb` could be either. @param {string} text */
+/**
+ * A disk rate is a size per second, or a rate in bits. `Mb` could be either.
+ * @param {string} text
+ */
 function mebibytesPerSecond(text) {
   const amount = text.replace(/\/s$/i, '').replace(/Bps$/, 'B')
   if (/[KMG]b$/.test(amount)) return NaN

@@ -6,6 +6,10 @@ public struct ChangeMachineRequest: Hashable, Sendable, Codable {
     public var definition: VMDefinition
     /// What it was when whoever asks looked at it: if somebody changed it since, nothing is changed. Nil: whatever it was.
     public var basis: VMDefinition?
+    /// A policy that is applied together with the definition; nil keeps the policy.
+    public var policy: MachinePolicy?
+    /// The revision that ``policy`` is based on.
+    public var policyRevision: Revision?
     public init(definition: VMDefinition, basis: VMDefinition?) {
         self.definition = definition
         self.basis = basis

@@ -12,6 +12,7 @@ import NIOSSL
 public struct NodeClient: EndpointCaller {
     let link: NodeLink
     private var deadline: Duration?
+    private var revision: Revision?
 
     /// Talks to the node service of this host. Only root may.
     public init(socketPath: String = NodeDirectories().apiSocket) {
@@ -48,6 +49,13 @@ public struct NodeClient: EndpointCaller {
         return copy
     }
 
+    /// The same client, whose changes are rejected unless the settings have this revision. nil makes them unconditional.
+    public func expecting(_ revision: Revision?) -> NodeClient {
+        var copy = self
+        copy.revision = revision
+        return copy
+    }
+
     /// Makes sure that a connection is open, so that the next call costs one round trip.
     public func warmUp() async throws(APIError) { _ = try await call(Endpoints.ping) }
 
@@ -63,7 +71,7 @@ public struct NodeClient: EndpointCaller {
         do { data = try body is NoContent ? nil : (body as? BinaryContent)?.data ?? APICoding.encoder.encode(body) } catch {
             throw APIError(.invalid, "Cannot encode the request as JSON: \(error).")
         }
-        return try await link.call(endpoint.description, parameters, body: data, deadline: deadline)
+        return try await link.call(endpoint.description, parameters, body: data, deadline: deadline, revision: revision)
     }
 
     /// The stream ends with an ``APIError`` when the node falls silent or goes away; ending the iteration ends the request.

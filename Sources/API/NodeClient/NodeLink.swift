@@ -91,9 +91,9 @@ final class NodeLink: Sendable {
 
     /// - Parameter deadline: For the whole reply; nil takes the endpoint's.
     func call<Reply: Decodable & Sendable>(
-        _ endpoint: EndpointDescription, _ parameters: [String], body: Data?, deadline: Duration?
+        _ endpoint: EndpointDescription, _ parameters: [String], body: Data?, deadline: Duration?, revision: Revision? = nil
     ) async throws(APIError) -> Reply {
-        let request = request(endpoint, parameters, body: body)
+        let request = request(endpoint, parameters, body: body, revision: revision)
         let deadline = deadline ?? endpoint.deadline
         let (status, bytes) = try await translating(deadline) {
             try await self.exchange(request, isRepeatable: endpoint.isRepeatable, deadline)
@@ -124,13 +124,16 @@ final class NodeLink: Sendable {
         return LineReader(peer: peer).values(in: response.body)
     }
 
-    private func request(_ endpoint: EndpointDescription, _ parameters: [String], body: Data?) -> HTTPClientRequest {
+    private func request(
+        _ endpoint: EndpointDescription, _ parameters: [String], body: Data?, revision: Revision? = nil
+    ) -> HTTPClientRequest {
         var request = HTTPClientRequest(url: base + endpoint.path(parameters))
         request.method = .init(rawValue: endpoint.method.rawValue)
         // An error is JSON in any case.
         let types: [EndpointDescription.ReplyForm: String] = [.lines: "application/x-ndjson", .text: "text/plain, application/json"]
         request.headers.add(name: "accept", value: types[endpoint.replyForm] ?? "application/json")
         request.headers.add(contentsOf: introduction)
+        if let revision, endpoint.acceptsRevision { request.headers.add(name: Revision.header, value: revision.description) }
         if let body {
             let isBinary = endpoint.request == BinaryContent.self
             request.headers.add(name: "content-type", value: isBinary ? BinaryContent.contentType : "application/json")

@@ -40,7 +40,7 @@ package struct NetworkService: ClusterComponent {
         }
     }
 
-    public func setNetwork(_ network: ClusterNetwork) async throws(APIError) -> [NetworkStatus] {
+    public func setNetwork(_ network: ClusterNetwork, expecting revision: Revision?) async throws(APIError) -> [NetworkStatus] {
         if let mistake = network.mistake { throw error(.invalid, mistake) }
         // An existing network keeps working, with a warning in the cluster status.
         if let uplink = network.uplink, try await memberView().state.machineNetworks?[network.name]?.uplink != uplink,
@@ -48,7 +48,7 @@ package struct NetworkService: ClusterComponent {
         {
             throw error(.refused, "Cannot use \(uplink) as an uplink on \(node). \(problem)")
         }
-        try await change(.setNetwork(network: network))
+        try await change([.setNetwork(network: network)], if: SettingsKey.network(name: network.name).expecting(revision))
         // Whoever has just made it reads what came of it here; the others follow within a moment.
         _ = await host.reach()
         return try await networks()
@@ -96,7 +96,7 @@ extension NetworkService {
     /// The endpoints that this component handles.
     package static let routes: [Route<NetworkService>] = [
         Route(Endpoints.networks) { service, _ in try await service.networks() },
-        Route(Endpoints.setNetwork) { try await $0.setNetwork($1.body) },
+        Route(Endpoints.setNetwork) { try await $0.setNetwork($1.body, expecting: $1.revision) },
         Route(Endpoints.removeNetwork) { try await $0.removeNetwork($1.name()) },
         Route(Endpoints.changeHostNetwork) { try await $0.changeHostNetwork($1.body) },
     ]

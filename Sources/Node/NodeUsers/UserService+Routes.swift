@@ -5,7 +5,7 @@ extension UserService {
     /// The endpoints that this component handles.
     package static let routes: [Route<UserService>] = [
         Route(Endpoints.users) { service, _ in try await service.users() },
-        Route(Endpoints.setUser) { try await $0.setUser($1.name("user"), $1.body) },
+        Route(Endpoints.setUser) { try await $0.setUser($1.name("user"), $1.body, expecting: $1.revision) },
         Route(Endpoints.removeUser) { try await $0.removeUser($1.name("user")) },
         Route(Endpoints.setSecondFactor) { try await $0.setSecondFactor(of: $1.name("user"), $1.body) },
         Route(Endpoints.removeSecondFactor) { try await $0.removeSecondFactor(of: $1.name("user")) },

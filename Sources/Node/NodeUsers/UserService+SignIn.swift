@@ -29,7 +29,7 @@ extension UserService: SignInAuthority {
             throw error(
                 .refused, "The password of \(name) is managed by the host, a directory service or an identity provider. Change it there.")
         }
-        _ = try await setUser(name, UserRequest(password: password))
+        _ = try await setUser(name, UserRequest(password: password), expecting: nil)
         guard let user = try await knownUsers()[name] else { throw error(.refused, "User \(name) was removed by another request.") }
         return await signedIn(user)
     }

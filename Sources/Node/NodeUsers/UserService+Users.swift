@@ -15,7 +15,7 @@ extension UserService {
         try await knownUsers().values.sorted { $0.name < $1.name }.map(Self.status)
     }
 
-    public func setUser(_ name: UserName, _ request: UserRequest) async throws(APIError) -> UserStatus {
+    public func setUser(_ name: UserName, _ request: UserRequest, expecting revision: Revision?) async throws(APIError) -> UserStatus {
         let known = try await knownUsers()[name]
         // What stays as it is can be said to nodes of earlier versions, too.
         let tags = request.tags.flatMap { Set($0) == Set(known?.tags ?? []) ? nil : $0 }
@@ -27,14 +27,18 @@ extension UserService {
                 .notFound,
                 "There is no user \(name). To create the user, specify a role and either a password or host authentication (PAM).")
         }
-        try await changeUser(change)
+        try await changeUser(change, expecting: revision)
         guard let user = try await knownUsers()[name] else { throw error(.refused, "User \(name) was removed by another request.") }
         return Self.status(of: user)
     }
 
-    func changeUser(_ change: UserChange) async throws(APIError) {
-        guard member == nil else { return try await self.change(.setUser(change: change)) }
-        try changeLocalUsers { (users) throws(CommandRejection) in try users.apply(change, at: WallTime(Date())) }
+    func changeUser(_ change: UserChange, expecting revision: Revision? = nil) async throws(APIError) {
+        let preconditions = SettingsKey.user(name: change.name).expecting(revision)
+        guard member == nil else { return try await self.change([.setUser(change: change)], if: preconditions) }
+        try changeLocalUsers { (users) throws(CommandRejection) in
+            for precondition in preconditions { try precondition.check(against: users[change.name]?.revision ?? .absent) }
+            try users.apply(change, at: WallTime(Date()))
+        }
     }
 
     public func removeUser(_ name: UserName) async throws(APIError) {
@@ -90,6 +94,7 @@ extension UserService {
             tokens: user.tokens.map { .init(label: $0.label, role: $0.role, expires: $0.expiresAt?.date) }, tags: user.tags,
             hasSecondFactor: user.secondFactor.map { _ in true }, needsSecondFactor: user.needsSecondFactor)
         if case .provider = user.credential { status.signsInWithProvider = true }
+        status.revision = user.revision
         return status
     }
 

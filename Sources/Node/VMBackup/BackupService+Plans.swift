@@ -16,10 +16,13 @@ extension BackupService {
         return (state.backups?.plans ?? [:]).values.sorted { $0.plan.name < $1.plan.name }.map { state.status(of: $0, at: now) }
     }
 
-    public func setBackupPlan(_ request: SetBackupPlanRequest) async throws(APIError) -> [BackupPlanStatus] {
+    public func setBackupPlan(_ request: SetBackupPlanRequest, expecting revision: Revision?) async throws(APIError) -> [BackupPlanStatus] {
         let state = try await openState()
         var record = try proposedRecord(request, in: state)
         let location = record.plan.repository
+        let preconditions = SettingsKey.backupPlan(name: record.plan.name).expecting(revision)
+        // An outdated request must not create or replace a repository.
+        do { try state.dryRun([], if: preconditions) } catch { throw self.error(.refused, "\(error)") }
         try await attach(
             RepositoryAccess(location: location, key: request.key, login: request.login), mayCreate: true,
             replaces: request.replacesRepository == true)
@@ -29,7 +32,8 @@ extension BackupService {
             }
         }
         let owners = state.hasLevel(ClusterState.repositoryLevel) ? record.effectiveAdoptedOwners : nil
-        try await change(.changeBackups(change: .setPlan(plan: record.plan, login: request.login, adoptedOwners: owners)))
+        try await change(
+            [.changeBackups(change: .setPlan(plan: record.plan, login: request.login, adoptedOwners: owners))], if: preconditions)
         return try await backupPlans()
     }
 

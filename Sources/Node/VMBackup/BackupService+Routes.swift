@@ -7,7 +7,7 @@ extension BackupService {
         Route(Endpoints.backUpCluster) { service, _ in try await service.backUpCluster() },
         Route(Endpoints.restoreCluster) { try await $0.restoreCluster($1.body) },
         Route(Endpoints.backupPlans) { service, _ in try await service.backupPlans() },
-        Route(Endpoints.setBackupPlan) { try await $0.setBackupPlan($1.body) },
+        Route(Endpoints.setBackupPlan) { try await $0.setBackupPlan($1.body, expecting: $1.revision) },
         Route(Endpoints.removeBackupPlan) { try await $0.removeBackupPlan($1.name()) },
         Route(Endpoints.runBackupPlan) { try await $0.runBackupPlan($1.name()) },
         Route(Endpoints.backupKey) { service, _ in try await service.backupKey() },

@@ -86,6 +86,16 @@ package actor LocalMachine {
     /// Whether its devices are known to be those of this machine.
     package nonisolated func follows(_ machine: VirtualMachine) -> Bool { current.withLock { $0.isCertain && $0.machine == machine } }
     package nonisolated func noteFollowed(_ machine: VirtualMachine) { current.withLock { $0 = (machine, true) } }
+    /// Records that QEMU's devices can differ from the last applied definition, for example after a failed change.
+    package nonisolated func invalidateDevices() { current.withLock { $0.isCertain = false } }
+    /// Records that an adapter and its tap are gone, so that a rollback creates the tap again.
+    package nonisolated func noteRemoved(adapter name: String) {
+        current.withLock { current in
+            var definition = current.machine.definition
+            definition.interfaces.removeAll { $0.name == name }
+            current.machine.definition = definition.keepingPlaces(of: current.machine.definition)
+        }
+    }
 
     package func mayNeed(_ need: Need) -> Bool { needs.contains(need) }
     package func note(_ need: Need, isMet: Bool) { if isMet { needs.remove(need) } else { needs.insert(need) } }

@@ -11,7 +11,7 @@ import VMRuntime
 /// Starts, changes and stops the replication of VMs.
 extension ReplicationService {
     static let settingsRoutes: [Route<ReplicationService>] = [
-        Route(Endpoints.addReplicas) { try await $0.add($1.body) },
+        Route(Endpoints.addReplicas) { try await $0.add($1.body, expecting: $1.revision) },
         Route(Endpoints.removeReplicas) { try await $0.remove($1.body) },
         Route(Endpoints.replicationRules) { service, _ in
             let state = try await service.memberView().state
@@ -33,7 +33,7 @@ extension ReplicationService {
         logger.warning("failed to change the replication state, will retry", metadata: ["outcome": "\(outcome)"])
     }
 
-    private func add(_ request: AddReplicasRequest) async throws(APIError) -> [ReplicaStatus] {
+    private func add(_ request: AddReplicasRequest, expecting revision: Revision?) async throws(APIError) -> [ReplicaStatus] {
         let options = request.options ?? ReplicationOptions()
         if let problem = options.applied(to: nil).problem { throw error(.invalid, problem) }
         try await requireQuorum(to: "change replication")
@@ -43,7 +43,12 @@ extension ReplicationService {
         let ids = try request.selection.resolve(in: state) { vm in
             vm.replication.map { $0.role == .primary && $0.settings.isTemporary != true } ?? (vm.machine.isIncomplete != true)
         }.map(\.machine.definition.id)
-        try await change(.changeReplicas(batch: .add(vms: ids, tag: request.selection.tag, site: site?.id, options: options)))
+        let keys: [SettingsKey] =
+            request.selection.tag.map { [.replicationRule(tag: $0)] } ?? (request.selection.names ?? []).map { .replication(vm: $0) }
+        guard revision == nil || keys.count == 1 else { throw error(.invalid, "With a revision, select one VM or one tag.") }
+        try await change(
+            [.changeReplicas(batch: .add(vms: ids, tag: request.selection.tag, site: site?.id, options: options))],
+            if: keys.flatMap { $0.expecting(revision) })
         let after = try await memberView().state
         return ids.compactMap { after.machine(withID: $0).flatMap { ReplicaStatus($0, in: after) } }
     }

@@ -19,7 +19,7 @@ extension MachineService {
         Route(Endpoints.deletedMachines) { service, _ in try await service.deletedMachines() },
         Route(Endpoints.images) { service, _ in try await service.images() },
         Route(Endpoints.removeImage) { try await $0.removeImage($1.name()) },
-        Route(Endpoints.setPolicy) { try await $0.setPolicy(of: $1.name(), $1.body) },
+        Route(Endpoints.setPolicy) { try await $0.setPolicy(of: $1.name(), $1.body, expecting: $1.revision) },
         Route(Endpoints.balance) { service, _ in try await service.balance() },
         Route(Endpoints.startMigration) { try await $0.startMigration($1.body) },
         Route(Endpoints.migrations) { service, _ in try await service.migrations() },

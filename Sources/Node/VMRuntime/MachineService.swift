@@ -170,6 +170,17 @@ extension MachineService: MachineOperations {
 
     public func changeMachine(_ name: VMName, _ request: ChangeMachineRequest) async throws(APIError) -> VMStatus {
         try await requireQuorum(to: "change a VM")
+        var request = request
+        if let policy = request.policy { request.policy = try await validated(policy, of: name) }
+        if let policy = request.policy, let state = await registry.state, !state.hasLevel(ClusterState.concurrencyLevel) {
+            // The owner can run an older version, which would ignore the policy.
+            do {
+                try state.dryRun(
+                    [.setPolicy(machine: name, policy: policy)], if: SettingsKey.policy(vm: name).expecting(request.policyRevision))
+            } catch { throw self.error(.refused, "\(error)") }
+            _ = try await changeMachine(name, ChangeMachineRequest(definition: request.definition, basis: request.basis))
+            return try await setPolicy(of: request.definition.name, policy, expecting: request.policyRevision)
+        }
         if let owner = try await remoteOwner(of: name) { return try await owner.changeMachine(name, request) }
         try await Reconfiguration.apply(controller(of: name), request)
         return try await machine(request.definition.name)
@@ -280,8 +291,20 @@ extension MachineService: MachineOperations {
 
     // MARK: Where machines run
 
-    public func setPolicy(of name: VMName, _ policy: MachinePolicy) async throws(APIError) -> VMStatus {
+    public func setPolicy(of name: VMName, _ policy: MachinePolicy, expecting revision: Revision? = nil) async throws(APIError) -> VMStatus
+    {
         try await requireQuorum(to: "change a VM")
+        let (policy, preconditions) = (try await validated(policy, of: name), SettingsKey.policy(vm: name).expecting(revision))
+        do {
+            try await registry.settle([.setPolicy(machine: name, policy: policy)], if: preconditions, requestedBy: requester) {
+                $0.machines[name]?.policy ?? MachinePolicy() == policy
+            }
+        } catch { throw translate(error, while: "Changing the policy of \(name)") }
+        return try await machine(name)
+    }
+
+    /// Checks a policy, and returns it in the form that the log stores.
+    private func validated(_ policy: MachinePolicy, of name: VMName) async throws(APIError) -> MachinePolicy {
         if let mistake = policy.mistake { throw error(.invalid, mistake) }
         guard let state = await registry.state else {
             throw error(
@@ -298,12 +321,7 @@ extension MachineService: MachineOperations {
         }
         if policy.startAfter?.isEmpty == true { policy.startAfter = nil }
         if policy.isExcludedFromBalancing == false { policy.isExcludedFromBalancing = nil }
-        do {
-            try await registry.settle(.setPolicy(machine: name, policy: policy), requestedBy: requester) { [policy] in
-                $0.machines[name]?.policy ?? MachinePolicy() == policy
-            }
-        } catch { throw translate(error, while: "Changing the policy of \(name)") }
-        return try await machine(name)
+        return policy
     }
 
     public func balance() async throws(APIError) -> [BalanceMove] {

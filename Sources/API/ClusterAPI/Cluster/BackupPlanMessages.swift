@@ -63,6 +63,8 @@ public struct BackupKey: Hashable, Sendable, Codable {
 /// A line of `apus backup list`, and all of `apus backup show`.
 public struct BackupPlanStatus: Hashable, Sendable, Codable {
     public var plan: BackupPlan
+    /// Send it with a change, to protect against concurrent changes.
+    public var revision: Revision?
     /// When it begins the next time; nil while a run is under way.
     public var nextAt: Date?
     public var run: Run?
@@ -113,6 +115,7 @@ public struct BackupPlanStatus: Hashable, Sendable, Codable {
         }
     }
     public init(plan: BackupPlan, nextAt: Date?, run: Run?, machines: [Machine]) {
+        revision = Revision(of: plan)
         self.plan = plan
         self.nextAt = nextAt
         self.run = run

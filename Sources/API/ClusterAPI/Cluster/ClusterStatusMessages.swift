@@ -37,6 +37,12 @@ public struct ClusterStatusReport: Hashable, Sendable, Codable {
     public var failoverObstacles: [FailoverObstacle]?
     /// How much of its memory each host may promise to guests, in percent; nil from nodes of an older version.
     public var memoryPercent: Int?
+    /// The revision of the quorum settings.
+    public var quorumRevision: Revision?
+    /// The revision of the memory overcommit limit.
+    public var memoryRevision: Revision?
+    /// The revision of the settings of automatic balancing.
+    public var balancingRevision: Revision?
     public var warnings: [String]
     public var nodes: [MemberLine]
     public var witness: WitnessLine?
@@ -167,6 +173,25 @@ public struct SetQuorumRequest: Hashable, Sendable, Codable {
         let (settings, removesLimit) = (resilience(in: state), hasIsolationLimit == false)
         guard removesLimit || settings != ResilienceSettings() else { return nil }
         return .setResilience(settings: settings, removesIsolationLimit: removesLimit ? true : nil)
+    }
+
+    /// The commands that apply this request, in order.
+    public func commands(in state: ClusterState) -> [ClusterCommand] {
+        var commands: [ClusterCommand] = []
+        let quorum = state.quorum
+        if isDynamic != nil || secondsUntilStop != nil {
+            commands.append(
+                .setQuorumOptions(isDynamic: isDynamic ?? quorum.isDynamic, secondsUntilStop: secondsUntilStop ?? quorum.secondsUntilStop))
+        }
+        if let change = resilienceChange(in: state) { commands.append(change) }
+        // In this order, the disk-only model never applies while the witness is in maintenance.
+        if isWitnessInMaintenance == false { commands.append(.setWitnessMaintenance(isOn: false, reason: "")) }
+        if model != nil || isModelAutomatic != nil {
+            let isAutomatic = isModelAutomatic ?? (model == nil && quorum.isModelAutomatic)
+            commands.append(.setQuorumModel(model: model ?? quorum.model, isAutomatic: isAutomatic))
+        }
+        if isWitnessInMaintenance == true { commands.append(.setWitnessMaintenance(isOn: true, reason: "")) }
+        return commands
     }
 
     /// Why it cannot be so: where the witness alone decides, nobody would without it.

@@ -3,6 +3,8 @@ import ClusterModel
 public struct FencingReport: Hashable, Sendable, Codable {
     /// Every level, the first that is tried first.
     public var order: [FencingLevel]
+    /// The revision of the order.
+    public var revision: Revision?
     /// By name.
     public var nodes: [Node]
     public init(order: [FencingLevel], nodes: [Node]) {
@@ -16,6 +18,8 @@ public struct FencingReport: Hashable, Sendable, Codable {
         public var agent: String?
         public var options: [String: String]
         public var hasPassword: Bool
+        /// The revision of the fence device.
+        public var revision: Revision?
         /// Its own watchdog resets it when it is without quorum for so long; nil: it does not.
         public var watchdogSeconds: Int?
         public init(name: NodeName, agent: String?, options: [String: String], hasPassword: Bool, watchdogSeconds: Int? = nil) {

@@ -2,12 +2,15 @@ import ClusterModel
 
 public struct NetworkStatus: Hashable, Sendable, Codable {
     public var network: ClusterNetwork
+    /// Send it with a change, to protect against concurrent changes.
+    public var revision: Revision?
     /// Those with an adapter in it, by name.
     public var machines: [VMName]
     /// By the names of the nodes.
     public var nodes: [String: NetworkReach]
     public init(network: ClusterNetwork, machines: [VMName], nodes: [String: NetworkReach]) {
         self.network = network
+        revision = Revision(of: network)
         self.machines = machines
         self.nodes = nodes
     }

@@ -4,6 +4,8 @@ public struct ReceiverStatus: Hashable, Sendable, Codable {
     /// Without its secret or password.
     public var receiver: NotificationReceiver
     public var hasSecret: Bool
+    /// Send it with a change, to protect against concurrent changes.
+    public var revision: Revision?
     /// Events up to this number are known to have been sent, or were before its time. Some after it may have been sent, too.
     public var sentUpTo: UInt64
     /// Why it has not been reached for a while.
@@ -12,6 +14,7 @@ public struct ReceiverStatus: Hashable, Sendable, Codable {
         receiver = record.receiver
         receiver.secret = nil
         hasSecret = record.receiver.secret != nil
+        revision = record.receiver.revision
         sentUpTo = record.sentUpTo
         problem = record.problem
     }

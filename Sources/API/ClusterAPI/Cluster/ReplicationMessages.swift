@@ -31,9 +31,12 @@ public struct ReplicationRuleStatus: Hashable, Sendable, Codable {
     public var tag: MachineTag
     public var site: String
     public var settings: ReplicationSettings
+    /// Send it with a change, to protect against concurrent changes.
+    public var revision: Revision?
 
     public init(_ rule: ReplicationRule, in state: ClusterState) {
         (tag, site, settings) = (rule.tag, state.siteName(rule.site), rule.settings)
+        revision = Revision(of: rule)
     }
 }
 

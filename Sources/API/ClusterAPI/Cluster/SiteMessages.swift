@@ -6,6 +6,8 @@ public struct SiteStatus: Hashable, Sendable, Codable {
     public var id: UUID
     public var name: SiteName
     public var grant: SiteGrant
+    /// Send it with a change, to protect against concurrent changes.
+    public var revision: Revision?
     public var ifUnreachable: UnreachableSitePolicy
     public var fingerprint: String
     public var addresses: [SiteAddress]
@@ -17,6 +19,7 @@ public struct SiteStatus: Hashable, Sendable, Codable {
     public init(_ site: PeerSite, usedBytes: UInt64, lastContact: Date?, problem: String?) {
         (id, name, grant, ifUnreachable) = (site.id, site.name, site.grant, site.ifUnreachable)
         (fingerprint, addresses, nodes) = (site.fingerprint, site.addresses, site.nodes)
+        revision = site.revision
         (self.usedBytes, self.lastContact, self.problem) = (usedBytes, lastContact, problem)
     }
 }

@@ -11,13 +11,16 @@ public struct APICall<Body: Sendable>: Sendable {
     public var body: Body
     /// nil for root, for an administrator's certificate and for other nodes, including requests that they forward.
     public let user: APIUser?
+    /// The revision that the changed settings must have; nil for an unconditional change.
+    public var revision: Revision?
 
     /// Creates a call with one value for each path parameter of the endpoint.
-    public init(_ endpoint: EndpointDescription, _ parameters: [String], body: Body, user: APIUser? = nil) {
+    public init(_ endpoint: EndpointDescription, _ parameters: [String], body: Body, user: APIUser? = nil, revision: Revision? = nil) {
         self.endpoint = endpoint
         self.parameters = parameters
         self.body = body
         self.user = user
+        self.revision = revision
     }
 
     /// Returns a path parameter as it was sent. Percent escapes are not decoded, because no name or UUID contains one.
@@ -43,7 +46,9 @@ public struct APICall<Body: Sendable>: Sendable {
     }
 
     /// Returns the same call with another body.
-    public func with<Other>(body: Other) -> APICall<Other> { APICall<Other>(endpoint, parameters, body: body, user: user) }
+    public func with<Other>(body: Other) -> APICall<Other> {
+        APICall<Other>(endpoint, parameters, body: body, user: user, revision: revision)
+    }
 }
 
 /// A user who is signed in or has presented an API token.

@@ -53,6 +53,11 @@ public struct OpenAPIDocument: Hashable, Sendable, Codable, Described {
         "description": "With respond-async (RFC 7240), a long operation returns a task and continues in the background. See /v1/tasks.",
     ])
 
+    private static let revision = JSONValue.object([
+        "name": .text(Revision.header), "in": "header", "schema": .object(["type": "string"]),
+        "description": "The revision that the change is based on, or none for a new object. A mismatch returns 409 and changes nothing.",
+    ])
+
     private static func operation(_ endpoint: EndpointDescription) -> JSONValue {
         var responses: [String: JSONValue] = [
             status(of: endpoint.replyForm): success(endpoint),
@@ -73,10 +78,11 @@ public struct OpenAPIDocument: Hashable, Sendable, Codable, Described {
             "tags": .list([.text(endpoint.callers.rawValue)]),
             "responses": .object(responses),
         ]
-        let parameters =
+        var parameters =
             endpoint.parameters.map { name in
                 JSONValue.object(["name": .text(name), "in": "path", "required": true, "schema": schema(ofParameter: name).json])
             } + (endpoint.mayBeLeft ? [preference] : [])
+        if endpoint.acceptsRevision { parameters.append(revision) }
         if !parameters.isEmpty { members["parameters"] = .list(parameters) }
         if let request = endpoint.request {
             let type = request == BinaryContent.self ? BinaryContent.contentType : "application/json"

@@ -2,7 +2,12 @@ import ClusterModel
 
 extension ChangeMachineRequest: Described {
     public static var notes: [String: Note] {
-        ["basis": "The definition that your change is based on. If the VM has changed since then, the request changes nothing."]
+        [
+            "basis": "The definition that your change is based on. If the VM has changed since then, the request changes nothing.",
+            "policy": "A high availability policy. The request applies both the definition and the policy, or neither.",
+            "policyRevision":
+                "The revision that the policy is based on. If the policy has changed since then, the request changes nothing.",
+        ]
     }
 }
 

@@ -36,6 +36,8 @@ extension VMStatus: Narrowed {
         guard sight.machines[machine.name] == machine.definition.id else { return nil }
         // Whoever looks after some machines is told no secrets, whatever his role.
         var seen = visible(to: .reader)
+        // The revision depends on the names of hidden VMs.
+        seen.policyRevision = nil
         seen.policy?.startAfter?.removeAll { !sight.sees($0) }
         if seen.policy?.startAfter?.isEmpty == true { seen.policy?.startAfter = nil }
         seen.note = sight.text(note)

@@ -16,6 +16,8 @@ public struct UserStatus: Hashable, Sendable, Codable {
     public var hasSecondFactor: Bool?
     /// nil for not.
     public var needsSecondFactor: Bool?
+    /// Send it with a change, to protect against concurrent changes.
+    public var revision: Revision?
 
     public struct Token: Hashable, Sendable, Codable {
         public var label: TokenLabel

@@ -3,6 +3,27 @@ import ClusterAPI
 import ClusterModel
 
 extension ApplyPlan.Action {
+    /// The revision of the settings that the plan was computed from; nil if the action needs none, or if an earlier action changes them.
+    func revision(after earlier: some Sequence<ApplyPlan.Action>) -> Revision? {
+        // Renaming or deleting a VM updates the settings that refer to it.
+        func isUpdated(_ names: [VMName]?) -> Bool {
+            guard let names else { return false }
+            return earlier.contains { action in
+                switch action {
+                case .changeVM(let new, let old, _): new.name != old.name && names.contains(old.name)
+                case .deleteVM(let old): names.contains(old.name)
+                default: false
+                }
+            }
+        }
+        switch self {
+        case .setNetwork(_, let old): return Revision(of: old)
+        case .setPolicy(_, _, let old): return isUpdated(old.startAfter) ? nil : Revision(of: old)
+        case .setBackupPlan(_, let old): return isUpdated(old?.machines) ? nil : Revision(of: old)
+        default: return nil
+        }
+    }
+
     /// The API request that performs the action.
     func call(by user: APIUser?) -> APICall<any Sendable> {
         func request<Body, Reply>(_ endpoint: Endpoint<Body, Reply>, _ name: (any OperatorName)?, _ body: Body) -> APICall<any Sendable> {

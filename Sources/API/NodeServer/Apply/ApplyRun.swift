@@ -113,11 +113,12 @@ struct ApplyRun: Sendable {
     private func execute(_ steps: [ApplyPlan.Step], _ reports: inout [ApplyStep]) async {
         for index in reports.indices { reports[index].outcome = .skipped }
         for (index, step) in steps.enumerated() {
+            let revision = step.action.revision(after: steps[..<index].lazy.map(\.action))
             let title = OrderBook.Title(subject: reports[index].name, text: reports[index].summary)
             do {
                 try Task.checkCancellation()
                 _ = try await scope.stillAdmitted()
-                try await routes.orders.carryOut(title) { try await perform(step.action) }
+                try await routes.orders.carryOut(title) { try await perform(step.action, expecting: revision) }
                 reports[index].outcome = .done
                 scope.logger.info("applied a step", metadata: ["caller": "\(scope.caller)", "step": "\(title.text)"])
             } catch {
@@ -130,12 +131,13 @@ struct ApplyRun: Sendable {
     }
 
     /// Sends a step through the same checks and handler as a separate request.
-    private func perform(_ action: ApplyPlan.Action) async throws {
+    private func perform(_ action: ApplyPlan.Action, expecting revision: Revision?) async throws {
         // Earlier steps can take hours, and another VM can have the name by now.
         if case .deleteVM(let old) = action, try await scope.node.call(Endpoints.machine, old.name).latestDefinition != old {
             throw APIError(.refused, "\(old.name) was changed by another request. Review it with: apus vm show \(old.name)")
         }
-        let call = action.call(by: scope.call.user)
+        var call = action.call(by: scope.call.user)
+        call.revision = revision
         if let route = routes.requestChecks.first(where: { $0.endpoint.description == call.endpoint.description }) {
             let _: any Sendable = try await route.handle(call, in: scope(for: call))
         } else {

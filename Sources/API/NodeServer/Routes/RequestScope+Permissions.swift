@@ -40,6 +40,7 @@ extension RequestScope {
             try await requireMayTag(changed)
             return request
         }
+        if request.policy != nil { throw Self.refusal(of: "change the high availability policy of a VM", to: user) }
         if !changed.isEmpty { throw Self.refusal(of: "change the tags of a VM", to: user) }
         for adapter in request.definition.interfaces {
             if !sight.links.contains(adapter.link) {

@@ -102,8 +102,10 @@ struct Routes {
             func entry(_ key: String, _ value: String) -> Logger.Metadata {
                 ["caller": "\(caller)", "path": "\(request.uri.path)", key: "\(value)"]
             }
+            var call = context.call(endpoint, by: caller)
+            call.revision = try endpoint.revision(fromHeader: HTTPField.Name(Revision.header).flatMap { request.headers[$0] })
             let scope = RequestScope(
-                node: node, call: context.call(endpoint, by: caller), caller: caller, address: context.address, logger: context.logger
+                node: node, call: call, caller: caller, address: context.address, logger: context.logger
             ) { () async throws(APIError) in
                 let now = try await admit(head, context, to: endpoint)
                 guard now == caller else { throw APIError(.signedOut, "Your permissions have changed. Send the request again.") }

@@ -10,28 +10,35 @@ import NodeContext
 extension MembershipService {
     public func fencing() async throws(APIError) -> FencingReport {
         let state = try await memberView().state
-        return FencingReport(
+        var report = FencingReport(
             order: FencingLevel.order(beginningWith: state.fencingOrder ?? []),
             nodes: state.nodes.values.sorted { $0.name < $1.name }.map { node in
                 let device = node.fenceDevice
-                return .init(
+                var line = FencingReport.Node(
                     name: node.name, agent: device?.agent, options: device?.options ?? [:], hasPassword: device?.password != nil,
                     watchdogSeconds: node.watchdogSeconds)
+                line.revision = state.revision(of: .fenceDevice(node: node.name))
+                return line
             })
+        report.revision = state.revision(of: .fencingOrder)
+        return report
     }
 
-    public func setFencingOrder(_ request: FencingOrderRequest) async throws(APIError) -> FencingReport {
-        try await change(.setFencingOrder(levels: request.order))
+    public func setFencingOrder(_ request: FencingOrderRequest, expecting revision: Revision?) async throws(APIError) -> FencingReport {
+        try await change([.setFencingOrder(levels: request.order)], if: SettingsKey.fencingOrder.expecting(revision))
         return try await fencing()
     }
 
-    public func setFenceDevice(of target: NodeName, _ request: FenceDeviceRequest) async throws(APIError) -> FencingReport {
+    public func setFenceDevice(
+        of target: NodeName, _ request: FenceDeviceRequest, expecting revision: Revision?
+    ) async throws(APIError) -> FencingReport {
         let node = try await self.node(named: target)
         if let device = request.device {
             if let mistake = device.mistake { throw error(.invalid, mistake) }
             try await check(device, of: target)
         }
-        try await change(.setFenceDevice(node: node.id, device: request.device))
+        try await change(
+            [.setFenceDevice(node: node.id, device: request.device)], if: SettingsKey.fenceDevice(node: target).expecting(revision))
         return try await fencing()
     }
 

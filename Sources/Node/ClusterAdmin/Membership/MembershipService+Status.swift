@@ -51,6 +51,9 @@ extension MembershipService {
                     machines: state.machines(ownedBy: member.id).count)
             }, witness: witness, index: state.appliedIndex)
         report.memoryPercent = state.memoryPercent ?? MemoryPromise.usual
+        report.quorumRevision = state.revision(of: .quorum)
+        report.memoryRevision = state.revision(of: .memory)
+        report.balancingRevision = state.revision(of: .balancing)
         report.isIsolated = isIsolated
         report.stopsPausedVMs = state.pauseLimitSeconds != nil
         report.isolationLimitSeconds = state.isolationLimitSeconds
@@ -87,31 +90,29 @@ extension MembershipService {
         }
     }
 
-    public func setMemory(_ request: SetMemoryRequest) async throws(APIError) -> ClusterStatusReport {
-        try await change(.setMemoryPromise(percent: request.percent))
+    public func setMemory(_ request: SetMemoryRequest, expecting revision: Revision?) async throws(APIError) -> ClusterStatusReport {
+        try await change([.setMemoryPromise(percent: request.percent)], if: SettingsKey.memory.expecting(revision))
         return try await clusterStatus()
     }
 
-    public func setQuorum(_ request: SetQuorumRequest) async throws(APIError) -> ClusterStatusReport {
+    /// The commands also contain settings that the request omits, so they are valid only for the configuration that they were built from.
+    private func commit(_ request: SetQuorumRequest, expecting revision: Revision?, retries: Int = 3) async throws(APIError) {
         let state = try await memberView().state
         if let contradiction = request.contradiction(with: state.quorum, state.witness.condition) { throw error(.refused, contradiction) }
         if let problem = request.problem ?? request.resilience(in: state).problem { throw error(.invalid, problem) }
-        let resilienceChange = request.resilienceChange(in: state)
-        if let obstacle = resilienceChange.flatMap(state.obstacle) { throw error(.refused, obstacle) }
-        if request.isDynamic != nil || request.secondsUntilStop != nil {
-            try await change(
-                .setQuorumOptions(
-                    isDynamic: request.isDynamic ?? state.quorum.isDynamic,
-                    secondsUntilStop: request.secondsUntilStop ?? state.quorum.secondsUntilStop))
+        let (commands, basis) = (request.commands(in: state), state.revision(of: .quorum))
+        guard !commands.isEmpty else { return }
+        do throws(APIError) {
+            try await change(commands, if: SettingsKey.quorum.expecting(basis) + SettingsKey.quorum.expecting(revision))
+        } catch {
+            guard error.code == .refused, retries > 0, try await memberView().state.revision(of: .quorum) != basis else { throw error }
+            try await commit(request, expecting: revision, retries: retries - 1)
         }
-        if let resilienceChange { try await change(resilienceChange) }
-        // Between the two changes the witness must not be the only one that decides while it is away.
-        if request.isWitnessInMaintenance == false { try await setWitnessMaintenance(false) }
-        if request.model != nil || request.isModelAutomatic != nil {
-            let isAutomatic = request.isModelAutomatic ?? (request.model == nil && state.quorum.isModelAutomatic)
-            try await change(.setQuorumModel(model: request.model ?? state.quorum.model, isAutomatic: isAutomatic))
-        }
-        if request.isWitnessInMaintenance == true { try await setWitnessMaintenance(true) }
+    }
+
+    public func setQuorum(_ request: SetQuorumRequest, expecting revision: Revision?) async throws(APIError) -> ClusterStatusReport {
+        try await commit(request, expecting: revision)
+        if request.isWitnessInMaintenance == true { try await waitForWitnessMaintenance() }
         let changesCorosync = request.tokenMilliseconds != nil || request.usesMigrationNetwork != nil
         if request.isDynamic != nil || request.model != nil || request.isModelAutomatic != nil || changesCorosync {
             await votesFollow(within: .seconds(5))
@@ -130,10 +131,9 @@ extension MembershipService {
     }
 
     /// Returns once the votes have followed, so that whoever waits may pull the disk.
-    private func setWitnessMaintenance(_ isOn: Bool) async throws(APIError) {
-        try await change(.setWitnessMaintenance(isOn: isOn, reason: ""))
+    private func waitForWitnessMaintenance() async throws(APIError) {
         let end = ContinuousClock.now + .seconds(20)
-        while isOn {
+        while true {
             let view = try await memberView()
             if view.state.witness.condition != .maintenance { return }
             if view.state.votes.witness == 0, view.standing.witnessHolder == nil { return }

@@ -22,17 +22,19 @@ package struct NotificationService: ClusterComponent {
         return records.values.sorted { $0.receiver.name < $1.receiver.name }.map { ReceiverStatus($0) }
     }
 
-    public func setReceiver(_ request: SetReceiverRequest) async throws(APIError) -> [ReceiverStatus] {
+    public func setReceiver(_ request: SetReceiverRequest, expecting revision: Revision?) async throws(APIError) -> [ReceiverStatus] {
         var receiver = request.receiver
+        var preconditions = SettingsKey.receiver(name: receiver.name).expecting(revision)
         if request.keepsSecret == true {
             guard let former = try await memberView().state.receivers?[receiver.name]?.receiver, former.sharesSecret(with: receiver) else {
                 throw error(
                     .invalid, "The stored secret or password of \(receiver.name) belongs to a different destination. Specify it again.")
             }
             receiver.secret = former.secret
+            preconditions += SettingsKey.receiverSecret(name: receiver.name).expecting(Revision(of: former))
         }
         if let mistake = receiver.mistake { throw error(.invalid, mistake) }
-        try await change(.setReceiver(receiver: receiver))
+        try await change([.setReceiver(receiver: receiver)], if: preconditions)
         return try await receivers()
     }
 
@@ -79,7 +81,7 @@ extension NotificationService {
     /// The endpoints that this component handles.
     package static let routes: [Route<NotificationService>] = [
         Route(Endpoints.receivers) { service, _ in try await service.receivers() },
-        Route(Endpoints.setReceiver) { try await $0.setReceiver($1.body) },
+        Route(Endpoints.setReceiver) { try await $0.setReceiver($1.body, expecting: $1.revision) },
         Route(Endpoints.removeReceiver) { try await $0.removeReceiver($1.name()) },
         Route(Endpoints.testReceiver) { try await $0.testReceiver($1.name()) },
         Route(Endpoints.tryReceiver) { try await $0.tryReceiver($1.name()) },

@@ -19,7 +19,7 @@ package struct PlacementService: NodeComponent {
     package static let routes: [Route<PlacementService>] = [
         Route(Endpoints.whatIf) { try await $0.forecast(failureOf: $1.body.nodes) },
         Route(Endpoints.balancing) { service, _ in try await service.balancing() },
-        Route(Endpoints.setBalancing) { try await $0.setBalancing($1.body) },
+        Route(Endpoints.setBalancing) { try await $0.setBalancing($1.body, expecting: $1.revision) },
     ]
 
     private func state() async throws(APIError) -> ClusterState {
@@ -45,10 +45,10 @@ package struct PlacementService: NodeComponent {
 
     private func balancing() async throws(APIError) -> BalancingSettings { try await state().balancing ?? BalancingSettings() }
 
-    private func setBalancing(_ change: BalancingChange) async throws -> BalancingSettings {
+    private func setBalancing(_ change: BalancingChange, expecting revision: Revision?) async throws -> BalancingSettings {
         if let mistake = change.mistake { throw error(.invalid, mistake) }
         try await requireQuorum(to: "change automatic balancing")
-        try await registry.settle(.setBalancing(change: change), requestedBy: requester) {
+        try await registry.settle([.setBalancing(change: change)], if: SettingsKey.balancing.expecting(revision), requestedBy: requester) {
             change.applied(to: $0.balancing) == $0.balancing
         }
         return try await balancing()

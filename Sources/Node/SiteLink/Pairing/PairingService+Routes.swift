@@ -12,7 +12,7 @@ extension PairingService {
         Route(Endpoints.sites) { service, _ in try await service.sites() },
         Route(Endpoints.createSiteToken) { try await $0.createToken($1.body) },
         Route(Endpoints.addSite) { try await $0.add($1.body) },
-        Route(Endpoints.setSite) { try await $0.update($1.name(), with: $1.body) },
+        Route(Endpoints.setSite) { try await $0.update($1.name(), with: $1.body, expecting: $1.revision) },
         Route(Endpoints.removeSite) { try await $0.remove($1.name()) },
     ]
 
@@ -82,11 +82,11 @@ extension PairingService {
         return try await status(of: site.name, awaiting: reply.nodes ?? [])
     }
 
-    private func update(_ name: SiteName, with update: SiteUpdate) async throws -> SiteStatus {
+    private func update(_ name: SiteName, with update: SiteUpdate, expecting revision: Revision?) async throws -> SiteStatus {
         let state = try await openState()
         guard state.sites?.peers[name] != nil else { throw unknown(name) }
         try checkMappings(of: update, in: state)
-        try await change(.changeSites(change: .update(name: name, update: update)))
+        try await change([.changeSites(change: .update(name: name, update: update))], if: SettingsKey.site(name: name).expecting(revision))
         return try await status(of: name)
     }
 

@@ -15,7 +15,7 @@ import VMProcess
 
 /// Changes the definition of a VM. What a running VM cannot apply takes effect at its next start.
 ///
-/// Each step is written to the cluster configuration first, and ``VMHandle/followDefinition()`` then applies it to QEMU. Reconciliation
+/// The whole change is written to the cluster configuration first, and ``VMHandle/followDefinition()`` then applies it to QEMU. Reconciliation
 /// can therefore finish a change that was interrupted.
 package enum Reconfiguration {
     static func apply(_ vm: isolated some VMHandle, _ request: ChangeMachineRequest) async throws(APIError) {
@@ -32,7 +32,7 @@ package enum Reconfiguration {
 
     private static func carryOut(_ vm: isolated some VMHandle, _ request: ChangeMachineRequest) async throws {
         let name = vm.name
-        guard let inLog = await vm.registry.state?.machines[name] else {
+        guard let state = await vm.registry.state, let inLog = state.machines[name] else {
             throw vm.error(.refused, "A VM cannot be changed with a fixed list of nodes. Delete it and create it again.")
         }
         let current = inLog.machine.definition
@@ -58,26 +58,45 @@ package enum Reconfiguration {
         let noPlugs = inLog.savedState.map { _ in PluggablePlaces(disks: 0..<0, interfaces: 0..<0) }
         let change = DefinitionChange(from: current, to: wanted, plugs: vm.local?.process.plugs(for: current.machineType) ?? noPlugs)
         if let conflict = inLog.savedStateConflict(with: change.now) { throw vm.error(.refused, conflict) }
+        let transaction = VMTransaction(
+            of: inLog, change, name: request.definition.name, policy: request.policy, policyRevision: request.policyRevision)
+        do { try transaction.check(in: state) } catch { throw vm.error(.refused, "\(error)") }
         let machine = try await allocateSpace(vm, for: wanted, inLog.machine)
-        if change.later != inLog.planned {
-            try await vm.registry.settle(.planMachine(machine: name, definition: change.later), requestedBy: vm.requester) {
-                $0.machines[name]?.planned == change.later
-            }
-        }
-        if change.now != current {
+        try Task.checkCancellation()
+        // A cancellation must not interrupt the commit or its rollback.
+        try await toItsEnd { try await commit(vm, transaction, machine) }
+    }
+
+    /// Applies the change to the log and to QEMU, or to neither.
+    private static func commit(_ vm: isolated some VMHandle, _ transaction: VMTransaction, _ machine: VirtualMachine) async throws {
+        let new = transaction.change.now
+        var isCommitted = false
+        do {
             // Unplug first: the destination of a migration creates the devices that the configuration lists.
-            if let local = vm.local { try await unplug(vm, missingIn: change.now, of: current, from: local) }
-            try await store(vm, change.now, of: machine)
-            do { try await vm.followDefinition() } catch {
-                // Roll back as far as possible, and report the original error.
-                var before = machine
-                (before.definition, before.detached) = (current, inLog.machine.detached)
-                try? await vm.commit(before)
-                try? await vm.followDefinition()
-                throw error
+            if let local = vm.local { try await unplug(vm, missingIn: new, of: machine.definition, from: local) }
+            try await enrollKeys(vm, for: new, of: machine)
+            try await vm.registry.settle(
+                transaction.commands(for: machine), if: transaction.preconditions, requestedBy: vm.requester, isDone: transaction.isApplied)
+            isCommitted = true
+            if transaction.redefines {
+                try vm.update { $0.machine = machine.redefined(as: new) }
+                try await vm.followDefinition()
             }
+        } catch {
+            do {
+                if isCommitted, let state = await vm.registry.state {
+                    let undo = transaction.rollback(to: machine, in: state)
+                    try await vm.registry.settle(undo.commands, if: undo.preconditions, requestedBy: vm.requester) {
+                        $0.machines[machine.name]?.machine == machine
+                    }
+                    try vm.update { $0.machine = machine }
+                }
+                vm.local?.invalidateDevices()
+                try await vm.followDefinition()
+            } catch { vm.log("failed to roll back a change", error, .error) }
+            throw error
         }
-        if request.definition.name != name { try await rename(vm, to: request.definition.name) }
+        if transaction.name != machine.name { try await finishRenaming(vm, to: transaction.name) }
     }
 
     private static func check(
@@ -152,12 +171,16 @@ package enum Reconfiguration {
 
     /// Makes a definition current. Disks that it does not list are kept as detached disks.
     private static func store(_ vm: isolated some VMHandle, _ definition: VMDefinition, of machine: VirtualMachine) async throws {
+        try await enrollKeys(vm, for: definition, of: machine)
+        try await vm.commit(machine.redefined(as: definition))
+    }
+
+    private static func enrollKeys(_ vm: isolated some VMHandle, for definition: VMDefinition, of machine: VirtualMachine) async throws {
         if definition.secureBootKeys != nil, machine.definition.secureBootKeys == nil, let variables = machine.firmwareVariables {
             // A running QEMU caches the variables and would overwrite the new ones.
             if let process = vm.process { throw vm.error(.refused, vm.silence(of: process)) }
             try await vm.trustNewKeys(in: variables)
         }
-        try await vm.commit(machine.redefined(as: definition))
     }
 
     package static func rename(_ vm: isolated some VMHandle, to new: VMName) async throws {
@@ -165,6 +188,10 @@ package enum Reconfiguration {
         try await vm.registry.settle(.renameMachine(machine: name, to: new), requestedBy: vm.requester) {
             $0.machines[name] == nil && $0.machines[new] != nil
         }
+        try await finishRenaming(vm, to: new)
+    }
+
+    private static func finishRenaming(_ vm: isolated some VMHandle, to new: VMName) async throws {
         try vm.rename(to: new)
         do { _ = try await vm.allocator.change(.tidy(machine: new)) } catch {
             // The extents are renamed when the volume's table is next written.
@@ -216,6 +243,7 @@ package enum Reconfiguration {
         }
         for (index, interface) in old.interfaces.enumerated() where !new.interfaces.contains(where: { $0.name == interface.name }) {
             try await old.tap(index).delete()
+            local.noteRemoved(adapter: interface.name)
         }
     }
 

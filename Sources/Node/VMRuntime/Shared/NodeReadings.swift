@@ -148,6 +148,7 @@ extension VMStatus {
         if let state { status.replication = inLog?.replication.map { ReplicationSummary($0, in: state) } }
         (status.policy, status.planned) = (inLog?.policy, inLog?.planned)
         (status.savedAt, status.isPausedByUser) = (inLog?.savedState?.savedAt.date, inLog?.isPaused)
+        status.policyRevision = state?.revision(of: .policy(vm: machine.name))
         status.namedAt = inLog?.naming?.time.date
         status.backedUpAt = inLog?.backups?.values.compactMap(\.madeAt).max()?.date
         return status

@@ -80,13 +80,15 @@ struct AddPlan: RemoteCommand {
 
     func run(asking client: NodeClient) async throws {
         let plans = try await client.call(Endpoints.backupPlans)
-        let plan = try plan(changing: plans.first { $0.plan.name == name }?.plan)
+        let current = plans.first { $0.plan.name == name }
+        let plan = try plan(changing: current?.plan)
         let access = try credentials.access(to: plan.repository)
         var request = SetBackupPlanRequest(plan: plan, key: access.key, login: access.login)
         (request.adopts, request.replacesRepository) = (adopt ? true : nil, newRepository ? true : nil)
         let preview = try await client.call(Endpoints.previewBackupPlan, body: request)
         try confirmDeletion(of: preview.deleted)
-        guard let status = try await client.call(Endpoints.setBackupPlan, body: request).first(where: { $0.plan.name == name }) else {
+        let saved = try await client.expecting(current == nil ? .absent : current?.revision).call(Endpoints.setBackupPlan, body: request)
+        guard let status = saved.first(where: { $0.plan.name == name }) else {
             throw Self.unknown(name)
         }
         for warning in status.repository?.warnings ?? [] { Console.progress("Warning: \(warning)\n") }

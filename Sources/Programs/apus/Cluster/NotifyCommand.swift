@@ -95,8 +95,8 @@ struct NotifyCommand: RemoteCommand {
         if remove {
             receivers = try await client.call(Endpoints.removeReceiver, name)
             return try show(receivers) { "Receiver \(name) was removed." }
-        } else if let request = try await request(for: name, client) {
-            receivers = try await client.call(Endpoints.setReceiver, body: request)
+        } else if let changed = try await change(name, client) {
+            receivers = changed
         } else {
             receivers = try await client.call(Endpoints.receivers)
         }
@@ -107,10 +107,11 @@ struct NotifyCommand: RemoteCommand {
         }
     }
 
-    /// What is to be changed; nil when nothing is.
-    private func request(for name: ReceiverName, _ client: NodeClient) async throws -> SetReceiverRequest? {
+    /// Applies the options. Returns nil if they specify no change.
+    private func change(_ name: ReceiverName, _ client: NodeClient) async throws -> [ReceiverStatus]? {
         if let channel = try channel(secret: try (secretFile ?? passwordFile).map(PasswordFile.read)) {
-            return SetReceiverRequest(receiver: NotificationReceiver(name: name, leastSeverity: severity ?? .warning, channel: channel))
+            let receiver = NotificationReceiver(name: name, leastSeverity: severity ?? .warning, channel: channel)
+            return try await client.call(Endpoints.setReceiver, body: SetReceiverRequest(receiver: receiver))
         }
         guard let severity else { return nil }
         guard let former = try await client.call(Endpoints.receivers).first(where: { $0.receiver.name == name }) else {
@@ -118,7 +119,8 @@ struct NotifyCommand: RemoteCommand {
         }
         var receiver = former.receiver
         receiver.leastSeverity = severity
-        return SetReceiverRequest(receiver: receiver, keepsSecret: true)
+        let request = SetReceiverRequest(receiver: receiver, keepsSecret: true)
+        return try await client.expecting(former.revision).call(Endpoints.setReceiver, body: request)
     }
 
     private func runTest(of name: ReceiverName, _ client: NodeClient) async throws {

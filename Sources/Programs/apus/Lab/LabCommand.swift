@@ -69,7 +69,8 @@ struct LabUp: AsyncParsableCommand {
     @Option(help: "The number of Corosync links, 1 or 2. The second link uses the network cluster2.") var links = 1
     @Option(help: ArgumentHelp("Limit the bandwidth of each node on the migration network, for example to 1Gbit.", valueName: "rate"))
     var migrationLimit: String?
-    @Option(name: .customLong("csv-gib"), help: "The size of each of the two LUNs for volumes, in GiB.", transform: parseGibibytes) var csvGiB = 8
+    @Option(name: .customLong("csv-gib"), help: "The size of each of the two LUNs for volumes, in GiB.", transform: parseGibibytes)
+    var csvGiB = 8
     @Option(help: ArgumentHelp("The apusd executable. (default: the one installed with this program)", valueName: "path")) var apusd:
         String?
     @Flag(exclusivity: .exclusive) var kind = Kind.cluster

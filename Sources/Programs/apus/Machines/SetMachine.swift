@@ -101,8 +101,16 @@ struct SetMachine: RemoteCommand {
             } catch { throw ValidationError("\(error)") }
         }
         var status = before
-        if policy != before.policy ?? MachinePolicy() { status = try await client.setPolicy(of: name, policy) }
-        if definition != basis { status = try await client.changeMachine(name, ChangeMachineRequest(definition: definition, basis: basis)) }
+        var request = ChangeMachineRequest(definition: definition, basis: basis)
+        if policy != before.policy ?? MachinePolicy() {
+            // A node that reports no revision runs an older version, and needs two requests.
+            if definition != basis, before.policyRevision != nil {
+                (request.policy, request.policyRevision) = (policy, before.policyRevision)
+            } else {
+                status = try await client.expecting(before.policyRevision).setPolicy(of: name, policy)
+            }
+        }
+        if definition != basis { status = try await client.changeMachine(name, request) }
         let (after, hasDefinition) = (status, definition != basis)
         try show(after) {
             let settings = PolicyText.settings(of: after.policy ?? MachinePolicy()).joined(separator: " ")

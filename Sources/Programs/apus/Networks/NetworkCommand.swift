@@ -61,10 +61,11 @@ struct AddNetwork: RemoteCommand {
     func validate() throws { if let mistake = network.mistake { throw ValidationError(mistake) } }
 
     func run(asking client: NodeClient) async throws {
-        if let other = try await client.call(Endpoints.networks).first(where: { $0.network.name == name })?.network, other != network {
+        let current = try await client.call(Endpoints.networks).first { $0.network.name == name }
+        if let other = current?.network, other != network {
             throw CommandFailure(message: "Network \(name) already exists (\(other.place)). To change it, run: apus network set \(name)")
         }
-        try await set(network, client)
+        try await set(network, client.expecting(current == nil ? .absent : current?.revision))
     }
 }
 
@@ -95,12 +96,13 @@ struct SetNetwork: RemoteCommand {
     }
 
     func run(asking client: NodeClient) async throws {
-        var network = try status(of: name, among: await client.call(Endpoints.networks)).network
+        let current = try status(of: name, among: await client.call(Endpoints.networks))
+        var network = current.network
         if let uplink { network.uplink = value(uplink) }
         if let vlan { network.vlan = Int(vlan) }
         if let isolated { network.isIsolated = isolated ? true : nil }
         if let note { network.note = value(note) }
-        try await set(network, client)
+        try await set(network, client.expecting(current.revision))
     }
 }
 

@@ -21,7 +21,9 @@ enum ReplicaUnits {
     /// Parses `50Mbit`, `50 Mbps`, `5MB/s` or `5MiB/s`. Returns 0 for `none`.
     static func parseBytesPerSecond(_ text: String) throws -> UInt64 {
         guard text != "0", !Quantity.isUnlimited(text) else { return 0 }
-        guard let bits = Quantity.bitsPerSecond(text) else { throw ValidationError("\"\(text)\" is not a valid bandwidth. Use a rate with a unit, such as 50Mbit or 5MB/s, or none.") }
+        guard let bits = Quantity.bitsPerSecond(text) else {
+            throw ValidationError("\"\(text)\" is not a valid bandwidth. Use a rate with a unit, such as 50Mbit or 5MB/s, or none.")
+        }
         // A tiny rate must not round to 0, which means no limit.
         return max(1, bits / 8)
     }

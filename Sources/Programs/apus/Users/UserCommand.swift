@@ -135,7 +135,7 @@ struct AddUser: RemoteCommand {
         let request = UserRequest(
             role: role, password: try password.password(asking: true), signsInWithHost: password.host ? true : nil,
             tags: reach.tags.isEmpty ? nil : reach.tags)
-        let user = try await client.call(Endpoints.setUser, name, body: request)
+        let user = try await client.expecting(.absent).call(Endpoints.setUser, name, body: request)
         try show(user) { "User \(user.name) was added with the role \(user.role.rawValue)\(apus.reach(of: user.tags))." }
     }
 }
@@ -166,11 +166,11 @@ struct SetUser: RemoteCommand {
     }
 
     func run(asking client: NodeClient) async throws {
-        guard try await client.call(Endpoints.users).contains(where: { $0.name == name }) else {
+        guard let current = try await client.call(Endpoints.users).first(where: { $0.name == name }) else {
             throw CommandFailure(message: "There is no user \(name). See: apus user list")
         }
         let new = try password.password(asking: asksForPassword)
-        let user = try await client.call(
+        let user = try await client.expecting(current.revision).call(
             Endpoints.setUser, name, body: UserRequest(role: role, password: new, signsInWithHost: password.host ? true : nil))
         try show(user) { "\(user.name) has the role \(user.role.rawValue)\(new == nil ? "" : " and a new password")." }
     }

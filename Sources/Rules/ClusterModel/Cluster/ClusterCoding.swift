@@ -75,7 +75,7 @@ public enum ClusterCoding {
         var found: Int
     }
 
-    private static func encode(_ value: some Encodable) throws(ClusterCodingError) -> [UInt8] {
+    static func encode(_ value: some Encodable) throws(ClusterCodingError) -> [UInt8] {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
         do { return [UInt8](try encoder.encode(value)) } catch { throw .notEncodable("\(error)") }

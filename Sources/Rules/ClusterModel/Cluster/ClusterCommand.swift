@@ -147,6 +147,8 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
     case changeReplicas(batch: ReplicationBatch)
     /// From level 15 on.
     case changeSites(change: SiteChange)
+    /// Applies all commands or none, and only if the preconditions hold. From level 16 on.
+    case transaction(commands: [ClusterCommand], preconditions: [Precondition])
     /// Every member understands commands up to this level.
     case raiseLevel(level: Int)
 
@@ -181,6 +183,7 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
         case .changeReplication, .changeReplicas, .changeSites: ClusterState.siteLevel
         case .changeBackups(let change): change.level
         case .nodeLate, .setIsolated, .requestFence, .setResilience: ClusterState.isolationLevel
+        case .transaction(let commands, _): commands.reduce(ClusterState.concurrencyLevel) { max($0, $1.level) }
         default: 1
         }
     }

@@ -20,7 +20,7 @@
 /// - 13: events are stored as a code with fields, not as text
 /// - 14: paused and saved VMs, snapshots with memory, disk and network limits, start dependencies, automatic balancing
 /// - 15: paired sites and replicated VMs
-/// - 16: extent leases
+/// - 16: extent leases, transactions
 extension ClusterState {
     /// From here on what is written to the witness is encrypted.
     public static let sealingLevel = 7

@@ -161,6 +161,8 @@ public struct VMStatus: Hashable, Sendable, Codable {
     public var note: String?
     /// Where and when the cluster runs it by itself; nil where that is not known, or as it is by default.
     public var policy: MachinePolicy?
+    /// The revision of the policy.
+    public var policyRevision: Revision?
     /// What it becomes when it is started the next time; nil where nothing waits for that.
     public var planned: VMDefinition?
     /// When it was as its newest backup by a plan has it; nil for none.

@@ -9,6 +9,8 @@ public struct ReplicaStatus: Hashable, Sendable, Codable {
     public var role: ReplicationRole
     public var generation: UInt64
     public var settings: ReplicationSettings
+    /// Send it with a change, to protect against concurrent changes.
+    public var revision: Revision?
     public var owner: NodeName?
     public var health = ReplicationHealth.unknown
     /// The age of the newest recovery point; nil if none is known.
@@ -26,6 +28,7 @@ public struct ReplicaStatus: Hashable, Sendable, Codable {
         (name, id, owner) = (vm.name, vm.machine.definition.id, state.nodes[vm.owner]?.name)
         (site, role) = (state.siteName(replication.site), replication.role)
         (generation, settings) = (replication.generation, replication.settings)
+        revision = Revision(of: replication.settings)
     }
 }
 
