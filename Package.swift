@@ -394,7 +394,7 @@ let package = Package(
             "NodeServerTests",
             [
                 "apus", "ClusterAPI", "ClusterModel", "NodeClient", "NodeIdentity", "NodeServer", "NodeService", "NodeValidation",
-                "Validation", argumentParser, lifecycle, logging, subprocess,
+                "SeededRandom", "Validation", argumentParser, lifecycle, logging, subprocess,
             ]),
         // A process of its own, to be killed and traced by the tests.
         program("Tests/StoreWriter", ["ClusterModel", "ClusterStore", "SeededRandom"]),

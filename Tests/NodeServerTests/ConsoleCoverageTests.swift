@@ -33,6 +33,7 @@ struct ConsoleCoverageTests {
         "vm move-disks": "Move disks…", "vm rename": "Name", "vm restore": "Undelete…", "vm set": "High availability…",
         "vm show": "Settings", "vm snapshot create": "Take snapshot…", "vm snapshot delete": "Delete", "vm snapshot list": "Snapshots",
         "vm snapshot revert": "Revert", "vm start": "Start", "vm stop": "Shut down…",
+        "task show": "Task history", "task follow": "Recent tasks", "task cancel": "Cancel",
         "tasks": "Task history", "apply": "Apply YAML…", "export": "Export as YAML", "cluster what-if": "What if nodes fail…",
         "vm restart": "Restart…", "vm reset": "Reset…", "vm pause": "Pause", "vm resume": "Resume", "vm save": "Save state…",
         "vm convert-disks": "Convert disks…",

@@ -41,7 +41,8 @@ actor FakeNode {
         validation.phase = .testing
         validation.verdict = nil
     }
-    func take(_ delay: Duration) { self.delay = delay }
+    private var reportsProgress = false
+    func take(_ delay: Duration, reportsProgress: Bool = false) { (self.delay, self.reportsProgress) = (delay, reportsProgress) }
     /// Whether whoever follows events waits for more.
     private var holdsEvents = false
     func holdEvents() { holdsEvents = true }
@@ -113,6 +114,7 @@ actor FakeNode {
     private func record(_ endpoint: EndpointDescription, _ body: (any Hashable & Sendable)?) async throws(APIError) {
         asked.append(endpoint.description)
         if let body { bodies.append(body) }
+        if reportsProgress { Job.current?.observe { JobProgress(completedBytes: UInt64(Date().timeIntervalSince1970)) } }
         if delay > .zero {
             do { try await Task.sleep(for: delay) } catch { throw APIError(.failed, "cancelled") }
         }

@@ -364,7 +364,8 @@ enum Samples {
 
     private static let consoles: [any Described] = [
         SiteMoveRequest(site: SiteName(unchecked: "dr"), node: NodeName(unchecked: "n2"), restart: true),
-        plans, PlanMigrationsRequest(kind: .live), task, [task], user, [user], userRequest, UserRequest(), tokenRequest, tokenOfUser, door,
+        plans, PlanMigrationsRequest(kind: .live), task, [task], TaskReport(task: task), user, [user], userRequest, UserRequest(),
+        tokenRequest, tokenOfUser, door,
         [door], session, SignInRequest(user: "anna", password: Secret("p"), code: "123456"), secondFactor, recoveryWords,
         SignOnReport(provider: provider), SignOnRequest(provider: provider), SignInWays(provider: "login.example.org"),
         OwnSecondFactorRequest(password: Secret("p"), present: "654321", key: secondFactor.key, code: "123456"), changes, ClusterChanges(),

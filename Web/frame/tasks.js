@@ -6,6 +6,7 @@ import { dismiss, dismissRefused } from '../state/orders.js'
 import { useCluster, useStore } from '../state/store.js'
 import { isTaskOf, tasksOf } from '../state/tasks.js'
 import { bad, moving, taskCondition } from '../words/conditions.js'
+import { taskProgress } from '../words/tasks.js'
 
 /** @param {{ isOpen: boolean, setOpen: (isOpen: boolean) => void }} props */
 export function Tasks({ isOpen, setOpen }) {
@@ -25,7 +26,7 @@ export function Tasks({ isOpen, setOpen }) {
       pending.slice(0, 1).map(order => h('span.task', { key: order.id },
         h(Sign, { name: 'waiting', tone: 'quiet' }), h('span', order.title), h(TaskBar, { task: order }), h('span.quiet', order.step))),
       running.slice(0, 2).map(task => h('span.task', { key: task.id },
-        h(Sign, { name: 'moving', tone: 'moving' }), h('span', task.title), h(TaskBar, { task }), task.step && h('span.quiet', task.step))),
+        h(Sign, { name: 'moving', tone: 'moving' }), h('span', task.title), h(TaskBar, { task }), h('span.quiet', taskProgress(task)))),
       isIdle && h('span.quiet', 'No tasks in progress.'),
       h('span.all', 'Recent tasks'),
       h('span.spoken', { role: 'status' }, ended && `${ended.title}: ${taskCondition(ended).word}`)),

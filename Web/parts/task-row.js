@@ -4,6 +4,7 @@ import { order } from '../state/orders.js'
 import { machineRefusal, refusal } from '../state/session.js'
 import { useStore } from '../state/store.js'
 import { taskCondition } from '../words/conditions.js'
+import { taskProgress } from '../words/tasks.js'
 import { clock, dateOf, duration, moment } from '../words/times.js'
 import { Bar } from './bar.js'
 import { h } from './element.js'
@@ -20,12 +21,12 @@ export const userOf = ({ requestedBy }) => requestedBy === '' ? '(cluster)' : re
 export function TaskRow({ task }) {
   const { title, startedAt, endedAt } = task
   const mayControl = useStore(({ session }) =>
-    !(task.kind === 'migration' ? machineRefusal : refusal)(session, task.kind === 'drain' ? 'administrator' : 'operator'))
+    !(task.kind === 'migration' || task.kind === 'change' ? machineRefusal : refusal)(session, task.kind === 'drain' ? 'administrator' : 'operator'))
   const cancel = mayControl && cancelling(task)
   const page = pageOfTask(task, mayControl)
-  const details = task.problem ?? task.step
+  const details = task.problem ?? taskProgress(task)
   return h('tr',
-    h('td', page ? h('a', { href: page }, title) : title, details && h('p.small.quiet', h('bdi', details))),
+    h('td', { title: `Task ${task.id.slice(0, 8).toLowerCase()}` }, page ? h('a', { href: page }, title) : title, details && h('p.small.quiet', h('bdi', details))),
     h('td', h(ConditionText, { is: taskCondition(task) }), ' ', h(TaskBar, { task })),
     h('td.less', userOf(task)),
     h('td.less', task.node),
@@ -58,11 +59,12 @@ function pageOfTask({ kind, subject, id, outcome }, mayControl) {
 }
 
 /**
- * Each kind of task has its own way to end it.
+ * Returns the action of the Cancel button. Tasks of older nodes have no operation, and need the endpoint of their kind.
  * @param {ClusterTask} task
  */
-function cancelling({ kind, subject, id, canCancel, outcome }) {
+function cancelling({ kind, subject, id, title, operation, canCancel, outcome }) {
   if (!canCancel || outcome) return undefined
+  if (operation) return () => order(`Canceling "${title}"`, 'DELETE', route('tasks', id))
   if (kind === 'migration') return () => order(`Canceling the migration of ${subject}`, 'DELETE', route('machines', subject, 'migration'))
   if (kind === 'validation') return () => order('Canceling the validation', 'DELETE', route('validations', id))
   if (kind === 'change') return () => order(`Canceling the backup of ${subject}`, 'DELETE', route('machines', subject, 'backup'))

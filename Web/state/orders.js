@@ -27,7 +27,7 @@ const longestUntilSeen = 15_000
  * @param {string} [path]
  * @param {unknown} [body]
  * @param {Hearing} [hearing]
- * @returns {Promise<any>} the answer, or the task that it was; undefined when there is none, or when it was refused
+ * @returns {Promise<any>} the answer, or the task that it was; undefined when there is none, or when it was refused or canceled
  */
 export async function order(title, method, path = '', body, hearing = {}) {
   const { refused, accepted, again, revision } = hearing
@@ -79,7 +79,7 @@ async function endOf({ id }) {
   const task = current().cluster.tasks.get(id)
   if (!task) throw new Error('The result of the task is unknown because the node is not responding.')
   if (task.outcome === 'failed') throw new Error(task.problem ?? 'The task failed.')
-  return task
+  return task.outcome === 'done' ? task : undefined
 }
 
 /** @param {number} id @param {Partial<Order>} part */

@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { diskNameProblem, roomProblem } from '../state/machine-wish.js'
 import { isTaskOf, tasksOf } from '../state/tasks.js'
 import { inConsole } from '../words/commands.js'
+import { taskProgress } from '../words/tasks.js'
 
 const GiB = 2 ** 30
 const volume = (label, free, deleted = 0) => ({ label, disk: { freeByteCount: free * GiB, deletedByteCount: deleted * GiB } })
@@ -30,6 +31,13 @@ test('A refusal names what the page has, and not a command', () => {
     ['Delete it with: apus vm delete web1', 'Delete it with: apus vm delete web1'],
   ]
   for (const [message, expected] of cases) assert.equal(inConsole(message), expected)
+})
+
+test('A task shows its amount, rate and remaining time, and a stalled task shows no time', () => {
+  const task = { completedBytes: 2 * GiB, totalBytes: 20 * GiB }
+  assert.match(taskProgress({ ...task, bytesPerSecond: GiB, remainingSeconds: 18 }), /^2\sGiB of 20\sGiB, 1\sGiB\/s, 18\ss left$/)
+  assert.match(taskProgress({ ...task, bytesPerSecond: 0 }), /GiB, no progress$/)
+  assert.equal(taskProgress({}), '')
 })
 
 test('A request matches its task by ID, even if the node uses a different title', () => {

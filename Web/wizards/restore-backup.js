@@ -2,7 +2,7 @@ import { h, together, useState } from '../parts/element.js'
 import { CheckField, TextField } from '../parts/fields.js'
 import { go, pageOf } from '../state/address.js'
 import { guestPaths, isOfOtherMachine } from '../state/backups.js'
-import { route, useAnswer } from '../state/calls.js'
+import { call, route, useAnswer } from '../state/calls.js'
 import { freeName } from '../state/machines.js'
 import { order } from '../state/orders.js'
 import { useCluster, useStore } from '../state/store.js'
@@ -80,8 +80,8 @@ export function RestoreFiles({ name, id }) {
   // Errors go to the task list, because the user can leave this page before a long restore fails.
   const restore = backup && (async () => {
     setRunning(true)
-    setResult(await order(`Restoring files of ${name}`, 'POST', route('cluster', 'backups', 'restore-files'),
-      { machine: name, id: backup.id, paths: guestPaths(paths), folder: folder.trim(), fileSystem: fileSystem.trim() || undefined },
+    const request = { machine: name, id: backup.id, paths: guestPaths(paths), folder: folder.trim(), fileSystem: fileSystem.trim() || undefined }
+    setResult(await order(`Restoring files of ${name}`, () => call('POST', route('cluster', 'backups', 'restore-files'), request), '', request,
       { again: restorePage(name, 'restore-files', backup) }))
     setRunning(false)
   })

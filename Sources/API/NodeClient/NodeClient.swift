@@ -9,10 +9,14 @@ import NIOSSL
 ///
 /// Every call has a deadline, the one its endpoint names unless ``waiting(_:)`` says otherwise, and fails with an ``APIError`` that
 /// says who did not answer and where. Copies share their connections; the last one to go closes them.
+///
+/// If the call is a task, the endpoint's deadline limits only the time without progress.
 public struct NodeClient: EndpointCaller {
     let link: NodeLink
     private var deadline: Duration?
     private var revision: Revision?
+    /// How long a call that follows a task waits for an unreachable node, for example during a restart of its service.
+    public var reconnectTimeout = Duration.seconds(30)
 
     /// Talks to the node service of this host. Only root may.
     public init(socketPath: String = NodeDirectories().apiSocket) {
@@ -67,11 +71,41 @@ public struct NodeClient: EndpointCaller {
 
     /// Sends a request over HTTP. Prefer `call`, which converts the path parameters.
     public func send<Body, Reply>(_ endpoint: Endpoint<Body, Reply>, _ parameters: [String], body: Body) async throws(APIError) -> Reply {
-        let data: Data?
-        do { data = try body is NoContent ? nil : (body as? BinaryContent)?.data ?? APICoding.encoder.encode(body) } catch {
+        let data = try Self.encode(body)
+        guard endpoint.description.task != nil, deadline == nil || Job.current != nil else {
+            return try await link.call(endpoint.description, parameters, body: data, deadline: deadline, revision: revision)
+        }
+        var follower = TaskFollower(link: link, stallTimeout: deadline ?? endpoint.description.deadline, reconnectTimeout: reconnectTimeout)
+        follower.revision = revision
+        return try await follower.call(endpoint.description, parameters, body: data)
+    }
+
+    /// Starts a task without waiting for it. A short task has already finished on return.
+    public func start<Body, Reply>(
+        _ endpoint: Endpoint<Body, Reply>, _ parameters: any PathParameter..., body: Body
+    ) async throws(APIError) -> ClusterTask {
+        let response = try await link.send(
+            endpoint.description, parameters.map { $0.description }, body: Self.encode(body), headers: ["Prefer": "respond-async"],
+            deadline: deadline, revision: revision)
+        if response.status == 202 { return try link.decode(response, of: endpoint.description) }
+        guard let id = response.taskID else {
+            throw APIError(
+                .failed, "The request succeeded, but the node reported no task. Check that both sides run the same Apus version.")
+        }
+        return try await call(Endpoints.task, id).task
+    }
+
+    /// Waits until a task of any node has finished, and returns its report.
+    ///
+    /// - Throws: If the task makes no progress for a day, or for the time of ``waiting(_:)``. A failed task is not an error.
+    public func wait(for id: UUID) async throws(APIError) -> TaskReport {
+        try await TaskFollower(link: link, stallTimeout: deadline ?? .seconds(86_400), reconnectTimeout: reconnectTimeout).wait(for: id)
+    }
+
+    private static func encode(_ body: some Encodable) throws(APIError) -> Data? {
+        do { return try body is NoContent ? nil : (body as? BinaryContent)?.data ?? APICoding.encoder.encode(body) } catch {
             throw APIError(.invalid, "Cannot encode the request as JSON: \(error).")
         }
-        return try await link.call(endpoint.description, parameters, body: data, deadline: deadline, revision: revision)
     }
 
     /// The stream ends with an ``APIError`` when the node falls silent or goes away; ending the iteration ends the request.

@@ -93,12 +93,33 @@ final class NodeLink: Sendable {
     func call<Reply: Decodable & Sendable>(
         _ endpoint: EndpointDescription, _ parameters: [String], body: Data?, deadline: Duration?, revision: Revision? = nil
     ) async throws(APIError) -> Reply {
-        let request = request(endpoint, parameters, body: body, revision: revision)
+        try decode(await send(endpoint, parameters, body: body, deadline: deadline, revision: revision), of: endpoint)
+    }
+
+    struct Response: Sendable {
+        var status: Int
+        var body: ByteBuffer
+        /// The task of a request that has already finished.
+        var taskID: UUID?
+    }
+
+    /// Returns a successful response, and throws any other.
+    func send(
+        _ endpoint: EndpointDescription, _ parameters: [String], body: Data? = nil, headers: [String: String] = [:],
+        deadline: Duration? = nil, revision: Revision? = nil
+    ) async throws(APIError) -> Response {
+        var request = request(endpoint, parameters, body: body, revision: revision)
+        for (name, value) in headers { request.headers.replaceOrAdd(name: name, value: value) }
         let deadline = deadline ?? endpoint.deadline
-        let (status, bytes) = try await translating(deadline) {
+        let response = try await translating(deadline) { [request] in
             try await self.exchange(request, isRepeatable: endpoint.isRepeatable, deadline)
         }
-        guard status < 300 else { throw error(status, bytes) }
+        guard response.status < 300 else { throw error(response.status, response.body) }
+        return response
+    }
+
+    func decode<Reply: Decodable>(_ response: Response, of endpoint: EndpointDescription) throws(APIError) -> Reply {
+        let bytes = response.body
         if let none = NoContent() as? Reply { return none }
         if endpoint.replyForm == .text, let page = MetricsPage(text: String(buffer: bytes)) as? Reply { return page }
         do {
@@ -147,20 +168,25 @@ final class NodeLink: Sendable {
         var headers = HTTPHeaders()
         if let token { headers.add(name: "authorization", value: "Bearer \(token)") }
         // Nodes pass on for whom they ask; nobody else is believed.
-        if let requester = Requester.name, requester.utf8.allSatisfy({ (0x20..<0x7f).contains($0) }) {
-            headers.add(name: Requester.header, value: requester)
-        }
-        if let task = Requester.taskID { headers.add(name: Requester.taskHeader, value: task.uuidString) }
+        for (name, value) in Self.headers(for: Requester.name) { headers.add(name: name, value: value) }
         return headers
+    }
+
+    /// The header that names a user, if HTTP can represent the name.
+    static func headers(for requester: String?) -> [String: String] {
+        guard let requester, requester.utf8.allSatisfy({ (0x20..<0x7f).contains($0) }) else { return [:] }
+        return [Requester.header: requester]
     }
 
     private func exchange(
         _ request: HTTPClientRequest, isRepeatable: Bool, _ deadline: Duration
-    ) async throws -> (status: Int, body: ByteBuffer) {
+    ) async throws -> Response {
         // AsyncHTTPClient's deadline ends with the head of the reply; this one covers all of it.
         try await Self.within(deadline) { [http] in
             let response = try await Self.execute(request, isRepeatable: isRepeatable, with: http, within: deadline)
-            return (Int(response.status.code), try await response.body.collect(upTo: Self.maxReplyBytes))
+            return Response(
+                status: Int(response.status.code), body: try await response.body.collect(upTo: Self.maxReplyBytes),
+                taskID: response.headers.first(name: TaskReport.idHeader).flatMap { UUID(uuidString: $0) })
         }
     }
 

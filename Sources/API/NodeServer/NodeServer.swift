@@ -56,18 +56,18 @@ public struct NodeServer: Service {
     let logger: Logger
     let refusal: @Sendable (Holder) -> APIError?
     let onListening: @Sendable (Listening) async -> Void
-    let orders: OrderBook
+    let jobs: JobRegistry
 
     /// - Parameters:
     ///   - routes: The handlers of the node.
     ///   - socketPath: Of the Unix socket, at most 107 bytes (unix(7)). What a dead server left there is replaced.
     ///   - cluster: nil offers the socket only.
     ///   - version: Of Apus, for `/openapi.json`.
-    ///   - orders: Keeps what is ordered here, for the list of tasks. It ends with this server.
+    ///   - jobs: The registry of the node. The jobs of requests end with this server.
     ///   - refusal: Why the holder of a certificate of the cluster may call nothing all the same; asked at every request.
     public init(
         routes: RouteTable, socketPath: String, cluster: ClusterListener?,
-        version: String, limits: ServerLimits = ServerLimits(), logger: Logger, orders: OrderBook = OrderBook(),
+        version: String, limits: ServerLimits = ServerLimits(), logger: Logger, jobs: JobRegistry = JobRegistry(),
         refusal: @escaping @Sendable (Holder) -> APIError? = { _ in nil },
         onListening: @escaping @Sendable (Listening) async -> Void = { _ in }
     ) {
@@ -79,7 +79,7 @@ public struct NodeServer: Service {
         self.logger = logger
         self.refusal = refusal
         self.onListening = onListening
-        self.orders = orders
+        self.jobs = jobs
     }
 
     /// - Throws: ``NodeServerError`` when the socket, the address or the identity cannot be used.
@@ -102,6 +102,8 @@ public struct NodeServer: Service {
                     // One that fails takes the other with it: half a node service would be mistaken for a whole one.
                     for try await _ in listeners {}
                 }
+                // Requests whose clients follow a task get the same time to finish as open requests.
+                for job in jobs.running(.request) where !job.isForwarded { await job.wait() }
             }
             // Requests under way may finish, but not hold up the node service for ever. Cancelled when the listeners have ended.
             group.addTask {
@@ -113,7 +115,7 @@ public struct NodeServer: Service {
             defer { group.cancelAll() }
             try await group.next()
         }
-        await orders.stop()
+        await jobs.stop(.request)
     }
 
     private func serveLocally(at socket: ServerSocket, _ opened: Opened) async throws {
@@ -165,7 +167,7 @@ public struct NodeServer: Service {
         let application = Application(
             router: Routes(
                 node: node, version: version, limits: limits,
-                callers: CallerRegister(identity: cluster?.identity, refusal: refusal), roster: roster, orders: orders
+                callers: CallerRegister(identity: cluster?.identity, refusal: refusal), roster: roster, jobs: jobs
             ).router(), server: server,
             configuration: configuration,
             onServerRunning: { channel in

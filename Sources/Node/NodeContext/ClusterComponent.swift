@@ -47,21 +47,42 @@ extension ClusterComponent {
         try await context.engine.propose(command, requestedBy: requester)
     }
 
+    /// The cluster operations that this node is running.
+    package nonisolated var runningChanges: [ClusterChange] {
+        jobs.running(.clusterChange).compactMap { ($0.detail as? StatusFeed<ClusterChange>)?.status }
+    }
+
+    /// Starts a cluster operation as a job. A node runs one at a time.
+    ///
+    /// - Parameters:
+    ///   - isUrgent: Whether it starts even during another operation, as a shutdown must.
+    ///   - cancel: Makes the work end early; nil if the operation cannot be canceled.
     package nonisolated func begin(
-        _ kind: ClusterChange.Kind, of subject: String, title: String? = nil,
+        _ kind: ClusterChange.Kind, of subject: String, title: String? = nil, isUrgent: Bool = false,
+        cancel: (@Sendable () async throws(APIError) -> Void)? = nil,
         work: @escaping @Sendable (_ report: @escaping @Sendable (String) async -> Void) async throws -> String
     ) async throws(APIError) -> ClusterChange {
         let first = ClusterChange(id: UUID(), kind: kind, subject: subject)
-        let begun = await context.changes.begin(first) { [context] change in
-            if let title { await context.changeTitles.set(title, for: first.id, known: context.changes.entries.map(\.status.id)) }
-            do {
-                let message = try await work { text in await change { $0.steps.append(ClusterChange.Step(at: Date(), text: text)) } }
-                await change { ($0.outcome, $0.message) = (.done, message) }
-            } catch { await change { ($0.outcome, $0.message) = (.failed, "\(error)") } }
-            return nil
+        let feed = StatusFeed(first)
+        let job = Job(
+            .clusterChange, id: first.id, kind: kind == .drainNode ? .drain : .change, subject: subject,
+            title: title ?? kind.title(of: subject), operation: kind == .drainNode ? Endpoints.pauseNode.description : nil,
+            isCancelable: cancel != nil, detail: feed)
+        if let cancel { job.onCancel(cancel) }
+        job.observe { JobProgress(step: feed.status.steps.last?.text) }
+        let isStarted = jobs.start(job, isExclusive: !isUrgent) {
+            let message = try await work { text in feed.update { $0.steps.append(ClusterChange.Step(at: Date(), text: text)) } }
+            job.update { $0.step = message }
+            return message
         }
-        if let begun { return begun }
-        let other = await context.changes.current
+        if isStarted {
+            job.onFinish {
+                let task = job.summary
+                feed.close { ($0.outcome, $0.message) = task.outcome == .done ? (.done, task.step) : (.failed, task.problem) }
+            }
+            return first
+        }
+        let other = runningChanges.first
         throw error(
             .busy,
             "Another cluster operation is in progress: "

@@ -1,3 +1,4 @@
+import ClusterAPI
 import Synchronization
 
 /// How much of a machine's disks, or of an image, is as it should be.
@@ -12,7 +13,18 @@ package final class DiskProgress: Sendable {
     }
     private let state = Mutex(State())
 
-    package init() {}
+    /// Creates a counter that the current job reports as its progress.
+    package init() { Job.current?.observe { self.progress } }
+
+    /// The progress for a job.
+    package var progress: JobProgress {
+        state.withLock { state in
+            guard state.total > 0 else {
+                return JobProgress(step: state.unpacked.map { _ in "Unpacking the image" }, fraction: state.unpacked)
+            }
+            return JobProgress(completedBytes: min(state.ended + state.current, state.total), totalBytes: state.total)
+        }
+    }
 
     /// - Parameter total: Bytes of all steps together.
     package func begin(total: UInt64) { state.withLock { $0 = State(total: total) } }

@@ -11,6 +11,8 @@ package struct NodeEnvironment: Sendable {
     package let peers: Peers
     package let logger: Logger
     package let gate: QuorumGate
+    /// The long work of this node.
+    package let jobs: JobRegistry
     /// Events about local VMs that are not in the cluster's log yet.
     package let pendingEvents = PendingEvents()
 
@@ -19,6 +21,7 @@ package struct NodeEnvironment: Sendable {
         self.registry = registry
         self.peers = peers
         self.logger = logger
+        jobs = JobRegistry(node: configuration.node)
         gate = QuorumGate(isAlone: !registry.needsQuorum)
     }
 }
@@ -34,6 +37,7 @@ extension NodeComponent {
     package nonisolated var peers: Peers { environment.peers }
     package nonisolated var logger: Logger { environment.logger }
     package nonisolated var gate: QuorumGate { environment.gate }
+    package nonisolated var jobs: JobRegistry { environment.jobs }
 
     /// Queues an event for the cluster's log. It is written when the node has quorum.
     package nonisolated func recordEvent(

@@ -3,7 +3,9 @@ import ClusterModel
 
 extension MonitoringService {
     /// The endpoints that this component handles.
-    package static let routes: [Route<MonitoringService>] = [
+    package static let routes: [Route<MonitoringService>] = taskRoutes + reportRoutes
+
+    private static let reportRoutes: [Route<MonitoringService>] = [
         Route(Endpoints.load) { service, _ in try await service.load() },
         Route(Endpoints.loads) { service, _ in try await service.loads() },
         Route(Endpoints.loadHistory) { try await $0.loadHistory(of: $1.text("subject"), hours: $1.number("hours")) },

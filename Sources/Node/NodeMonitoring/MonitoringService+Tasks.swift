@@ -2,6 +2,7 @@ import ClusterAPI
 import ClusterModel
 import Executors
 import Foundation
+import Logging
 import Membership
 import NodeClient
 import NodeContext
@@ -39,37 +40,34 @@ extension MonitoringService {
 
     /// Copies the tasks to the task log until it is canceled.
     func recordTasks() async {
-        var last: [UUID: ClusterTask.Outcome?] = [:]
-        var idleSeconds = 0
-        while await pause(for: .seconds(1)) {
-            let outcomes = TaskList.outcomes(of: await nodeTasks())
-            idleSeconds += 1
-            // The full list queries every VM controller, so an idle node collects it less often.
-            guard outcomes != last || idleSeconds >= 10 || taskLog.tasks.contains(where: { $0.outcome == nil }) else { continue }
-            last = outcomes
-            idleSeconds = 0
-            await taskLog.record(liveTasks(), at: Date())
+        let (changes, changed) = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
+        jobs.onChange { changed.yield() }
+        await withTaskGroup(of: Void.self) { group in
+            // Running jobs need regular readings for their rate.
+            group.addTask { while await pause(for: .seconds(5)) { changed.yield() } }
+            for await _ in changes {
+                // Batches the writes. A task is normally stored before its client receives the ID.
+                await pause(for: .milliseconds(300))
+                if !Task.isCancelled { await record(liveTasks()) }
+            }
         }
         // Components may have dropped their running tasks by now. Those must stay in the log, to be reported as interrupted.
-        await taskLog.record(liveTasks() + taskLog.tasks, at: Date())
+        await record(liveTasks() + taskLog.tasks)
     }
 
-    /// The tasks that the components of this node hold in memory.
-    private func liveTasks() async -> [ClusterTask] {
-        await (machines.tasks(now: Date()) + nodeTasks()).map { task in
-            var task = task
-            // A migration without a user was recorded by an older version, or after a restart.
-            if task.requestedBy == nil, task.kind != .migration { task.requestedBy = Requester.root }
-            return task
+    private func record(_ tasks: [ClusterTask]) async {
+        let stored = TaskList.outcomes(of: taskLog.tasks.filter { $0.outcome != nil })
+        var results: [UUID: TaskResult] = [:]
+        for job in jobs.all where job.isDetached && stored[job.id] == nil {
+            do { results[job.id] = try await TaskReport(of: job).result } catch {
+                logger.warning("failed to store the result of a task", metadata: ["reason": "\(error)"])
+            }
         }
+        await taskLog.record(tasks, results: results, at: Date())
     }
 
-    /// Requests, validations, repository checks and cluster operations.
-    private func nodeTasks() async -> [ClusterTask] {
-        let changes = await context?.changes.entries ?? []
-        let titles = await context?.changeTitles.byID ?? [:]
-        return await otherWork.tasks() + changes.map { ClusterTask($0, title: titles[$0.status.id], on: node) }
-    }
+    /// The jobs of this node. The migration history comes first, because it also has the outcomes of recovered migrations.
+    private func liveTasks() async -> [ClusterTask] { await machines.tasks(now: Date()) + jobs.tasks() }
 
     /// How far drains are is known to the configuration, whoever ordered them, and whether or not that node is still there.
     private static func withDrains(_ tasks: [ClusterTask], of state: ClusterState) -> [ClusterTask] {
@@ -81,41 +79,6 @@ extension MonitoringService {
             let left = state.machines.values.count { $0.owner == node.id && $0.desired == .running }
             if gone + left > 0 { task.fraction = Double(gone) / Double(gone + left) }
             return task
-        }
-    }
-}
-
-extension ClusterTask {
-    fileprivate init(_ entry: WorkEntry<ClusterChange>, title: String?, on node: NodeName) {
-        let change = entry.status
-        self.init(
-            id: change.id, kind: change.kind == .drainNode ? .drain : .change, subject: change.subject, node: node,
-            title: title ?? change.kind.title(of: change.subject),
-            step: change.outcome == nil ? change.steps.last?.text : change.message,
-            startedAt: entry.beganAt, endedAt: entry.endedAt, outcome: change.outcome.map { $0 == .done ? .done : .failed },
-            problem: change.outcome == .failed ? change.message : nil, requestedBy: entry.requestedBy,
-            canCancel: change.kind == .drainNode && change.outcome == nil)
-    }
-}
-
-extension ClusterChange.Kind {
-    /// - Parameter subject: ``ClusterChange/subject``.
-    fileprivate func title(of subject: String) -> String {
-        switch self {
-        case .createCluster: "Creating cluster \(subject)"
-        case .addNode: "Adding \(subject)"
-        case .evictNode: "Evicting \(subject)"
-        case .stopNode: "Stopping \(subject)"
-        case .startNode: "Starting \(subject)"
-        case .pauseNode: "Pausing \(subject)"
-        case .drainNode: "Draining \(subject)"
-        case .resumeNode: "Resuming \(subject)"
-        case .confirmNodeOff: "Confirming that \(subject) is off"
-        case .fenceNode: "Fencing \(subject)"
-        case .destroyCluster: "Destroying cluster \(subject)"
-        case .setWitness: "Changing the witness"
-        case .shutDownCluster: "Shutting down all VMs of \(subject)"
-        case .restoreCluster: "Restoring cluster \(subject)"
         }
     }
 }

@@ -15,7 +15,6 @@ package struct MonitoringService: NodeComponent {
     let context: ClusterContext?
     let machines: MachineService
     let storage: StorageAccess
-    let otherWork: OtherWork
     let sampler: ClusterLoads
     let taskLog: TaskLog
     let peerTasks = PeerTasks()
@@ -27,8 +26,7 @@ package struct MonitoringService: NodeComponent {
 
     package init(
         environment: NodeEnvironment, context: ClusterContext?, clusterStatus: @escaping @Sendable () async throws -> ClusterStatusReport?,
-        replicas: @escaping @Sendable () async -> [ReplicaStatus], machines: MachineService, storage: StorageAccess, hypervisor: Hypervisor,
-        otherWork: OtherWork
+        replicas: @escaping @Sendable () async -> [ReplicaStatus], machines: MachineService, storage: StorageAccess, hypervisor: Hypervisor
     ) {
         self.environment = environment
         self.context = context
@@ -37,7 +35,6 @@ package struct MonitoringService: NodeComponent {
         self.machines = machines
         self.storage = storage
         self.hypervisor = hypervisor
-        self.otherWork = otherWork
         sampler = ClusterLoads(environment: environment, machines: machines, storage: storage)
         let configuration = environment.configuration
         taskLog = TaskLog(path: configuration.directories.state + "/tasks.json", node: configuration.node, logger: environment.logger)

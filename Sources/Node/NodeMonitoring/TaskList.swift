@@ -9,10 +9,10 @@ enum TaskList {
 
     /// Returns each task once, newest first.
     ///
-    /// A request and the job that it started share an ID. The job's entry wins, because it has the progress and outlives the request.
+    /// A forwarded request has the same ID on both nodes. The entry of the node that does the work wins.
     /// Otherwise the earlier entry in `tasks` wins.
     static func merged(_ tasks: [ClusterTask]) -> [ClusterTask] {
-        // Only jobs report whether they can be canceled.
+        // Only that node reports whether the task can be canceled.
         let unique = Dictionary(tasks.map { ($0.id, $0) }) { $0.canCancel == nil && $1.canCancel != nil ? $1 : $0 }
         return unique.values.sorted { $0.startedAt == $1.startedAt ? $0.id < $1.id : $0.startedAt > $1.startedAt }
     }
@@ -32,12 +32,11 @@ enum TaskList {
     static func interrupted(_ tasks: [ClusterTask], on node: NodeName, lastSeen: Date) -> [ClusterTask] {
         tasks.map { task in
             guard task.outcome == nil else { return task }
-            var task = task
+            var task = JobProgress(step: task.step).applied(to: task)
             task.outcome = .failed
             task.endedAt = max(lastSeen, task.startedAt)
-            task.fraction = nil
             if task.canCancel == true { task.canCancel = false }
-            task.problem = "The node service on \(node) stopped during this task. Check the event log for the result."
+            task.problem = ClusterTask.interruption(on: node)
             return task
         }
     }

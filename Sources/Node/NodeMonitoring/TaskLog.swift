@@ -13,7 +13,10 @@ actor TaskLog {
         var version = currentVersion
         var savedAt: Date
         var tasks: [ClusterTask]
+        var results: [UUID: TaskResult]?
     }
+    /// The number of results that are kept for clients that were waiting during a restart.
+    private static let resultLimit = 20
     /// How often running tasks are saved. This bounds the error in the duration of an interrupted task.
     private static let progressInterval: TimeInterval = 30
 
@@ -24,33 +27,41 @@ actor TaskLog {
     /// Outside the actor, so that readers do not wait for a slow disk.
     private nonisolated let stored: Mutex<[ClusterTask]>
     private var savedAt = Date.distantPast
+    private var results: [UUID: TaskResult]
     private var hasFailed = false
 
     /// Loads the file. A damaged file, or one with an unknown version, is renamed to `PATH.unreadable`, and the log starts empty.
     init(path: String, node: NodeName, logger: Logger) {
         self.path = path
         self.logger = logger
-        var tasks: [ClusterTask] = []
-        do { tasks = try Self.load(path, node: node) } catch {
+        var contents: Contents?
+        do { contents = try Self.load(path) } catch {
             let location = rename(path, path + ".unreadable") == 0 ? path + ".unreadable" : path
             logger.warning("failed to read the task history, starting a new one", metadata: ["file": "\(location)", "reason": "\(error)"])
         }
-        stored = Mutex(tasks)
+        stored = Mutex(contents.map { TaskList.interrupted($0.tasks, on: node, lastSeen: $0.savedAt) } ?? [])
+        results = contents?.results ?? [:]
     }
 
     /// The recorded tasks, newest first.
     nonisolated var tasks: [ClusterTask] { stored.withLock { $0 } }
 
+    /// Returns the response to the request of a recently finished task.
+    func result(of id: UUID) -> TaskResult? { results[id] }
+
     /// Records the tasks that the node's components report. A failed write is logged and repeated at the next call.
-    func record(_ live: [ClusterTask], at now: Date) {
+    func record(_ live: [ClusterTask], results added: [UUID: TaskResult] = [:], at now: Date) {
         let old = tasks
         // A creation entry only reports the progress of a request, which has its own entry.
         let new = TaskList.updated(old, with: live.filter { $0.kind != .creation })
         stored.withLock { $0 = new }
+        results.merge(added) { $1 }
+        let newest = new.filter { results[$0.id] != nil }.sorted { ($0.endedAt ?? now) > ($1.endedAt ?? now) }.prefix(Self.resultLimit)
+        results = results.filter { result in newest.contains { $0.id == result.key } }
         let isProgressDue = new.contains { $0.outcome == nil } && abs(now.timeIntervalSince(savedAt)) >= Self.progressInterval
         guard hasFailed || isProgressDue || TaskList.outcomes(of: new) != TaskList.outcomes(of: old) else { return }
         do {
-            try DurableFile.replace(path, with: [UInt8](APICoding.encoder.encode(Contents(savedAt: now, tasks: new))))
+            try DurableFile.replace(path, with: [UInt8](APICoding.encoder.encode(Contents(savedAt: now, tasks: new, results: results))))
             savedAt = now
             hasFailed = false
         } catch {
@@ -59,12 +70,12 @@ actor TaskLog {
         }
     }
 
-    private static func load(_ path: String, node: NodeName) throws -> [ClusterTask] {
-        guard FileManager.default.fileExists(atPath: path) else { return [] }
+    private static func load(_ path: String) throws -> Contents? {
+        guard FileManager.default.fileExists(atPath: path) else { return nil }
         let contents = try APICoding.decoder.decode(Contents.self, from: Data(contentsOf: URL(filePath: path)))
         guard contents.version == Contents.currentVersion else {
             throw APIError(.failed, "The file has format version \(contents.version), which this version of Apus cannot read.")
         }
-        return TaskList.interrupted(contents.tasks, on: node, lastSeen: contents.savedAt)
+        return contents
     }
 }

@@ -22,8 +22,6 @@ import ValidationReport
 
 /// Creates the components of a node, connects them, and runs their background tasks.
 public struct NodeService: Service {
-    /// Tasks of components that are created outside of this service.
-    package let otherWork = OtherWork()
     package let environment: NodeEnvironment
     /// nil with a fixed list of nodes.
     package let context: ClusterContext?
@@ -99,7 +97,6 @@ public struct NodeService: Service {
         if let context, let access {
             let backups = BackupService(
                 environment: environment, context: context, machines: machines, host: host, storage: storage, volumes: access)
-            otherWork.add { await backups.tasks() }
             let membership = MembershipService(
                 environment: environment, context: context, machines: machines, storage: storage, backups: backups,
                 volumeMonitor: volumeMonitor, watchdog: watchdog, machineGroup: host.machineUser.groupID)
@@ -122,7 +119,7 @@ public struct NodeService: Service {
         monitoring = MonitoringService(
             environment: environment, context: context, clusterStatus: { [cluster] in try await cluster?.membership.clusterStatus() },
             replicas: { [cluster] in await cluster?.replication.ownStatuses() ?? [] },
-            machines: machines, storage: storage, hypervisor: host.hypervisor, otherWork: otherWork)
+            machines: machines, storage: storage, hypervisor: host.hypervisor)
         packages = HostPackages(configuration)
         support = SupportService(environment: environment)
     }
@@ -166,6 +163,7 @@ public struct NodeService: Service {
         }
         await cluster?.membership.leaveWithHost()
         await monitoring.close()
+        await environment.jobs.stop(.clusterChange)
         await context?.close()
         await machines.close()
         await storage.close()

@@ -15,14 +15,13 @@ import ValidationReport
 public actor ValidationService: Service {
     private nonisolated let service: NodeResources
     private nonisolated let logger: Logger
-    private let validations = RunningChanges<ValidationStatus, ValidationRun>(keeping: 16)
     private nonisolated let probeResources: ProbeResources
     private nonisolated let traces: ProbeTraces
     private nonisolated let probeGuests: ProbeGuests
     nonisolated let reports: ReportKeeper
 
     /// Ends guests of tests that an earlier service left running.
-    package init(of service: NodeResources, tasks: OtherWork) async {
+    package init(of service: NodeResources) async {
         let logger = service.logger
         self.service = service
         self.logger = logger
@@ -31,8 +30,6 @@ public actor ValidationService: Service {
         traces = ProbeTraces(state: directories.state, storage: service.storage, logger: logger)
         probeGuests = ProbeGuests(runtime: directories.runtime)
         reports = Self.reportKeeper(service, logger)
-        let (validations, node) = (validations, service.configuration.node)
-        tasks.add { await validations.entries.map { ClusterTask($0, on: node) } }
         await ProbeGuests.sweep(runtime: directories.runtime, logger: logger)
     }
 
@@ -45,7 +42,7 @@ public actor ValidationService: Service {
                 await group.waitForAll()
             }
         }
-        await validations.stop()
+        await service.jobs.stop(.validation)
         await probeResources.close()
     }
 
@@ -77,32 +74,30 @@ public actor ValidationService: Service {
             await reports.tell()
             return page
         }
-        let begun = await validations.begin(runner.first()) { change in
-            let run = await runner.run { status in await change { $0 = status } }
-            await change { $0.phase = .ended }
-            return run
-        }
-        if let begun { return begun }
+        if let status = ValidationJob.start(runner, in: service.jobs) { return status }
         for target in targets { await target.close() }
         throw error(.busy, "A validation is already in progress on \(node). Wait for it to finish, or cancel it.")
     }
 
     public func followValidation(_ id: UUID) async throws(APIError) -> AsyncThrowingStream<ValidationStatus, any Error> {
-        guard let stream = await validations.follow(id) else { throw unknown(id) }
+        guard let stream = feed(of: id)?.follow() else { throw unknown(id) }
         return stream
     }
 
     public func cancelValidation(_ id: UUID) async throws(APIError) -> ValidationStatus {
-        guard let status = await validations.cancel(id) else { throw unknown(id) }
-        return status
+        guard let feed = feed(of: id) else { throw unknown(id) }
+        service.jobs[id]?.cancel(by: Requester.name ?? Requester.root)
+        return feed.status
     }
 
+    private func feed(of id: UUID) -> StatusFeed<ValidationStatus>? { service.jobs[id]?.detail as? StatusFeed<ValidationStatus> }
+
     public func validationReport(_ id: UUID) async throws(APIError) -> ValidationRun {
-        if let run = await validations.result(id) { return run }
+        if case .success(let run as ValidationRun)? = service.jobs[id]?.result { return run }
         // Members fetch a report before its run has quite ended: it ends once they have it.
         do { return try reports.folder.load(id.uuidString).run } catch {
             guard case .unknown = error else { throw self.error(.failed, error.description) }
-            guard await validations.status(id) == nil else { throw self.error(.refused, "This validation is still in progress.") }
+            guard feed(of: id) == nil else { throw self.error(.refused, "This validation is still in progress.") }
             throw unknown(id)
         }
     }

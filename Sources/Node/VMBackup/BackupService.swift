@@ -32,9 +32,6 @@ package struct BackupService: ClusterComponent {
         checker = RepositoryChecker(environment: environment)
     }
 
-    /// The repository checks that run on this node.
-    package func tasks() async -> [ClusterTask] { await checker.tasks }
-
     /// Runs until it is canceled.
     package func run() async {
         await withTaskGroup(of: Void.self) { group in

@@ -9,39 +9,25 @@ import Restic
 /// Checks repositories and records the results in the configuration.
 actor RepositoryChecker: NodeComponent {
     nonisolated let environment: NodeEnvironment
-    /// The running checks, by location.
-    private var active: [String: ClusterTask] = [:]
-    /// The most recent finished checks, oldest first.
-    private var finished: [ClusterTask] = []
 
     init(environment: NodeEnvironment) { self.environment = environment }
-
-    /// The running and recent checks, for the task list.
-    var tasks: [ClusterTask] { Array(active.values) + finished }
 
     /// - Throws: If the result could not be recorded. A check that could not run is recorded as failed.
     func check(_ request: CheckRepositoryRequest) async throws(APIError) {
         let location = request.location
-        guard active[location] == nil else { throw error(.busy, "\(node) is already checking \(location).") }
-        active[location] = ClusterTask(
-            id: UUID(), kind: .change, subject: location, node: node, title: "Checking the repository \(location)", startedAt: Date(),
-            requestedBy: Requester.name)
-        do {
-            let check = try await checkAndRecord(request)
-            let isDamaged = !check.damaged.isEmpty || !check.damagedPacks.isEmpty
-            finish(location, problem: check.problem ?? (isDamaged ? "The repository contains damaged data. See: apus backup list" : nil))
-        } catch {
-            finish(location, problem: error.message)
-            throw error
+        guard jobs.running(.repositoryCheck, subject: location).isEmpty else {
+            throw error(.busy, "\(node) is already checking \(location).")
         }
-    }
-
-    private func finish(_ location: String, problem: String?) {
-        guard var task = active.removeValue(forKey: location) else { return }
-        task.endedAt = Date()
-        task.outcome = problem == nil ? .done : Task.isCancelled ? .cancelled : .failed
-        task.problem = problem
-        finished = finished.suffix(19) + [task]
+        let job = Job(
+            .repositoryCheck, subject: location, title: "Checking the repository \(location)",
+            operation: Endpoints.checkRepository.description)
+        jobs.start(job) {
+            let check = try await self.checkAndRecord(request)
+            let isDamaged = !check.damaged.isEmpty || !check.damagedPacks.isEmpty
+            job.update { $0.problem = check.problem ?? (isDamaged ? "The repository contains damaged data. See: apus backup list" : nil) }
+            return check
+        }
+        _ = try await job.value(as: RepositoryCheck.self, outlivesCaller: false)
     }
 
     private func checkAndRecord(_ request: CheckRepositoryRequest) async throws(APIError) -> RepositoryCheck {
@@ -63,8 +49,6 @@ actor RepositoryChecker: NodeComponent {
         return check
     }
 
-    private func noteProgress(of location: String, readMiB: Int) { active[location]?.step = "\(readMiB) MiB read" }
-
     private func run(_ request: CheckRepositoryRequest, after last: RepositoryCheck?) async throws -> RepositoryCheck {
         let repository = try await BackupCatalog(environment: environment).identifiedRepository(at: request.location)
         if let ids = request.forget {
@@ -76,7 +60,7 @@ actor RepositoryChecker: NodeComponent {
             part: part ?? 1, of: part == nil ? 1 : RepositoryCheck.partCount, knownDamage: part == nil ? [] : Set(last?.damagedPacks ?? []),
             repairs: await registry.state?.isRead(request.location) != true,
             scratch: configuration.directories.state + "/repair-\(UUID().uuidString)"
-        ) { await self.noteProgress(of: request.location, readMiB: $0) }
+        ) { [job = Job.current] in job?.report(JobProgress(step: "\($0) MiB read", completedBytes: UInt64($0) << 20)) }
         var check = RepositoryCheck(at: WallTime(Date()), part: part, problem: damage.repairProblem)
         check.damagedPacks = Array(damage.packs.sorted().prefix(RepositoryCheck.mostDamaged))
         guard !damage.snapshots.isEmpty else { return check }

@@ -41,6 +41,7 @@ struct Apus: AsyncParsableCommand {
             NodeCommand.self,
             EventsCommand.self,
             TasksCommand.self,
+            TaskCommand.self,
             LoadCommand.self,
             UserCommand.self,
             DiskCommand.self,

@@ -117,7 +117,8 @@ protocol RemoteCommand: AsyncParsableCommand {
 
 extension RemoteCommand {
     func run() async throws {
-        let client = try await connection.client()
+        var client = try await connection.client()
+        client.reconnectTimeout = .seconds(60)
         do {
             try await run(asking: client)
         } catch let error as APIError {

@@ -12,12 +12,12 @@ extension RemoteCommand {
 
     private func watch(_ first: ClusterChange, asking client: NodeClient) async throws {
         var shown = 0
-        var giveUp = ContinuousClock.now + .seconds(30)
+        var giveUp = ContinuousClock.now + client.reconnectTimeout
         var failure: APIError?
         while ContinuousClock.now < giveUp {
             do {
                 for try await change in try await client.follow(Endpoints.followChange, first.id) {
-                    giveUp = .now + .seconds(30)
+                    giveUp = .now + client.reconnectTimeout
                     if !connection.json {
                         for step in change.steps.dropFirst(shown) { Console.progress("  \(step.text)\n") }
                         shown = change.steps.count
@@ -29,12 +29,21 @@ extension RemoteCommand {
                 throw failure
             } catch {
                 let reason = error as? APIError ?? APIError(.failed, String(describing: error))
+                if reason.code == .notFound { return try await finishAfterRestart(first, asking: client) }
                 guard [.unreachable, .timeout].contains(reason.code) else { throw reason }
                 failure = reason
             }
             try await Task.sleep(for: .milliseconds(300))
         }
         throw CommandFailure(message: "\(failure?.message ?? "Cannot track the progress of the operation.") See: apus cluster status")
+    }
+
+    /// A restarted node service has only the outcome, in its task history.
+    private func finishAfterRestart(_ first: ClusterChange, asking client: NodeClient) async throws {
+        let task = try await client.wait(for: first.id).task
+        var change = first
+        (change.outcome, change.message) = (task.outcome == .done ? .done : .failed, task.problem ?? task.step)
+        try finish(change)
     }
 
     private func finish(_ change: ClusterChange) throws {

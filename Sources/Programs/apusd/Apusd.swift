@@ -76,11 +76,9 @@ struct Apusd: AsyncParsableCommand {
         let validation = await ValidationService(
             of: NodeResources(
                 environment: node.environment, context: context, host: node.host, networks: node.networks, storage: node.storage,
-                machines: node.machineOperations), tasks: node.otherWork)
+                machines: node.machineOperations))
         var routes = RouteTable(NodeService.routes, of: node)
         routes.add(ValidationService.routes, of: validation)
-        let orders = OrderBook(of: configuration.node)
-        node.otherWork.add { await orders.tasks }
         var fallbacks: [String] = []
         if case .local(let settings) = content {
             fallbacks = [settings.addresses.cluster2, configuration.ownAddress.migration].compactMap(\.self)
@@ -89,13 +87,14 @@ struct Apusd: AsyncParsableCommand {
             routes: routes, socketPath: configuration.directories.apiSocket,
             cluster: .init(
                 address: configuration.ownAddress.cluster, fallbackAddresses: fallbacks, port: configuration.apiPort, identity: identity),
-            version: ApusVersion.current, logger: logger, orders: orders, refusal: { [context] holder in context?.refusal(of: holder) },
+            version: ApusVersion.current, logger: logger, jobs: node.environment.jobs,
+            refusal: { [context] holder in context?.refusal(of: holder) },
             onListening: { [logger] _ in logger.notice("ready", metadata: ["socket": "\(configuration.directories.apiSocket)"]) })
         var services: [ServiceGroupConfiguration.ServiceConfiguration] = [
             .init(service: node), .init(service: validation), .init(service: server),
         ]
         if let settings = context?.settings,
-            let console = try Self.console(of: node, routes, orders, settings, showing: identity, logger)
+            let console = try Self.console(of: node, routes, settings, showing: identity, logger)
         {
             services.append(.init(service: console))
         }
@@ -108,7 +107,7 @@ struct Apusd: AsyncParsableCommand {
 
     /// nil where node.yaml wants none.
     private static func console(
-        of node: NodeService, _ routes: RouteTable, _ orders: OrderBook, _ settings: NodeSettings,
+        of node: NodeService, _ routes: RouteTable, _ settings: NodeSettings,
         showing shared: ListenerIdentity, _ logger: Logger
     ) throws -> ConsoleServer? {
         let console = settings.console
@@ -130,7 +129,7 @@ struct Apusd: AsyncParsableCommand {
             listener: .init(
                 address: console.address, port: console.port, files: console.files, identity: identity, own: own,
                 consoleURLs: console.urls?.values.sorted() ?? []),
-            version: ApusVersion.current, logger: logger, orders: orders)
+            version: ApusVersion.current, logger: logger, jobs: node.environment.jobs)
     }
 
     /// A node that may be a member: its state folder says so.

@@ -63,7 +63,16 @@ import Testing
         #expect(open().tasks == [done])
     }
 
-    @Test("a job replaces the request that started it")
+    @Test("the newest results survive a restart")
+    func results() async throws {
+        let tasks = (0..<25).map { task(at: $0, .done) }
+        let result = try TaskResult(["name": "web"])
+        await open().record(tasks, results: Dictionary(uniqueKeysWithValues: tasks.map { ($0.id, result) }), at: Date())
+        #expect(await open().result(of: tasks[5].id) == result)
+        #expect(await open().result(of: tasks[4].id) == nil)
+    }
+
+    @Test("the node that does the work has precedence over the node that forwarded the request")
     func job() {
         let request = task(at: 0, .failed)
         var job = task(at: 1, nil)

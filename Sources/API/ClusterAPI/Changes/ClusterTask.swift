@@ -12,8 +12,8 @@ public struct ClusterTask: Hashable, Sendable, Codable, Identifiable {
         case drain
         /// The configuration is tested.
         case validation
-        /// Another change of the cluster or its nodes; or something that a machine was told to do, whose name is ``subject``. Only backups among these can be
-        /// cancelled. (Nodes of an earlier version would not understand a further kind.)
+        /// Another change of the cluster or its nodes; or something that a machine was told to do, whose name is ``subject``.
+        /// (Nodes of an earlier version would not understand a further kind.)
         case change
     }
     public enum Outcome: String, Hashable, Sendable, Codable, CaseIterable { case done, failed, cancelled }
@@ -37,7 +37,18 @@ public struct ClusterTask: Hashable, Sendable, Codable, Identifiable {
     /// Why it failed.
     public var problem: String?
     public var requestedBy: String?
+    /// nil in the entry of a node that has forwarded the request to another node.
     public var canCancel: Bool?
+    /// The endpoint that starts such a task, for example `POST /v1/images`.
+    public var operation: String?
+    /// The data that the current step has processed.
+    public var completedBytes: UInt64?
+    /// The data of the whole step.
+    public var totalBytes: UInt64?
+    /// The recent average rate.
+    public var bytesPerSecond: UInt64?
+    /// The time that the step still needs at this rate.
+    public var remainingSeconds: Double?
 
     public init(
         id: UUID, kind: Kind, subject: String, node: NodeName?, title: String, step: String? = nil, fraction: Double? = nil,

@@ -9,27 +9,30 @@ public struct Endpoint<Request: Described, Reply: Described>: Sendable {
     /// - Parameters:
     ///   - path: Parameters stand in braces: `/v1/machines/{name}`.
     ///   - deadline: How long a client waits for the whole reply. Longer than the operation's own deadlines, so that the node's
-    ///     explanation arrives before the client gives up.
+    ///     explanation arrives before the client gives up. For a task, this is the longest time without progress.
     ///   - role: What a user must be at least; nil for a reader where nothing changes, else an operator.
     ///   - isRepeatable: Asking twice does what asking once does; nil for what only reads.
     ///   - allowsTagLimitedUsers: See ``EndpointDescription/allowsTagLimitedUsers``.
     ///   - task: Returns the title in the task list, given the request and the first path parameter; nil if the call is not a task.
     ///   - taskSubject: Returns the name of the task's object, if it is not the first path parameter.
+    ///   - isCancelable: Whether the handler cleans up and ends when its task is canceled.
     init(
         _ method: EndpointDescription.Method, _ path: String, _ summary: String, for callers: EndpointDescription.Callers,
         role: UserRole? = nil, allowsTagLimitedUsers: Bool = false, deadline: Duration, isRepeatable: Bool? = nil,
         replies form: EndpointDescription.ReplyForm = .json, maxRequestBytes: Int = 4 << 20,
-        task: (@Sendable (Request, String) -> String)? = nil, taskSubject: (@Sendable (Request) -> String)? = nil
+        isCancelable: Bool = false, task: (@Sendable (Request, String) -> String?)? = nil,
+        taskSubject: (@Sendable (Request) -> String)? = nil
     ) {
         var description = EndpointDescription(
             method: method, path: path, summary: summary, callers: callers, role: role ?? (method == .get ? .reader : .operator),
             allowsTagLimitedUsers: allowsTagLimitedUsers, deadline: deadline, isRepeatable: isRepeatable ?? (method == .get),
             request: Request.self == NoContent.self ? nil : Request.self, reply: Reply.self,
             replyForm: Reply.self == NoContent.self && form == .json ? .none : form, maxRequestBytes: maxRequestBytes)
+        description.isCancelable = isCancelable
         if let task {
             description.task = { call in
                 let (request, name) = (call.endpoint.cast(call.body, to: Request.self), call.parameters.first ?? "")
-                return (taskSubject?(request) ?? name, task(request, name))
+                return task(request, name).map { (taskSubject?(request) ?? name, $0) }
             }
         }
         self.description = description
@@ -91,7 +94,9 @@ public struct EndpointDescription: Sendable, CustomStringConvertible {
     /// Longer bodies are refused with HTTP 413.
     public var maxRequestBytes: Int
     /// Describes a call in the task list; nil if calls are not tasks.
-    public var task: (@Sendable (APICall<any Sendable>) -> (subject: String, title: String))?
+    public var task: (@Sendable (APICall<any Sendable>) -> (subject: String, title: String)?)?
+    /// Whether a user can cancel the task.
+    public var isCancelable = false
 
     /// Whoever sends the header `Prefer: respond-async` (RFC 7240) does not wait for it: it is a ``ClusterTask`` then, and HTTP 202.
     public var mayBeLeft: Bool { task != nil }

@@ -5,7 +5,8 @@ extension Endpoints {
     /// `apus apply`. Each step also requires the permission for the endpoint that it corresponds to.
     public static let apply = Endpoint<ApplyRequest, ApplyReport>(
         .post, "/v1/apply", "Apply configuration files, or preview the steps (each step requires its own role)", for: .operators,
-        allowsTagLimitedUsers: true, deadline: .seconds(4 * 3_600))
+        allowsTagLimitedUsers: true, deadline: .seconds(4 * 3_600), isCancelable: true,
+        task: { request, _ in request.isPlan == true ? nil : "Applying configuration files" })
     /// `apus export`.
     public static let export = Endpoint<NoContent, [ConfigurationFile]>(
         .get, "/v1/export", "Export VMs, networks and backup plans as configuration files", for: .operators,

@@ -29,16 +29,18 @@ extension Endpoints {
     )
     public static let restoreBackup = Endpoint<RestoreBackupRequest, VMStatus>(
         .post, "/v1/cluster/backups/restore", "Restore a VM from a backup that a plan created", for: .operators, role: .administrator,
-        deadline: transferDeadline, task: { request, _ in "Restoring \(request.machine) from a backup" },
+        deadline: transferDeadline, isCancelable: true, task: { request, _ in "Restoring \(request.machine) from a backup" },
         taskSubject: { ($0.name ?? $0.machine).rawValue })
     public static let restoreFiles = Endpoint<RestoreFilesRequest, RestoredFiles>(
         .post, "/v1/cluster/backups/restore-files", "Restore files from a backup to a directory on this node", for: .operators,
-        role: .administrator, deadline: transferDeadline)
+        role: .administrator, deadline: transferDeadline, isCancelable: true,
+        task: { request, _ in "Restoring files of \(request.machine)" }, taskSubject: { $0.machine.rawValue })
     /// A guest that does not respond is a result, not an error.
     public static let verifyBackup = Endpoint<VerifyBackupRequest, BackupVerification>(
         .post, "/v1/cluster/backups/verify", "Verify a backup: boot it in an isolated network and wait for the guest to respond",
         for: .operators,
-        role: .administrator, deadline: .seconds(4_500))
+        role: .administrator, deadline: .seconds(4_500), isCancelable: true,
+        task: { request, _ in "Verifying a backup of \(request.machine)" }, taskSubject: { $0.machine.rawValue })
     public static let lastVerification = Endpoint<NoContent, BackupVerification>(
         .get, "/v1/machines/{name}/verification", "Get the last backup verification result of a VM, with a screenshot",
         for: .operators, role: .operator, deadline: .seconds(120))
@@ -65,7 +67,8 @@ extension Endpoints {
     /// Also repairs the index. Damage is a result, not an error.
     public static let checkRepository = Endpoint<CheckRepositoryRequest, RepositoryStatus>(
         .post, "/v1/cluster/repositories/check", "Check a backup repository for damage", for: .operators, role: .administrator,
-        deadline: transferDeadline)
+        deadline: transferDeadline, isCancelable: true, task: { request, _ in "Checking the repository \(request.location)" },
+        taskSubject: { $0.location })
     /// Safe to repeat.
     public static let recoverCluster = Endpoint<RecoverClusterRequest, ClusterChange>(
         .post, "/v1/cluster/repositories/recover", "Restore the configuration and all VMs of a lost cluster from a repository",

@@ -20,7 +20,7 @@ extension Endpoints {
     /// `apus vm save`.
     public static let saveMachine = Endpoint<NoContent, VMStatus>(
         .post, "/v1/machines/{name}/save", "Save the memory of a VM to its volume and stop the VM", for: .operators,
-        allowsTagLimitedUsers: true, deadline: .seconds(36_000), task: { _, name in "Saving \(name)" })
+        allowsTagLimitedUsers: true, deadline: .seconds(36_000), isCancelable: true, task: { _, name in "Saving \(name)" })
     /// `apus vm save --discard`.
     public static let discardSavedState = Endpoint<NoContent, VMStatus>(
         .delete, "/v1/machines/{name}/saved-state", "Discard the saved state of a VM", for: .operators,
@@ -28,7 +28,7 @@ extension Endpoints {
     /// `apus vm convert-disks`.
     public static let convertDisks = Endpoint<ConvertDisksRequest, VMStatus>(
         .post, "/v1/machines/{name}/convert-disks", "Convert the disks of a stopped VM to thin or thick provisioning", for: .operators,
-        deadline: .seconds(36_000), task: { _, name in "Converting disks of \(name)" })
+        deadline: .seconds(36_000), isCancelable: true, task: { _, name in "Converting disks of \(name)" })
     /// `apus cluster shutdown --save`.
     public static let saveCluster = Endpoint<NoContent, ClusterChange>(
         .post, "/v1/cluster/save", "Save all VMs before you power off all hosts", for: .operators, role: .administrator,

@@ -28,7 +28,7 @@ extension Endpoints {
     /// `apus replica sync`.
     public static let syncReplica = Endpoint<NoContent, ReplicaSyncResult>(
         .post, "/v1/machines/{name}/replicate", "Replicate a VM now, and wait for the new recovery point", for: .operators,
-        allowsTagLimitedUsers: true, deadline: .seconds(7 * 86_400), task: { "Replicating \($1)" })
+        allowsTagLimitedUsers: true, deadline: .seconds(7 * 86_400), isCancelable: true, task: { "Replicating \($1)" })
     /// The part of ``replicas`` that one node knows.
     public static let ownReplicas = Endpoint<NoContent, [ReplicaStatus]>(
         .get, "/v1/peer/replicas", "List the replicated VMs that this node owns", for: .peers, deadline: .seconds(5))

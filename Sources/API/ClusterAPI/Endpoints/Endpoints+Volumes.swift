@@ -6,7 +6,7 @@ extension Endpoints {
         task: { request, _ in "Growing volume \(request.volume)" })
     public static let drainVolume = Endpoint<DrainVolumeRequest, SharedDiskStatus>(
         .post, "/v1/disks/drain", "Move all VMs, images and deleted VMs off a volume", for: .operators, role: .administrator,
-        deadline: .seconds(14 * 86_400), task: { request, _ in "Draining volume \(request.volume)" })
+        deadline: .seconds(14 * 86_400), isCancelable: true, task: { request, _ in "Draining volume \(request.volume)" })
     public static let resumeVolume = Endpoint<VolumeRequest, SharedDiskStatus>(
         .post, "/v1/disks/resume", "Stop the drain of a volume so that it accepts VMs and images again", for: .operators,
         role: .administrator,
@@ -15,5 +15,10 @@ extension Endpoints {
         .post, "/v1/disks/remove", "Remove an empty volume from the cluster and release its reservations", for: .operators,
         role: .administrator, deadline: .seconds(600))
     public static let performVolumeStep = Endpoint<VolumeStepRequest, NoContent>(
-        .post, "/v1/peer/volume", "Perform this node's part of a volume operation", for: .peers, deadline: .seconds(7 * 86_400))
+        .post, "/v1/peer/volume", "Perform this node's part of a volume operation", for: .peers, deadline: .seconds(7 * 86_400),
+        isCancelable: true,
+        task: { request, _ in
+            guard case .evacuate(_, _, let destination) = request.step else { return nil }
+            return "Moving the disks of a VM to \(destination)"
+        })
 }

@@ -20,28 +20,29 @@ public enum Endpoints {
         deadline: .seconds(10))
     public static let createMachine = Endpoint<CreateMachineRequest, VMStatus>(
         .post, "/v1/machines", "Create a VM without starting it", for: .operators, deadline: .seconds(3_600),
+        isCancelable: true,
         task: { request, _ in "\(request.copyOf == nil ? "Creating" : "Cloning") \(request.copyOf ?? request.definition.name)" },
         taskSubject: { $0.definition.name.rawValue })
     public static let machine = Endpoint<NoContent, VMStatus>(
         .get, "/v1/machines/{name}", "Get the status of a VM", for: .operators, allowsTagLimitedUsers: true, deadline: .seconds(10))
     public static let changeMachine = Endpoint<ChangeMachineRequest, VMStatus>(
         .post, "/v1/machines/{name}/definition", "Change the definition of a VM (some changes take effect at the next start)",
-        for: .operators, allowsTagLimitedUsers: true, deadline: .seconds(600), task: { "Changing \($1)" })
+        for: .operators, allowsTagLimitedUsers: true, deadline: .seconds(600), isCancelable: true, task: { "Changing \($1)" })
     public static let backUpMachine = Endpoint<BackupRequest, MachineBackup>(
         .post, "/v1/machines/{name}/backup", "Back up a running or stopped VM to files on its owner node", for: .operators,
-        role: .administrator, deadline: .seconds(36_000), task: { "Backing up \($1) to \($0.folder)" })
+        role: .administrator, deadline: .seconds(36_000), isCancelable: true, task: { "Backing up \($1) to \($0.folder)" })
     public static let cancelBackup = Endpoint<NoContent, NoContent>(
         .delete, "/v1/machines/{name}/backup", "Cancel a backup in progress and delete its partial data", for: .operators,
         deadline: .seconds(60))
     public static let moveDisks = Endpoint<MoveDisksRequest, VMStatus>(
         .post, "/v1/machines/{name}/move-disks", "Move the disks of a running or stopped VM to another volume", for: .operators,
-        deadline: .seconds(36_000), task: { "Moving disks of \($1) to \($0.volume)" })
+        deadline: .seconds(36_000), isCancelable: true, task: { "Moving disks of \($1) to \($0.volume)" })
     public static let snapshots = Endpoint<NoContent, [MachineSnapshot]>(
         .get, "/v1/machines/{name}/snapshots", "List the snapshots of a VM, oldest first", for: .operators, allowsTagLimitedUsers: true,
         deadline: .seconds(60))
     public static let takeSnapshot = Endpoint<SnapshotRequest, MachineSnapshot>(
         .post, "/v1/machines/{name}/snapshots", "Create a snapshot of a VM (all its disks must be thin-provisioned)", for: .operators,
-        allowsTagLimitedUsers: true, deadline: .seconds(36_000), task: { "Taking the snapshot \($0.name) of \($1)" })
+        allowsTagLimitedUsers: true, deadline: .seconds(36_000), isCancelable: true, task: { "Taking the snapshot \($0.name) of \($1)" })
     public static let deleteSnapshot = Endpoint<NoContent, NoContent>(
         .delete, "/v1/machines/{name}/snapshots/{snapshot}", "Delete a snapshot", for: .operators, allowsTagLimitedUsers: true,
         deadline: .seconds(600), task: { "Deleting a snapshot of \($1)" })
@@ -63,7 +64,7 @@ public enum Endpoints {
         deadline: .seconds(5))
     public static let addImage = Endpoint<AddImageRequest, ImageStatus>(
         .post, "/v1/images", "Add an image to a volume from a file on this node or from a web server", for: .operators,
-        role: .administrator, deadline: .seconds(3_600), task: { request, _ in "Adding the image \(request.name)" },
+        role: .administrator, deadline: .seconds(3_600), isCancelable: true, task: { request, _ in "Adding the image \(request.name)" },
         taskSubject: { $0.name.rawValue })
     public static let beginUpload = Endpoint<UploadRequest, FileUpload>(
         .post, "/v1/uploads", "Start or resume the upload of an image file to this node", for: .operators,

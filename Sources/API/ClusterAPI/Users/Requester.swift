@@ -1,5 +1,3 @@
-public import Foundation
-
 /// Who asked for what is being done, for the history.
 ///
 /// The server sets it for the time of a request; it goes along to whatever the request begins, and to other nodes that it is passed on to.
@@ -15,10 +13,4 @@ public enum Requester {
 
     /// The name that the task list shows for root on a node.
     public static let root = "root"
-
-    /// The ID of the request's task. A job that the request starts uses the same ID, so that the task list shows it once.
-    @TaskLocal public static var taskID: UUID?
-
-    /// The header that carries ``taskID`` in a forwarded request. It is accepted only from nodes.
-    public static let taskHeader = "Apus-Task"
 }

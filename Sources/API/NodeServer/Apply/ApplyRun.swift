@@ -114,15 +114,18 @@ struct ApplyRun: Sendable {
         for index in reports.indices { reports[index].outcome = .skipped }
         for (index, step) in steps.enumerated() {
             let revision = step.action.revision(after: steps[..<index].lazy.map(\.action))
-            let title = OrderBook.Title(subject: reports[index].name, text: reports[index].summary)
+            let (title, endpoint) = (reports[index].summary, step.action.call(by: nil).endpoint)
+            let job = Job(.request, subject: reports[index].name, title: title, operation: endpoint, isCancelable: endpoint.isCancelable)
+            job.update { $0.step = "Step \(index + 1) of \(steps.count)" }
             do {
-                try Task.checkCancellation()
+                guard !Task.isCancelled else { throw APIError(.refused, "The task was canceled before this step.") }
                 _ = try await scope.stillAdmitted()
-                try await routes.orders.carryOut(title) { try await perform(step.action, expecting: revision) }
+                try await routes.jobs.run(job) { try await perform(step.action, expecting: revision) }
                 reports[index].outcome = .done
-                scope.logger.info("applied a step", metadata: ["caller": "\(scope.caller)", "step": "\(title.text)"])
+                scope.logger.info("applied a step", metadata: ["caller": "\(scope.caller)", "step": "\(title)"])
             } catch {
-                scope.logger.info("failed to apply a step", metadata: ["step": "\(title.text)", "error": "\(error)"])
+                scope.logger.info("failed to apply a step", metadata: ["step": "\(title)", "error": "\(error)"])
+                Job.current?.update { $0.problem = "\(title): \(error)" }
                 reports[index].outcome = .failed
                 reports[index].error = "\(scope.caller.visible(error, answering: scope.body.text.withLock { $0 } ?? ""))"
                 return

@@ -52,12 +52,12 @@ public struct ConsoleServer: Service {
     ///   - authority: Knows the users.
     ///   - key: 32 random bytes that this node keeps: sessions outlast a restart as long as they stay the same.
     ///   - endedSessions: The file that keeps those that were ended before their time; nil forgets them with the process.
-    ///   - orders: That of the node's own server.
+    ///   - jobs: The registry of the node.
     ///   - onListening: Told the port, each time that it is opened.
     public init(
         node: NodeName, routes: RouteTable, authority: any SignInAuthority, key: [UInt8],
         endedSessions: String? = nil, listener: Listener, version: String, limits: ServerLimits = ServerLimits(), logger: Logger,
-        orders: OrderBook = OrderBook(),
+        jobs: JobRegistry = JobRegistry(),
         onListening: @escaping @Sendable (Int) async -> Void = { _ in }
     ) {
         self.node = node
@@ -70,7 +70,7 @@ public struct ConsoleServer: Service {
             node: node, authority: authority, seal: SessionSeal(key: key), ended: EndedSessions(path: endedSessions, logger))
         self.routes = Routes(
             node: routes, version: version, limits: limits, callers: sessions,
-            roster: roster, sessions: sessions, orders: orders)
+            roster: roster, sessions: sessions, jobs: jobs)
     }
 
     /// Until cancelled, or the service is to stop.

@@ -8,7 +8,7 @@ import NIOCore
 /// Decodes requests, runs their handlers and encodes the replies, as the endpoint declarations specify.
 extension Routes {
     func addNodeRoutes(to router: Router<APIContext>) {
-        let all = Route<RequestScope>.group(node.routes) { _ in } + serverRoutes + requestChecks + auditRoutes + applyRoutes
+        let all = Route<RequestScope>.group(node.routes) { _ in } + serverRoutes + requestChecks + auditRoutes + applyRoutes + taskRoutes
         // A route of the server takes precedence over the node's route for the same endpoint, and calls it.
         for (_, route) in Dictionary(all.map { ($0.endpoint.description, $0) }, uniquingKeysWith: { $1 }).sorted(by: { $0.key < $1.key }) {
             let endpoint = route.endpoint
@@ -32,18 +32,7 @@ extension Routes {
             let body: Body = try await self.body(of: request, for: endpoint, from: scope)
             let call = scope.call.with(body: body as any Sendable)
             let answer: @Sendable () async throws -> Reply = { try await route.handle(call, in: scope) }
-            // A forwarded request is already a task on the node that received it.
-            if case .node = scope.caller { return try .reply(await answer(), to: scope.caller) }
-            guard let task = endpoint.task?(call) else { return try .reply(await answer(), to: scope.caller) }
-            let title = OrderBook.Title(subject: task.subject, text: task.title)
-            guard Self.prefersAsync(request) else { return try .reply(await orders.carryOut(title, answer), to: scope.caller) }
-            switch try await orders.leave(title, answer) {
-            case .ended(let reply): return try .reply(reply, to: scope.caller)
-            case .goesOn(let task):
-                var response = try Response.reply(task, to: scope.caller)
-                response.status = .accepted
-                return response
-            }
+            return try await respond(to: request, call, from: scope.caller, answer)
         }
     }
 
@@ -59,14 +48,6 @@ extension Routes {
                 // Tags can change during the stream, so each line is filtered with the current permissions.
                 showing: { value in try await (caller.sight == nil ? caller : scope.stillAdmitted()).part(of: value) },
                 hiding: { caller.visible($0) })
-        }
-    }
-
-    /// RFC 7240, section 4.1.
-    private static func prefersAsync(_ request: Request) -> Bool {
-        guard let name = HTTPField.Name("Prefer") else { return false }
-        return request.headers[values: name].contains { value in
-            value.split { ",;".contains($0) }.contains { $0.trimmingPrefix(" ").lowercased() == "respond-async" }
         }
     }
 }

@@ -19,7 +19,7 @@ struct Routes {
     /// nil where only root can connect.
     let roster: ConnectionRoster?
     let feed: ClusterFeed
-    let orders: OrderBook
+    let jobs: JobRegistry
     let deadlines: RequestDeadlines
     let trail: AccessTrail
     let joiners = KnownJoiners()
@@ -27,7 +27,7 @@ struct Routes {
 
     init(
         node: RouteTable, version: String, limits: ServerLimits,
-        callers: any CallerFinder, roster: ConnectionRoster?, sessions: ConsoleSessions? = nil, orders: OrderBook = OrderBook()
+        callers: any CallerFinder, roster: ConnectionRoster?, sessions: ConsoleSessions? = nil, jobs: JobRegistry = JobRegistry()
     ) {
         self.roster = roster
         self.node = node
@@ -35,7 +35,7 @@ struct Routes {
         self.limits = limits
         self.callers = callers
         self.sessions = sessions
-        self.orders = orders
+        self.jobs = jobs
         feed = ClusterFeed(node)
         deadlines = RequestDeadlines()
         trail = AccessTrail(node, deadlines)
@@ -112,9 +112,7 @@ struct Routes {
                 return now
             }
             do {
-                let response = try await Requester.$name.withValue(requester) {
-                    try await Requester.$taskID.withValue(Self.taskID(of: request, from: caller)) { try await answer(request, scope) }
-                }
+                let response = try await Requester.$name.withValue(requester) { try await answer(request, scope) }
                 context.logger.log(
                     level: success ?? level, "\(endpoint.summary)", metadata: entry("took", "\(ContinuousClock.now - start)"))
                 return response
@@ -131,12 +129,6 @@ struct Routes {
     private static func requester(of request: Request, from caller: Caller) -> String? {
         guard case .node = caller, let name = HTTPField.Name(Requester.header).flatMap({ request.headers[$0] }) else { return nil }
         return name.utf8.count > 256 ? nil : name
-    }
-
-    /// The task of a request that another node has forwarded.
-    private static func taskID(of request: Request, from caller: Caller) -> UUID? {
-        guard case .node = caller else { return nil }
-        return HTTPField.Name(Requester.taskHeader).flatMap { request.headers[$0] }.flatMap { UUID(uuidString: $0) }
     }
 }
 

@@ -98,7 +98,7 @@ extension MembershipService {
     }
 
     public func followChange(_ id: UUID) async throws(APIError) -> AsyncThrowingStream<ClusterChange, any Error> {
-        guard let stream = await context.changes.follow(id) else {
+        guard let stream = (jobs[id]?.detail as? StatusFeed<ClusterChange>)?.follow() else {
             throw error(
                 .notFound,
                 "\(node) has no record of operation \(id). "

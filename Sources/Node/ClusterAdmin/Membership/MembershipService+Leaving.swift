@@ -209,7 +209,7 @@ extension MembershipService {
     /// Leaves a cluster that was destroyed without this node being told: whoever did it was cut off, or ended in the middle.
     func leaveDestroyed(_ member: MemberRecord) async {
         // The one who destroys it stays until the others have left.
-        if await context.changes.current?.kind == .destroyCluster { return }
+        if runningChanges.contains(where: { $0.kind == .destroyCluster }) { return }
         let since = destroyedSince ?? .now
         destroyedSince = since
         guard ContinuousClock.now - since >= Self.orderIsDue else { return }

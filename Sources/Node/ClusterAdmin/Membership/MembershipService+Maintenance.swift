@@ -1,9 +1,11 @@
 import ClusterAPI
 import ClusterModel
+import ClusterRules
 import Foundation
 import Logging
 import Membership
 import NodeContext
+import VMRuntime
 
 /// Planned downtime of hosts.
 extension MembershipService {
@@ -16,7 +18,9 @@ extension MembershipService {
             throw error(.refused, "VMs cannot be saved until all nodes are updated. Shut down the cluster without saving.")
         }
         let (engine, by) = (context.engine, requester)
-        return try await begin(.shutDownCluster, of: cluster.rawValue, title: savesVMs ? "Saving all VMs of \(cluster)" : nil) { report in
+        return try await begin(
+            .shutDownCluster, of: cluster.rawValue, title: savesVMs ? "Saving all VMs of \(cluster)" : nil, isUrgent: true
+        ) { report in
             // First nobody takes machines any more, then all let go of theirs: none moves from node to node.
             for drain in [false, true] {
                 guard let now = await engine.configuration() else { continue }
@@ -28,16 +32,32 @@ extension MembershipService {
                             savesVMs: savesVMs && drain ? true : nil), requestedBy: by)
                 }
             }
-            return try await Self.awaitShutdown(state.lastEventID, engine, report)
+            return try await self.awaitShutdown(state.lastEventID, engine, report)
         }
     }
 
-    private static func awaitShutdown(
+    /// Waits while VMs stop or their saves advance.
+    private func awaitShutdown(
         _ first: UInt64, _ engine: MemberRunner, _ report: @Sendable (String) async -> Void
     ) async throws -> String {
         var last = first
+        let timeout = ShutdownOrder.limit + .seconds(300)
+        var (running, advancedAt, checkedAt) = ([String: String](), ContinuousClock.now, ContinuousClock.now)
         while true {
             try await Task.sleep(for: .milliseconds(200))
+            if checkedAt.duration(to: .now) > .seconds(10) {
+                // The note of a VM contains the progress of its save.
+                let vms = try await machines.machines().filter { $0.processID != nil }
+                let current = Dictionary(vms.map { ($0.machine.name.rawValue, $0.note ?? "") }) { first, _ in first }
+                checkedAt = .now
+                if current != running { (running, advancedAt) = (current, checkedAt) }
+                guard checkedAt - advancedAt < timeout else {
+                    let names = running.isEmpty ? "" : " These VMs are still running: \(running.keys.sorted().joined(separator: ", "))."
+                    throw error(
+                        .timeout,
+                        "The shutdown made no progress for \(timeout.components.seconds / 60) minutes.\(names) See: apus cluster status")
+                }
+            }
             guard let state = await engine.configuration() else { continue }
             for event in state.history where event.id > last {
                 last = event.id

@@ -11,7 +11,13 @@ extension MembershipService {
     public func pauseNode(_ target: NodeName, _ request: PauseNodeRequest) async throws(APIError) -> ClusterChange {
         let node = try await self.node(named: target)
         let (engine, by) = (context.engine, requester)
-        return try await begin(request.drain ? .drainNode : .pauseNode, of: target.rawValue) { report in
+        let resume: @Sendable () async throws(APIError) -> Void = { () async throws(APIError) in
+            _ = try await self.resumeNode(target, ResumeNodeRequest(failback: false))
+        }
+        return try await begin(
+            request.drain ? .drainNode : .pauseNode, of: target.rawValue, isUrgent: request.untilUp == true,
+            cancel: request.drain ? resume : nil
+        ) { report in
             let from = await engine.configuration()?.lastEventID ?? 0
             try await engine.propose(
                 .pauseNode(
@@ -33,7 +39,9 @@ extension MembershipService {
             case (_, .paused):
                 let end = now.isRestarting == true ? "its host has rebooted." : "you resume it: apus node resume \(node.name)"
                 return "\(node.name) is drained and accepts no VMs until \(end)"
-            case (_, .active): throw APIError(.refused, "\(node.name) was resumed before the drain completed.")
+            case (_, .active):
+                Job.current?.markCanceled()
+                throw APIError(.refused, "\(node.name) was resumed before the drain completed.")
             default: throw APIError(.failed, "\(node.name) went down during the drain. Its VMs restart on other nodes.")
             }
         }
@@ -45,14 +53,15 @@ extension MembershipService {
         let resume = ClusterCommand.resumeNode(node: node.id, failback: request.failback ? true : nil)
         let from = await engine.configuration()?.lastEventID ?? 0
         // It ends the draining that was ordered here, which may be waiting for a machine that cannot leave.
-        let endsDraining = await context.changes.current.map { $0.kind == .drainNode && $0.subject == target.rawValue } ?? false
+        let endsDraining = runningChanges.contains { $0.kind == .drainNode && $0.subject == target.rawValue }
         if endsDraining {
             let end = ContinuousClock.now + .seconds(5)
             while await engine.configuration()?.nodes[node.id]?.service == .active, ContinuousClock.now < end,
                 await pause(for: .milliseconds(20))
             {}
             try await engine.propose(resume, requestedBy: by)
-            while await context.changes.current?.kind == .drainNode, ContinuousClock.now < end, await pause(for: .milliseconds(20)) {}
+            while runningChanges.contains(where: { $0.kind == .drainNode }), ContinuousClock.now < end, await pause(for: .milliseconds(20))
+            {}
         }
         return try await begin(.resumeNode, of: target.rawValue) { report in
             if !endsDraining { try await engine.propose(resume, requestedBy: by) }

@@ -26,8 +26,6 @@ public final class ClusterContext: Sendable {
     package let delegate: EngineDelegate
     private let admission: Admission
     private let membership = Mutex<MemberRecord?>(nil)
-    package let changes = RunningChanges<ClusterChange, Never>(keeping: 32)
-    package let changeTitles = ChangeTitles()
     private struct Opened {
         var joinHandler: JoinHandler
         var free: FreeNodeIdentity
@@ -119,7 +117,6 @@ public final class ClusterContext: Sendable {
     public func refusal(of holder: Holder) -> APIError? { admission.refusal(of: holder) }
 
     package func close() async {
-        await changes.stop()
         await engine.detach()
     }
 }

@@ -4,7 +4,7 @@ import Foundation
 
 /// A machine that is copied into files or a repository, or was. It goes on when whoever asked for it does not wait any longer.
 struct Backup: Sendable, Identifiable {
-    let id = Requester.taskID ?? UUID()
+    let id = Job.current?.id ?? UUID()
     let machine: VMName
     /// Full path.
     let folder: String

@@ -39,14 +39,7 @@ struct CheckRepository: RemoteCommand {
                 request.forget = repository.damaged.map(\.id)
             }
             Console.progress("Checking \(repository.location)...\n")
-            let step = { @Sendable in
-                try await client.waiting(.seconds(5)).tasks().first { $0.subject == repository.location && $0.outcome == nil }?.step
-            }
-            let farewell = "To see the result of the last completed check, run: apus backup repository list"
-            results.append(
-                try await OrderProgress.showing(step, farewell: farewell) {
-                    try await client.call(Endpoints.checkRepository, body: request)
-                })
+            results.append(try await OrderProgress.showingTask { try await client.call(Endpoints.checkRepository, body: request) })
         }
         try show(results) { results.map(BackupText.repository).joined(separator: "\n\n") }
         guard results.contains(where: { $0.findings != nil }) else { return }

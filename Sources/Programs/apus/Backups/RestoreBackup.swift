@@ -75,6 +75,7 @@ struct RestoreBackup: RemoteCommand {
         help: ArgumentHelp(
             "The file system that contains the files, such as /dev/sdb1. (default: the file systems of the guest OS)", valueName: "device"))
     var fileSystem: String?
+    @OptionGroup var detach: DetachOption
     @OptionGroup var connection: ConnectionOptions
 
     func validate() throws {
@@ -92,6 +93,7 @@ struct RestoreBackup: RemoteCommand {
         var choice = RestoreBackupRequest(machine: selected.machine, name: name, volume: volume, start: !stopped)
         choice.id = selected.id
         let request = choice
+        if detach.isSet { return try show(detached: await client.start(Endpoints.restoreBackup, body: request)) }
         let status = try await CreateMachine.showingProgress(of: name, asking: client) {
             try await client.call(Endpoints.restoreBackup, body: request)
         }
@@ -107,6 +109,7 @@ struct RestoreBackup: RemoteCommand {
         if Console.isWatched { Console.progress("Starting a helper VM to read the disks. This takes a few seconds.\n") }
         var request = RestoreFilesRequest(machine: selected.machine, paths: files, folder: folder, fileSystem: fileSystem)
         request.id = selected.id
+        if detach.isSet { return try show(detached: await client.start(Endpoints.restoreFiles, body: request)) }
         let done = try await client.call(Endpoints.restoreFiles, body: request)
         try show(done) { "Restored the files from the backup of \(Units.time(done.backup.date)) to \(done.folder) on \(done.node)." }
     }

@@ -38,13 +38,16 @@ struct DrainVolume: RemoteCommand {
     @Argument(help: "The label or disk ID of the volume.") var volume: String
     @Option(help: ArgumentHelp("Move the data to this volume. (default: the volume with the most free space)", valueName: "volume")) var to:
         String?
+    @OptionGroup var detach: DetachOption
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
+        let request = DrainVolumeRequest(volume: volume, destination: to)
+        if detach.isSet { return try show(detached: await client.start(Endpoints.drainVolume, body: request)) }
         let farewell = "To see what remains, run: apus disk list --extents. To stop the drain, run: apus disk resume \(volume)"
         let note = { @Sendable in try await progress(client.waiting(.seconds(5))) }
         let status = try await OrderProgress.showing(note, farewell: farewell) {
-            try await client.call(Endpoints.drainVolume, body: DrainVolumeRequest(volume: volume, destination: to))
+            try await client.call(Endpoints.drainVolume, body: request)
         }
         try show(status) { "Volume \(volume) is empty. To remove it from the cluster, run: apus disk remove \(volume)" }
     }

@@ -63,6 +63,7 @@ struct ImageCommand: AsyncParsableCommand {
         @Option(help: "The name of the image. (default: derived from the file name)", transform: ImageName.parse) var name: ImageName?
         @Option(help: ArgumentHelp("The volume for the image. (default: the volume with the most free space)", valueName: "label"))
         var volume: String?
+        @OptionGroup var detach: DetachOption
         @OptionGroup var connection: ConnectionOptions
 
         func run(asking client: NodeClient) async throws {
@@ -72,6 +73,7 @@ struct ImageCommand: AsyncParsableCommand {
                     throw ValidationError(
                         "With --node, the image cannot come from standard input. Copy the file to that node and specify its full path.")
                 }
+                guard !detach.isSet else { throw ValidationError("--detach cannot be used with an image from standard input.") }
                 return try await StandardInputFile.use { path in try await add(path, named: name, asking: client) }
             }
             let name = try name ?? Self.name(of: file)
@@ -108,6 +110,7 @@ struct ImageCommand: AsyncParsableCommand {
 
         private func add(_ path: String, named name: ImageName, asking client: NodeClient) async throws {
             let request = AddImageRequest(name: name, path: path, volume: volume)
+            if detach.isSet { return try show(detached: await client.start(Endpoints.addImage, body: request)) }
             @Sendable func note() async throws -> String? {
                 try await client.waiting(.seconds(5)).images().first { $0.name == name }?.note
             }

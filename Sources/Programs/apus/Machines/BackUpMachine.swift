@@ -29,6 +29,7 @@ struct BackUpMachine: RemoteCommand {
         help: ArgumentHelp("The target directory. It must not already contain a backup of this VM.", valueName: "directory"),
         completion: .directory) var folder: String?
     @Flag(help: "Cancel the running backup of this VM, even if another user started it.") var cancel = false
+    @OptionGroup var detach: DetachOption
     @OptionGroup var connection: ConnectionOptions
 
     func validate() throws {
@@ -42,6 +43,7 @@ struct BackUpMachine: RemoteCommand {
             return try show(["cancelled": name.rawValue]) { "The backup of \(name) was canceled." }
         }
         let request = BackupRequest(folder: try connection.pathOnNode(folder))
+        if detach.isSet { return try show(detached: await client.start(Endpoints.backUpMachine, name, body: request)) }
         let note = { @Sendable in try await client.waiting(.seconds(5)).machine(name).note }
         let end = { @Sendable in _ = try await client.call(Endpoints.cancelBackup, name) }
         let backup = try await OrderProgress.showing(note, ending: "the backup", by: end) {

@@ -22,12 +22,14 @@ struct CloneMachine: RemoteCommand {
     @Argument(help: "The name of the clone.", transform: VMName.parse) var new: VMName
     @Option(help: ArgumentHelp("The volume for the disks. (default: the volume with the most free space)", valueName: "label"))
     var volume: String?
+    @OptionGroup var detach: DetachOption
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
         let original = try await client.machine(name).machine.definition
         let definition = original.copy(named: new)
         let request = CreateMachineRequest(definition: definition, volume: volume, copyOf: name)
+        if detach.isSet { return try show(detached: await client.start(Endpoints.createMachine, body: request)) }
         let status = try await CreateMachine.showingProgress(of: new, asking: client) { try await client.createMachine(request) }
         let hasLostAddress = original.cloudInit?.network != nil && definition.cloudInit?.network == nil
         let note =

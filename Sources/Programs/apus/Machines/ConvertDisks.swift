@@ -20,10 +20,12 @@ struct ConvertDisks: RemoteCommand {
     @Argument(help: "The new provisioning type.") var provisioning: Provisioning
     @Option(name: .customLong("disk"), help: ArgumentHelp("Convert only this disk. Can be repeated. (default: all)", valueName: "name"))
     var disks: [String] = []
+    @OptionGroup var detach: DetachOption
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
         let request = ConvertDisksRequest(isThin: provisioning == .thin, disks: disks.isEmpty ? nil : disks)
+        if detach.isSet { return try show(detached: await client.start(Endpoints.convertDisks, name, body: request)) }
         let status = try await OrderProgress.showing(name, on: client) {
             try await client.call(Endpoints.convertDisks, name, body: request)
         }

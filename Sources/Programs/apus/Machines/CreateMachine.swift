@@ -38,6 +38,7 @@ struct CreateMachine: RemoteCommand {
     var image: [String] = []
     @Option(help: ArgumentHelp("The volume for the disks. (default: the volume with the most free space)", valueName: "label"))
     var volume: String?
+    @OptionGroup var detach: DetachOption
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
@@ -58,6 +59,7 @@ struct CreateMachine: RemoteCommand {
                 request.image = try connection.image(word)
             }
         }
+        if detach.isSet { return try show(detached: await client.start(Endpoints.createMachine, body: request)) }
         try await create(request, asking: client)
     }
 

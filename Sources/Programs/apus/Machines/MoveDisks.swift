@@ -24,10 +24,12 @@ struct MoveDisks: RemoteCommand {
     @Option(name: .customLong("disk"), help: ArgumentHelp("Move only this disk. Can be repeated. (default: all disks)", valueName: "name"))
     var disks: [String] = []
     @Flag(help: "Release the unused space of thin disks.") var compact = false
+    @OptionGroup var detach: DetachOption
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
         let request = MoveDisksRequest(volume: volume, disks: disks.isEmpty ? nil : disks, isCompacted: compact ? true : nil)
+        if detach.isSet { return try show(detached: await client.start(Endpoints.moveDisks, name, body: request)) }
         let note = { @Sendable in try await client.waiting(.seconds(5)).machine(name).note }
         let farewell = "The move continues in the background. To see its progress, run: apus vm show \(name)"
         let status = try await OrderProgress.showing(note, farewell: farewell) {

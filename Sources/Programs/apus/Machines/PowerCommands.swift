@@ -95,12 +95,14 @@ struct SaveMachine: RemoteCommand {
 
     @Argument(help: "The name of the VM.", completion: Completions.machines, transform: VMName.parse) var name: VMName
     @Flag(help: "Discard the saved state. The VM then boots as after a power failure.") var discard = false
+    @OptionGroup var detach: DetachOption
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
         if discard {
             return try show(try await client.call(Endpoints.discardSavedState, name)) { "The saved state of \(name) was discarded." }
         }
+        if detach.isSet { return try show(detached: await client.start(Endpoints.saveMachine, name, body: NoContent())) }
         let status = try await OrderProgress.showing(name, on: client) { try await client.call(Endpoints.saveMachine, name) }
         try show(status) { "\(name) is saved. Continue it with: apus vm start \(name)" }
     }

@@ -55,10 +55,12 @@ struct SnapshotCommand: AsyncParsableCommand {
         @Argument(help: "The name of the new snapshot.", transform: SnapshotName.parse) var snapshot: SnapshotName
         @Flag(help: "Include the memory. The guest is paused while it is written.") var memory = false
         @Option(help: ArgumentHelp("Describe the snapshot in one line.", valueName: "text")) var description: String?
+        @OptionGroup var detach: DetachOption
         @OptionGroup var connection: ConnectionOptions
 
         func run(asking client: NodeClient) async throws {
             let request = SnapshotRequest(name: snapshot, description: description, includesMemory: memory ? true : nil)
+            if detach.isSet { return try show(detached: await client.start(Endpoints.takeSnapshot, name, body: request)) }
             let taken = try await OrderProgress.showing(name, on: client) {
                 try await client.call(Endpoints.takeSnapshot, name, body: request)
             }
@@ -81,6 +83,7 @@ struct SnapshotCommand: AsyncParsableCommand {
         @Argument(help: "The name of the VM.", completion: Completions.machines, transform: VMName.parse) var name: VMName
         @Argument(help: "The name of the snapshot.", transform: SnapshotName.parse) var snapshot: SnapshotName
         @Flag(help: "Do not ask for confirmation.") var yes = false
+        @OptionGroup var detach: DetachOption
         @OptionGroup var connection: ConnectionOptions
 
         func run(asking client: NodeClient) async throws {
@@ -91,6 +94,7 @@ struct SnapshotCommand: AsyncParsableCommand {
                 let question = "Discard all data that \(name) wrote after the snapshot \(snapshot)?"
                 try Question(text: question, refusal: "\(name) was not changed.", warning: remark).confirm()
             }
+            if detach.isSet { return try show(detached: await client.start(Endpoints.revertMachine, name, snapshot, body: NoContent())) }
             let status = try await OrderProgress.showing(name, on: client) {
                 try await client.call(Endpoints.revertMachine, name, snapshot)
             }

@@ -3,9 +3,13 @@ import ClusterModel
 import Executors
 import Foundation
 import NodeClient
+import Synchronization
 
 /// How far a long order is, for whoever watches. The order itself tells what goes wrong.
 enum OrderProgress {
+    /// The latest status of the task that this command waits for.
+    private static let task = Mutex<ClusterTask?>(nil)
+
     /// - Parameters:
     ///   - note: Asked every second; nil for nothing to say.
     ///   - farewell: What Ctrl-C says, which ends the command and not the order.
@@ -13,7 +17,10 @@ enum OrderProgress {
         _ note: @escaping @Sendable () async throws -> String?, farewell: String, _ order: () async throws -> Result
     ) async throws -> Result {
         guard Console.isWatched else { return try await order() }
-        let interrupt = await InterruptSignal { leave(saying: farewell) }
+        let interrupt = await InterruptSignal {
+            let commands = task.withLock { $0 }.map { "The task continues in the background. " + TaskText.commands(for: $0) }
+            leave(saying: commands ?? farewell)
+        }
         defer { interrupt.stop() }
         return try await showing(note, order)
     }
@@ -67,15 +74,23 @@ enum OrderProgress {
         let progress = Task {
             while true {
                 try await Task.sleep(for: .seconds(1))
-                let text = try? await note()
+                var text = task.withLock { $0 }.flatMap { task in TaskText.progress(task).map { "\(task.title): \($0)" } }
+                if text == nil { text = try? await note() }
                 if let text, !Task.isCancelled { Console.progress("\r" + text.prefix(Console.width - 1) + "\u{1B}[K") }
             }
         }
         defer {
             progress.cancel()
+            task.withLock { $0 = nil }
             Console.progress("\r\u{1B}[K")
         }
-        return try await order()
+        let observer: @Sendable (ClusterTask) -> Void = { status in task.withLock { $0 = status } }
+        return try await TaskFollower.$observer.withValue(observer) { try await order() }
+    }
+
+    /// Shows the progress that the task of a request reports.
+    static func showingTask<Result>(_ request: () async throws -> Result) async throws -> Result {
+        try await showing({ task.withLock { $0?.title } }, farewell: "The task continues in the background. See: apus tasks", request)
     }
 
     private static func say(_ text: String) { Console.progress((Console.isWatched ? "\r\u{1B}[K" : "") + text + "\n") }

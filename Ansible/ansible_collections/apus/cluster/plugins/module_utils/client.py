@@ -7,16 +7,23 @@ import os
 import re
 import socket
 import ssl
+import time
 from http.client import HTTPConnection, HTTPException, HTTPSConnection
 from typing import Any, Callable
 from urllib.parse import urlsplit
 
 CONNECT_TIMEOUT = 10
 CONSOLE_PORT = 7061
+POLL_TIMEOUT = 30
+RECONNECT_TIMEOUT = 60
 
 
 class ApusError(Exception):
     """A request failed. The message is meant for the user."""
+
+
+class UnreachableError(ApusError):
+    """The node did not respond, or could not reach another node."""
 
 
 class UnixConnection(HTTPConnection):
@@ -47,7 +54,7 @@ class Client:
         self.socket = setting("socket") or "/run/apus/apusd.sock"
         self.ca_path = setting("ca_path")
         self.timeout = int(option("timeout"))
-        self.headers = {"Content-Type": "application/json"}
+        self.headers = {"Content-Type": "application/json", "Prefer": "follow-task"}
         if self.url:
             if not re.fullmatch(r"[!-~]+", setting("token")):
                 raise ApusError("url requires a valid token. Create one with: apus user token USER NAME")
@@ -56,13 +63,40 @@ class Client:
             raise ApusError("token requires url. Specify the address of a node, such as https://n1:7061.")
 
     def request(self, method: str, path: str, body: object = None) -> Any:
-        """Returns the decoded JSON response, or raises ApusError."""
+        """Returns the decoded JSON response, or raises ApusError. It waits for a task while the task makes progress."""
+        status, reply = self._send(method, path, body, self.timeout)
+        return self._wait(reply["id"].lower()) if status == 202 else reply
+
+    def _wait(self, task_id: str) -> Any:
+        advice = f"The task might still be running. See: apus task show {task_id}"
+        progress: list[Any] = []
+        advanced = responded = time.monotonic()
+        while True:
+            try:
+                _, report = self._send("GET", f"/v1/tasks/{task_id}/wait", None, POLL_TIMEOUT)
+            except UnreachableError as error:
+                if time.monotonic() - responded > RECONNECT_TIMEOUT:
+                    raise ApusError(f"{error} {advice}") from error
+                time.sleep(1)
+                continue
+            task, responded = report["task"], time.monotonic()
+            if "result" in report:
+                return report["result"]
+            if "outcome" in task:
+                raise ApusError(task.get("problem", "The task succeeded, but its response is no longer available."))
+            current = [task.get(key) for key in ("step", "fraction", "completedBytes")]
+            if current != progress:
+                progress, advanced = current, responded
+            elif responded - advanced > self.timeout:
+                raise ApusError(f"The task made no progress for {self.timeout} s. {advice}")
+
+    def _send(self, method: str, path: str, body: object, timeout: int) -> tuple[int, Any]:
         target = self.url or self.socket
         try:
             connection = self._connection()
             try:
                 connection.connect()
-                connection.sock.settimeout(self.timeout)
+                connection.sock.settimeout(timeout)
                 connection.request(method, path, None if body is None else json.dumps(body), self.headers)
                 response = connection.getresponse()
                 data = response.read()
@@ -71,14 +105,16 @@ class Client:
         except ssl.SSLCertVerificationError as error:
             raise ApusError(f"Cannot verify {target}: {error.verify_message}. Check url and ca_path.") from error
         except (OSError, HTTPException, ValueError) as error:
-            raise ApusError(f"The request to {target} failed: {error}. Check the connection options and the node.") from error
+            raise UnreachableError(f"The request to {target} failed: {error}. Check the connection options and the node.") from error
         try:
             reply = json.loads(data)
-            if response.status != 200:
+            if response.status == 503:
+                raise UnreachableError(reply["message"])
+            if response.status not in (200, 202):
                 raise ApusError(reply["message"])
         except (ValueError, KeyError, TypeError) as error:
             raise ApusError(f"{target} did not respond like an Apus node (HTTP {response.status}). Check the address.") from error
-        return reply
+        return response.status, reply
 
     def _connection(self) -> HTTPConnection:
         if not self.url:

@@ -58,7 +58,7 @@ options:
     type: bool
     default: false
   timeout:
-    description: The time to wait for the result, in seconds.
+    description: The time to wait while the operation makes no progress, in seconds.
     type: int
     default: 3600
 """

@@ -8,7 +8,8 @@ struct TasksCommand: RemoteCommand {
     static let configuration = CommandConfiguration(
         commandName: "tasks", abstract: "List running and finished tasks, newest first.",
         discussion: """
-            Each node keeps its last 500 tasks across restarts. The tasks of an unreachable node can be missing until it returns.
+            Each node keeps its last 500 tasks across restarts. The tasks of an unreachable node can be missing until it returns. \
+            To follow or cancel a task, see `apus task`.
 
             EXAMPLES
               apus tasks
@@ -36,13 +37,13 @@ struct TasksCommand: RemoteCommand {
     }
 
     private static func text(_ tasks: [ClusterTask], now: Date) -> String {
-        var table = Table("STARTED", ">DURATION", "USER", "NODE", "RESULT", "TASK", "DETAILS")
+        var table = Table("STARTED", ">DURATION", "USER", "NODE", "RESULT", "ID", "TASK", "DETAILS")
         for task in tasks {
             let seconds = max((task.endedAt ?? now).timeIntervalSince(task.startedAt), 0)
             table.add(
                 Units.time(task.startedAt), Units.milliseconds(seconds * 1_000),
-                task.requestedBy == Requester.nobody ? "(cluster)" : task.requestedBy, task.node?.rawValue,
-                task.outcome == .cancelled ? "canceled" : task.outcome?.rawValue ?? "running", task.title, task.problem ?? task.step)
+                TaskText.user(task), task.node?.rawValue,
+                TaskText.state(task), TaskText.id(task), task.title, task.problem ?? TaskText.progress(task))
         }
         return table.text(none: "No tasks found.")
     }

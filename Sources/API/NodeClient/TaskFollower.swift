@@ -1,0 +1,117 @@
+import ClusterAPI
+import ClusterModel
+import Foundation
+import Synchronization
+
+/// Waits for a task for as long as it makes progress, also across a restart of its node service.
+public struct TaskFollower: Sendable {
+    /// Receives each status of the tasks that the calling code waits for.
+    @TaskLocal public static var observer: (@Sendable (ClusterTask) -> Void)?
+
+    let link: NodeLink
+    /// How long the task can run without progress.
+    let stallTimeout: Duration
+    /// How long the node can be unreachable.
+    let reconnectTimeout: Duration
+    /// The revision that the request expects.
+    var revision: Revision?
+    /// The job of this node that waits. It shows the task's progress, and canceling it cancels the task.
+    let job = Job.current
+    private let cancellation = Cancellation()
+
+    private final class Cancellation: Sendable {
+        /// The user whose cancellation the node has not received yet.
+        let pending = Mutex<String?>(nil)
+    }
+
+    init(link: NodeLink, stallTimeout: Duration, reconnectTimeout: Duration) {
+        self.link = link
+        self.stallTimeout = stallTimeout
+        self.reconnectTimeout = reconnectTimeout
+    }
+
+    /// Sends a request, and follows its task if the node responds with one.
+    func call<Reply: Decodable & Sendable>(
+        _ endpoint: EndpointDescription, _ parameters: [String], body: Data?
+    ) async throws(APIError)
+        -> Reply
+    {
+        guard let job else { return try await send(endpoint, parameters, body: body) }
+        // A canceled job must keep waiting, because only the other node knows whether the work was undone.
+        let request = Task { () async -> Result<Reply, APIError> in
+            do throws(APIError) { return .success(try await send(endpoint, parameters, body: body)) } catch { return .failure(error) }
+        }
+        let result = await withTaskCancellationHandler {
+            await request.value
+        } onCancel: {
+            guard let user = job.canceledBy else { return request.cancel() }
+            cancellation.pending.withLock { $0 = user }
+        }
+        return try result.get()
+    }
+
+    private func send<Reply: Decodable & Sendable>(
+        _ endpoint: EndpointDescription, _ parameters: [String], body: Data?
+    )
+        async throws(APIError) -> Reply
+    {
+        var headers = ["Prefer": TaskReport.preference]
+        if let job, job.category == .request, job.summary.operation == endpoint.description {
+            headers[TaskReport.idHeader] = job.id.uuidString
+            job.isForwarded = true
+        }
+        let response = try await link.send(endpoint, parameters, body: body, headers: headers, deadline: stallTimeout, revision: revision)
+        guard response.status == 202 else { return try link.decode(response, of: endpoint) }
+        let task: ClusterTask = try link.decode(response, of: endpoint)
+        show(task)
+        let report = try await wait(for: task.id)
+        if report.task.outcome == .cancelled { job?.markCanceled() }
+        return try report.reply()
+    }
+
+    /// Returns the report of the finished task.
+    func wait(for id: UUID) async throws(APIError) -> TaskReport {
+        let advice = "The task might still be running. See: apus task show \(id.uuidString.lowercased())"
+        var (progress, advancedAt, respondedAt) = (JobProgress(), ContinuousClock.now, ContinuousClock.now)
+        while !Task.isCancelled, job?.isInterrupted != true {
+            let report: TaskReport
+            do throws(APIError) { report = try await poll(id) } catch {
+                guard [.unreachable, .timeout].contains(error.code) else { throw error }
+                guard respondedAt.duration(to: .now) < reconnectTimeout else {
+                    throw APIError(.unreachable, "\(error.message) \(advice)", node: error.node)
+                }
+                do { try await Task.sleep(for: .milliseconds(300)) } catch { break }
+                continue
+            }
+            if report.task.outcome != nil { return report }
+            show(report.task)
+            respondedAt = .now
+            if JobProgress(report.task).hasAdvanced(since: progress) { (progress, advancedAt) = (JobProgress(report.task), respondedAt) }
+            guard respondedAt - advancedAt < stallTimeout else {
+                throw APIError(.timeout, "The task \"\(report.task.title)\" made no progress for \(PeerName.text(stallTimeout)). \(advice)")
+            }
+        }
+        throw APIError(.failed, "Stopped waiting. \(advice)")
+    }
+
+    private func poll(_ id: UUID) async throws(APIError) -> TaskReport {
+        if let user = cancellation.pending.withLock({ $0 }) {
+            do throws(APIError) {
+                _ = try await link.send(Endpoints.cancelOwnTask.description, [id.uuidString], headers: NodeLink.headers(for: user))
+            } catch {
+                // A refusal means that it is too late. The report has the outcome.
+                guard [.refused, .notFound].contains(error.code) else { throw error }
+            }
+            cancellation.pending.withLock { $0 = nil }
+        }
+        // A search of the whole cluster would find the job that is waiting here.
+        let endpoint = job == nil ? Endpoints.waitForTask : Endpoints.waitForOwnTask
+        return try await link.call(endpoint.description, [id.uuidString], body: nil, deadline: nil)
+    }
+
+    private func show(_ task: ClusterTask) {
+        Self.observer?(task)
+        job?.report(JobProgress(task))
+        if task.id == job?.id { job?.update { $0.node = task.node } }
+    }
+}
