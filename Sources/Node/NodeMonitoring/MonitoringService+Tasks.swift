@@ -67,7 +67,7 @@ extension MonitoringService {
     }
 
     /// The jobs of this node. The migration history comes first, because it also has the outcomes of recovered migrations.
-    private func liveTasks() async -> [ClusterTask] { await machines.tasks(now: Date()) + jobs.tasks() }
+    private func liveTasks() async -> [ClusterTask] { await machines.migrationTasks() + jobs.tasks() }
 
     /// How far drains are is known to the configuration, whoever ordered them, and whether or not that node is still there.
     private static func withDrains(_ tasks: [ClusterTask], of state: ClusterState) -> [ClusterTask] {

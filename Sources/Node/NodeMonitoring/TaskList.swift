@@ -19,6 +19,12 @@ enum TaskList {
 
     /// Combines the stored tasks with those that the node's components report now.
     static func updated(_ stored: [ClusterTask], with live: [ClusterTask]) -> [ClusterTask] {
+        // The record of a recovered migration has no user.
+        let live = live.map { task in
+            var task = task
+            if task.requestedBy == nil { task.requestedBy = stored.first { $0.id == task.id }?.requestedBy }
+            return task
+        }
         let all = merged(live + stored.filter { $0.outcome != nil })
         guard all.count > limit else { return all }
         let finished = all.filter { $0.outcome != nil }.sorted { ($0.endedAt ?? $0.startedAt) > ($1.endedAt ?? $1.startedAt) }

@@ -1,3 +1,4 @@
+import ClusterAPI
 import ClusterModel
 import Foundation
 import Logging
@@ -6,47 +7,59 @@ import Synchronization
 
 /// The migrations that leave this node: so many at a time, in the order in which they were asked for. And what became of the last ones.
 package final class Departures: Sendable {
-    private struct State {
-        var queue: MigrationQueue
-        var underWay: [UUID: (runner: SourceRunner, task: Task<Void, Never>)] = [:]
-    }
-    private let state: Mutex<State>
+    private let queue: Mutex<MigrationQueue>
+    private let jobs: JobRegistry
     package let history: MigrationHistory
     package let pausePoint: MigrationPausePoint
     private let logger: Logger
 
-    package init(configuration: NodeConfiguration, logger: Logger) {
-        state = Mutex(State(queue: MigrationQueue(limit: configuration.outgoingMigrations)))
+    package init(configuration: NodeConfiguration, jobs: JobRegistry, logger: Logger) {
+        queue = Mutex(MigrationQueue(limit: configuration.outgoingMigrations))
+        self.jobs = jobs
         history = MigrationHistory(stateFolder: configuration.directories.state)
         pausePoint = MigrationPausePoint(runtimeFolder: configuration.directories.runtime)
         self.logger = logger
     }
 
-    package var runners: [SourceRunner] { state.withLock { $0.underWay.values.map(\.runner) } }
-    package subscript(id: UUID) -> SourceRunner? { state.withLock { $0.underWay[id]?.runner } }
+    package var runners: [SourceRunner] { jobs.running(.migration).compactMap { $0.detail as? SourceRunner } }
+    package subscript(id: UUID) -> SourceRunner? { jobs[id]?.detail as? SourceRunner }
 
-    /// - Parameter attend: From the order to the last forwarded frame.
-    package func begin(_ runner: SourceRunner, _ attend: @escaping @Sendable () async -> Void) {
-        state.withLock {
-            $0.queue.add(runner.id)
-            $0.underWay[runner.id] = (runner, Task(operation: attend))
+    /// Queues a migration and starts its job.
+    ///
+    /// - Parameters:
+    ///   - cancel: Handles a cancellation by a user.
+    ///   - attend: Runs the migration until the last frame is forwarded.
+    package func begin(
+        _ runner: SourceRunner, cancel: @escaping @Sendable () async throws(APIError) -> Void,
+        _ attend: @escaping @Sendable () async -> Void
+    ) {
+        let job = MigrationTask.job(runner.id, runner.order, detail: runner)
+        job.observe { await MigrationTask.progress(runner.status.progress) }
+        job.onCancel(cancel)
+        queue.withLock { queue in
+            queue.add(runner.id)
+            jobs.start(job) {
+                await attend()
+                guard let record = await runner.record else { throw CancellationError() }
+                return record
+            }
         }
         admit()
     }
 
     /// It leaves the link to another one, which may begin: it switches over, or has ended. May be told again.
     package func noteSent(_ migration: UUID) {
-        state.withLock { $0.queue.remove(migration) }
+        queue.withLock { $0.remove(migration) }
         admit()
     }
 
     /// How many share the link now; those that switch over are among them.
-    package var sharers: Int { state.withLock { state in state.underWay.keys.count { state.queue.position(of: $0) == nil } } }
+    package var sharers: Int { queue.withLock { queue in runners.count { queue.position(of: $0.id) == nil } } }
 
-    package func end(_ runner: SourceRunner) { state.withLock { $0.underWay[runner.id] = nil } }
+    package func end(_ runner: SourceRunner) { jobs[runner.id]?.detail = nil }
 
     private func admit() {
-        let admitted = state.withLock { state in state.queue.admit().compactMap { state.underWay[$0]?.runner } }
+        let admitted = queue.withLock { $0.admit() }.compactMap { self[$0] }
         for runner in admitted { runner.tell(.admitted) }
     }
 
@@ -55,8 +68,12 @@ package final class Departures: Sendable {
             "migration finished",
             metadata: ["vm": "\(record.order.vm)", "outcome": "\(record.outcome)", "message": "\(record.message)"])
         do { try history.add(record) } catch { logger.error("failed to write the migration history", metadata: ["error": "\(error)"]) }
+        jobs[record.id]?.update { $0 = MigrationTask.finished(record) }
     }
 
     /// The service ends. QEMU and the destination may finish what is under way, and the next service sees to the rest.
-    package func close() { for one in state.withLock({ $0.underWay }).values { one.task.cancel() } }
+    package func close() {
+        jobs.interrupt(.migration)
+        jobs.interrupt(.siteMove)
+    }
 }

@@ -55,7 +55,6 @@ package actor SourceRunner {
     var timeouts: MigrationTimeouts { rules.timeouts }
     package var keptUnder: UInt64? { machine.keptUnder }
     package var record: MigrationRecord? { account.record }
-    package var requestedBy: String { account.requestedBy }
 
     // MARK: What others see
 

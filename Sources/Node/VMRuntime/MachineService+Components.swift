@@ -14,17 +14,22 @@ extension MachineService {
     /// The QEMU processes whose load this node reports.
     package var measuredMachines: [MeasuredMachine] { get async { await roster.askActive { await $0.measured }.values.compactMap(\.self) } }
 
-    /// Machines that move away from here, and those that are made or backed up here.
-    package func tasks(now: Date) async -> [ClusterTask] {
-        // Nothing here can fail.
-        let migrations = (try? await ownMigrations()) ?? []
-        var users: [UUID: String] = [:]
-        for runner in tools.departures.runners { users[runner.id] = await runner.requestedBy }
-        for job in tools.siteMoves.all { users[job.id] = job.requestedBy }
-        let backups = await roster.askActive { await $0.copies.backups }.values.joined()
-        return await migrations.map { ClusterTask($0, requestedBy: users[$0.id], now: now) }
-            + maker.creations.map { ClusterTask($0.value, of: $0.key, on: node) }
-            + backups.map { ClusterTask($0, on: node) }
+    /// The outgoing migrations that have no running job: finished ones, and those of an earlier node service.
+    package func migrationTasks() async -> [ClusterTask] {
+        let recovering = await recoveringMigrations()
+        return migrationHistory.records().map(MigrationTask.finished) + recovering
+    }
+
+    /// The migrations that an earlier node service started and whose outcome is not known yet.
+    func recoveringMigrations() async -> [ClusterTask] {
+        let tasks = await roster.askActive { await $0.stored }.values.compactMap { stored -> ClusterTask? in
+            if let move = stored.siteMove, let order = move.order {
+                return MigrationTask.recovering(move.id, order, from: node, startedAt: move.startedAt)
+            }
+            guard let id = stored.outgoing, let order = stored.order else { return nil }
+            return MigrationTask.recovering(id, order, from: node, startedAt: stored.orderedAt ?? Date())
+        }
+        return tasks.filter { jobs[$0.id] == nil && migrationHistory.record($0.id) == nil }
     }
 
     /// The memory that a new VM can have on this node.

@@ -24,7 +24,7 @@ extension MachineService: PeerOperations {
     public func ownMachines() async throws(APIError) -> [VMStatus] { await ownStatuses() }
 
     public func ownMigrations() async throws(APIError) -> [MigrationStatus] {
-        var all = tools.siteMoves.all.map(\.status)
+        var all = tools.siteMoves.map(\.status)
         for runner in tools.departures.runners {
             let status = await runner.status
             if status.record == nil { all.append(status) }

@@ -33,7 +33,8 @@ package struct MachineService: MachinePart, NodeComponent {
         let (configuration, logger) = (environment.configuration, environment.logger)
         let tools = MachineTools(
             environment: environment, storage: storage, host: host, store: try MachineStore(stateFolder: configuration.directories.state),
-            roster: MachineRoster(), departures: Departures(configuration: configuration, logger: logger), networks: networks,
+            roster: MachineRoster(), departures: Departures(configuration: configuration, jobs: environment.jobs, logger: logger),
+            networks: networks,
             launcher: QEMULauncher(environment: environment, host: host, storage: storage, networks: networks), clock: SystemClock(),
             heartbeat: HeartbeatProcess(
                 runtime: configuration.directories.runtime, usesKernelDisks: storage.usesKernelDisks, logger: logger),
@@ -72,8 +73,8 @@ package struct MachineService: MachinePart, NodeComponent {
     /// Lets go of the machines, which run on.
     package func close() async {
         tools.departures.close()
-        tools.siteMoves.close()
-        await maker.close()
+        await jobs.stop(.creation)
+        await jobs.stop(.backup)
         _ = await roster.askAll { await $0.close() }
     }
 
@@ -209,20 +210,23 @@ extension MachineService: MachineOperations {
 
     public func followMigration(_ id: UUID) async throws(APIError) -> AsyncThrowingStream<MigrationStatus, any Error> {
         if let runner = tools.departures[id] { return await runner.follow() }
-        if let job = tools.siteMoves.all.first(where: { $0.id == id }) { return job.follow() }
-        if tools.departures.history.record(id) == nil, await roster.askActive({ await $0.stored.siteMove?.id }).values.contains(id) {
-            throw error(.unreachable, "The node service on \(node) has restarted and is recovering the move.")
+        if let move = tools.siteMoves.first(where: { $0.id == id }) { return move.follow() }
+        if await recoveringMigrations().contains(where: { $0.id == id }) {
+            throw error(.unreachable, "The node service on \(node) has restarted and is recovering the migration.")
         }
-        if let record = tools.departures.history.record(id) {
-            return AsyncThrowingStream { continuation in
-                continuation.yield(record.asStatus)
-                continuation.finish()
-            }
+        if let record = tools.departures.history.record(id) { return Followers.over(record.asStatus) }
+        // A migration that is being recovered has only a task. Older nodes have only the list of migrations.
+        let tasks = await peers.askAll { (peer) async throws(APIError) in try await peer.call(Endpoints.ownTask, id).task }
+        for case (let peer, .success(let task)) in tasks where task.kind == .migration && task.outcome == nil {
+            if let client = peers.client(of: peer) { return try await client.followMigration(id) }
         }
-        let theirs = await peers.answers { (peer) async throws(APIError) in try await peer.ownMigrations() }
-        if let peer = theirs.first(where: { $0.value.contains { $0.id == id } })?.key, let client = peers.client(of: peer) {
-            return try await client.followMigration(id)
+        let theirs = await peers.askAll { (peer) async throws(APIError) in try await peer.ownMigrations() }
+        for case (let peer, .success(let migrations)) in theirs where migrations.contains(where: { $0.id == id }) {
+            if let client = peers.client(of: peer) { return try await client.followMigration(id) }
         }
+        // A node that does not respond can be the source.
+        for case .failure(let failure) in tasks.values where failure.code != .notFound { throw failure }
+        for case .failure(let failure) in theirs.values { throw failure }
         throw error(.notFound, "No node has a record of migration \(id). See: apus migration list")
     }
 

@@ -28,13 +28,14 @@ extension MemoryRuntime {
         let hypervisor = Hypervisor(
             Hypervisor.Host(acceleration: .tcg, allowsVhostNet: false, cpu: cpu, user: user, cache: directory + "/facts"),
             status: Hypervisor.Status(facts: facts))
+        let environment = NodeEnvironment(
+            configuration: configuration, registry: self, peers: try Peers(configuration: configuration), logger: silentLogger)
         return MachineTools(
-            environment: NodeEnvironment(
-                configuration: configuration, registry: self, peers: try Peers(configuration: configuration), logger: silentLogger),
+            environment: environment,
             storage: StorageAccess(configuration: nil, node: node.name, authority: .configuration, dataPath: nil, logger: silentLogger),
             host: HostCapabilities(machineUser: user, users: MachineUsers(like: user, in: .standard), hypervisor: hypervisor, cpu: cpu),
             store: try MachineStore(stateFolder: directories.state), roster: MachineRoster(),
-            departures: Departures(configuration: configuration, logger: silentLogger),
+            departures: Departures(configuration: configuration, jobs: environment.jobs, logger: silentLogger),
             networks: HostNetworks(configuration: configuration, registry: self, logger: silentLogger), launcher: self, clock: clock,
             heartbeat: HeartbeatProcess(runtime: directories.runtime, usesKernelDisks: false, logger: silentLogger), secondSite: sites)
     }

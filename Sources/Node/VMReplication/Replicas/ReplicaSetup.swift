@@ -26,7 +26,7 @@ struct ReplicaSetup: SitePart {
     /// - Returns: The node that the sender must connect to; nil for this node.
     func locate(creatingWith maker: MachineMaker) async throws -> NodeName? {
         // An earlier upload may have started the creation.
-        if let creation = await maker.creations.values.first(where: { $0.id == id }) { _ = await creation.task.value(until: nil) }
+        if let creation = await maker.creations.values.first(where: { $0.id == id }) { await creation.wait() }
         let state = try await currentState()
         guard let entry = state.machine(withID: id) else {
             let target = try target(in: state)

@@ -15,14 +15,14 @@ import VMRuntime
 /// The source of a move to another site (decision 0058).
 struct OutgoingSiteMove: SitePart {
     let vm: any SiteHandle
-    let job: SiteMoveJob
+    let control: SiteMoveControl
     let move: StoredSiteMove
     let offer: SiteMoveOffer
     /// nil for a stopped VM.
     let local: LocalMachine?
 
     let runtime: SiteRuntime
-    private var name: VMName { job.order.vm }
+    private var name: VMName { control.order.vm }
 
     /// Checks the request, and starts the move in the background.
     static func start(_ vm: isolated some SiteHandle, _ request: SiteMoveRequest, in runtime: SiteRuntime) async throws -> MigrationStatus {
@@ -36,17 +36,18 @@ struct OutgoingSiteMove: SitePart {
             guard definition == checked.entry.machine.definition, entry.desired == checked.entry.desired, vm.stored.outgoing == nil,
                 checked.guest == nil || vm.local != nil
             else { throw vm.error(.refused, "\(vm.name) changed while the move was being checked. Try again.") }
-            let job = SiteMoveJob(order: checked.order, source: vm.node)
+            let control = SiteMoveControl(order: checked.order, source: vm.node)
             let move = StoredSiteMove(
-                id: job.id, site: checked.site.id, generation: entry.replication?.generation ?? 1, epoch: entry.epoch, order: job.order)
+                id: control.id, site: checked.site.id, generation: entry.replication?.generation ?? 1, epoch: entry.epoch,
+                order: control.order)
             let offer = SiteMoveOffer(
-                id: job.id, vm: definition.id, generation: move.generation, guest: checked.guest, hardware: definition.hardware,
+                id: control.id, vm: definition.id, generation: move.generation, guest: checked.guest, hardware: definition.hardware,
                 startedAt: await vm.local?.guestInfo.startedAt)
             do { try vm.update { $0.siteMove = move } } catch { throw vm.translate(error, while: "Moving \(vm.name)") }
             vm.enter(.copyingDisks)
-            let outgoing = OutgoingSiteMove(vm: vm, job: job, move: move, offer: offer, local: vm.local, runtime: runtime)
-            vm.tools.siteMoves.start(job) { await outgoing.run() }
-            return job.status
+            let outgoing = OutgoingSiteMove(vm: vm, control: control, move: move, offer: offer, local: vm.local, runtime: runtime)
+            control.start(in: vm.tools.environment.jobs) { await outgoing.run() }
+            return control.status
         }
     }
 
@@ -55,7 +56,7 @@ struct OutgoingSiteMove: SitePart {
         do {
             try await begin()
             try await SiteConnector(environment: environment).withChannel(
-                to: move.site, service: .move, target: .node(job.order.destination)
+                to: move.site, service: .move, target: .node(control.order.destination)
             ) {
                 channel in
                 try await withThrowingTaskGroup(of: Void.self) { group in
@@ -69,14 +70,14 @@ struct OutgoingSiteMove: SitePart {
         } catch { failure = translate(error, while: "Moving \(name)").message }
         await vm.enter(.exclusive)
         // Without a proposed release, the guest need not wait for the log.
-        if !job.state.isCommitted, let memory {
+        if !control.state.isCommitted, let memory {
             do { try await memory.abort() } catch { await vm.log("failed to cancel a memory transfer, will retry later", error) }
         }
         do { try await SiteMoveCompletion(runtime: runtime).finishOutgoing(vm) } catch {
             await vm.log("failed to end a site move, will retry later", error)
         }
         let state = await vm.logEntry?.replication
-        let isDecided = await vm.stored.siteMove == nil || !job.state.isCommitted
+        let isDecided = await vm.stored.siteMove == nil || !control.state.isCommitted
         await vm.enter(nil)
         await vm.reconcile()
         await SiteMoveCompletion(runtime: runtime).recover(vm, isUrgent: failure == nil)
@@ -86,7 +87,7 @@ struct OutgoingSiteMove: SitePart {
     }
 
     private var memory: SiteMemoryTransfer? {
-        offer.guest == nil ? nil : local.map { SiteMemoryTransfer(local: $0, job: job, streams: streams(of: $0)) }
+        offer.guest == nil ? nil : local.map { SiteMemoryTransfer(local: $0, control: control, streams: streams(of: $0)) }
     }
 
     private func begin() async throws {
@@ -100,7 +101,7 @@ struct OutgoingSiteMove: SitePart {
     private func supervise() async throws {
         while await pause(for: .milliseconds(200)) {
             let isCurrent = await vm.logEntry?.replication?.move == move.id
-            let state = job.state
+            let state = control.state
             if state.isCommitted { continue }
             if state.isCanceled { throw CancellationError() }
             guard isCurrent else { throw error(.failed, "The replication state of \(name) changed during the move.") }
@@ -110,34 +111,34 @@ struct OutgoingSiteMove: SitePart {
             if state.progress.phase == .preparing, let disks = await sender.progress(of: offer.vm),
                 let activity = disks.activity, let fraction = disks.fraction
             {
-                job.update { $0.progress.note = "Replication: \(activity), \(Int(fraction * 20) * 5)%." }
+                control.update { $0.progress.note = "Replication: \(activity), \(Int(fraction * 20) * 5)%." }
             }
         }
     }
 
     private func transfer(over channel: SiteChannel) async throws {
-        job.update { $0.progress.note = "Preparing the replica." }
-        let last = try await sender.withExclusiveCycles(offer.vm, node: job.order.destination) { cycles in
+        control.update { $0.progress.note = "Preparing the replica." }
+        let last = try await sender.withExclusiveCycles(offer.vm, node: control.order.destination) { cycles in
             try await catchUp(cycles)
             try await enter(memory == nil ? .exclusive : .copyingMemory)
             try await SiteMoveMessage.offer(offer: offer).perform(on: channel, within: .seconds(120))
             await tools.departures.pausePoint.wait(at: "site-prepared")
             if let memory { return try await sendLive(memory, cycles, over: channel) }
             if local != nil {
-                job.update { ($0.stoppedAt, $0.progress.note) = (.now, "Shutting down \(name).") }
+                control.update { ($0.stoppedAt, $0.progress.note) = (.now, "Shutting down \(name).") }
                 try await vm.shutDownForSiteMove()
             }
             return try await sendLastChanges(cycles, over: channel)
         }
         await tools.departures.pausePoint.wait(at: "site-sent")
-        try job.commit()
+        try control.commit()
         let starts = await vm.stored.shouldRun
         try await Self.store(RecoveryPoint(id: last.point, capturedAt: last.capturedAt, receivedAt: Date()), in: vm)
         try await vm.commit(.release(handover: SiteHandover(move: move.id, point: last.point, starts: starts))) { $0?.role == .replica }
-        job.update { $0.progress.phase = .resuming }
+        control.update { $0.progress.phase = .resuming }
         await tools.departures.pausePoint.wait(at: "site-released")
         try await SiteMoveMessage.released(starts: starts).perform(on: channel, within: .seconds(60))
-        job.update { $0.downtime = $0.stoppedAt?.duration(to: .now) ?? .zero }
+        control.update { $0.downtime = $0.stoppedAt?.duration(to: .now) ?? .zero }
         try await SiteMoveCompletion(runtime: runtime).finishOutgoing(vm)
         try await SiteMoveMessage.done.perform(on: channel)
     }
@@ -154,7 +155,7 @@ struct OutgoingSiteMove: SitePart {
     @discardableResult
     private func run(_ cycles: ReplicationCycles, isGuestStopped: Bool = false) async throws -> CompletedCycle {
         let cycle = try await cycles.run(isGuestStopped: isGuestStopped)
-        job.update { $0.diskBytes += cycle.sentBytes }
+        control.update { $0.diskBytes += cycle.sentBytes }
         return cycle
     }
 
@@ -169,7 +170,7 @@ struct OutgoingSiteMove: SitePart {
         _ memory: SiteMemoryTransfer, _ cycles: ReplicationCycles, over control: SiteChannel
     ) async throws -> CompletedCycle {
         let connector = SiteConnector(environment: environment)
-        return try await connector.withChannel(to: move.site, service: .moveStream, target: .node(job.order.destination)) { stream in
+        return try await connector.withChannel(to: move.site, service: .moveStream, target: .node(control.order.destination)) { stream in
             try await stream.send(offer)
             return try await memory.sending(over: stream) {
                 try await withThrowingTaskGroup(of: Void.self) { group in
@@ -192,7 +193,7 @@ struct OutgoingSiteMove: SitePart {
     /// Runs cycles while the memory is copied, so that little is left when the guest stops.
     private func keepUp(_ cycles: ReplicationCycles) async throws {
         var next = ContinuousClock.now + .seconds(1)
-        while job.state.stoppedAt == nil {
+        while control.state.stoppedAt == nil {
             if next <= .now {
                 try await run(cycles)
                 next = .now + .seconds(1)
@@ -203,21 +204,22 @@ struct OutgoingSiteMove: SitePart {
 
     private func sendLastChanges(_ cycles: ReplicationCycles, over channel: SiteChannel) async throws -> CompletedCycle {
         let last = try await run(cycles, isGuestStopped: true)
-        job.update { $0.deadline = nil }
+        control.update { $0.deadline = nil }
         try await SiteMoveMessage.disksSent(point: last.point).perform(on: channel)
         return last
     }
 
     /// - Parameter hasLeft: nil if the log has not decided yet.
     private func record(hasLeft: Bool?, state replication: ReplicationState?, failure: String?) async -> MigrationRecord {
-        let (state, target) = (job.state, job.order.target)
+        let (state, target) = (control.state, control.order.target)
         var record = MigrationRecord(
-            id: job.id, order: job.order, source: node, outcome: .failed, owner: nil, isRunning: false, startedAt: move.startedAt,
-            totalMilliseconds: job.status.progress.elapsedMilliseconds, transferredBytes: state.progress.transferredBytes + state.diskBytes,
+            id: control.id, order: control.order, source: node, outcome: .failed, owner: nil, isRunning: false, startedAt: move.startedAt,
+            totalMilliseconds: control.status.progress.elapsedMilliseconds,
+            transferredBytes: state.progress.transferredBytes + state.diskBytes,
             passes: max(state.progress.pass, 1), message: failure ?? "")
-        record.requestedBy = job.requestedBy
+        record.requestedBy = control.requestedBy
         if let downtime = state.downtime {
-            (record.outcome, record.owner, record.isRunning) = (.completed, job.order.destination, local != nil)
+            (record.outcome, record.owner, record.isRunning) = (.completed, control.order.destination, local != nil)
             if local != nil { record.blackoutMilliseconds = downtime.milliseconds }
             record.message =
                 replication?.settings.isTemporary == true

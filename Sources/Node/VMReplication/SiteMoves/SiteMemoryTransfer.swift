@@ -12,29 +12,30 @@ import VMRuntime
 /// Drives the source's QEMU through a migration whose stream goes to another site.
 struct SiteMemoryTransfer: Sendable {
     private let local: LocalMachine
-    private let job: SiteMoveJob
+    private let control: SiteMoveControl
     private let transfer: QEMUTransfer
     /// Longer than within a site, because TCP recovers slowly on a long link.
     private let stallLimit: Duration
 
-    init(local: LocalMachine, job: SiteMoveJob, streams: MemoryStreams) {
+    init(local: LocalMachine, control: SiteMoveControl, streams: MemoryStreams) {
         let timeouts = MigrationTimeouts(memoryBytes: UInt64(local.machine.definition.memoryMiB) << 20)
-        (self.local, self.job, stallLimit) = (local, job, timeouts.stalled * 2)
-        transfer = QEMUTransfer(monitor: local.monitor, streams: streams, migration: job.id, timeouts: timeouts)
+        (self.local, self.control, stallLimit) = (local, control, timeouts.stalled * 2)
+        transfer = QEMUTransfer(monitor: local.monitor, streams: streams, migration: control.id, timeouts: timeouts)
     }
 
     /// Starts the migration, and relays its stream while `body` runs.
     func sending<Value: Sendable>(over channel: SiteChannel, _ body: @escaping @Sendable () async throws -> Value) async throws -> Value {
-        try await transfer.prepare(order: job.order, allowedBlackout: ConvergenceLadder(order: job.order).allowedBlackout, cacheBytes: nil)
+        try await transfer.prepare(
+            order: control.order, allowedBlackout: ConvergenceLadder(order: control.order).allowedBlackout, cacheBytes: nil)
         try await local.monitor.execute(.migrateSetParameters(QMPMigrationParameters(tlsCredentials: "")))
-        job.update { ($0.progress.phase, $0.progress.note) = (.transferring, nil) }
+        control.update { ($0.progress.phase, $0.progress.note) = (.transferring, nil) }
         await local.set(.migrating)
         let socket = try await SiteMemoryStream.accept(from: local.process) { try await transfer.start(by: $0) }
         return try await withThrowingTaskGroup(of: Value?.self) { group in
             group.addTask { try await body() }
             group.addTask {
                 // The stream also ends after the device state. QEMU then reports whether it was complete.
-                do { try await SiteMemoryStream.relay(socket, channel) } catch  where job.state.progress.phase == .deviceState {}
+                do { try await SiteMemoryStream.relay(socket, channel) } catch  where control.state.progress.phase == .deviceState {}
                 return nil
             }
             defer { group.cancelAll() }
@@ -45,14 +46,14 @@ struct SiteMemoryTransfer: Sendable {
 
     /// Returns when QEMU has stopped the guest and waits with active disks.
     func waitForSwitchover() async throws {
-        var (ladder, meter) = (ConvergenceLadder(order: job.order), ThroughputMeter())
+        var (ladder, meter) = (ConvergenceLadder(order: control.order), ThroughputMeter())
         let began = ContinuousClock.now
         var (progressAt, nextSample) = (began, began)
         while try await status() != .preSwitchover {
             try await Task.sleep(for: .milliseconds(20))
             guard nextSample <= .now, let statistics = await transfer.statistics() else { continue }
             nextSample = .now + .milliseconds(100)
-            if statistics.transferredBytes != job.state.progress.transferredBytes { progressAt = .now }
+            if statistics.transferredBytes != control.state.progress.transferredBytes { progressAt = .now }
             guard progressAt.duration(to: .now) < stallLimit else { throw stalled }
             meter.note(bytes: statistics.transferredBytes, at: began.duration(to: .now))
             report(statistics, bytesPerSecond: meter.bytesPerSecond)
@@ -61,19 +62,20 @@ struct SiteMemoryTransfer: Sendable {
             case .throttleEarlier: try await transfer.throttleEarlier()
             case .giveUp, .startPostCopy:
                 throw APIError(
-                    .failed, "\(job.order.vm) changes its memory faster than the link transfers it. Raise --max-downtime, or use --restart."
+                    .failed,
+                    "\(control.order.vm) changes its memory faster than the link transfers it. Raise --max-downtime, or use --restart."
                 )
             case nil: break
             }
         }
-        job.update { ($0.progress.phase, $0.stoppedAt, $0.deadline) = (.preSwitchover, .now, .now + SiteMoveRules.finalCycleTimeout) }
+        control.update { ($0.progress.phase, $0.stoppedAt, $0.deadline) = (.preSwitchover, .now, .now + SiteMoveRules.finalCycleTimeout) }
     }
 
     /// Sends the rest. Afterwards QEMU's disks are inactive, and it never resumes the guest automatically.
     func sendDeviceState() async throws {
-        job.update { $0.progress.phase = .deviceState }
+        control.update { $0.progress.phase = .deviceState }
         try await transfer.continueSwitchover()
-        let timeout = stallLimit + .milliseconds(4 * job.order.maxBlackoutMilliseconds)
+        let timeout = stallLimit + .milliseconds(4 * control.order.maxBlackoutMilliseconds)
         let deadline = ContinuousClock.now + timeout
         while try await status(within: timeout) != .completed {
             guard ContinuousClock.now < deadline else { throw stalled }
@@ -84,7 +86,7 @@ struct SiteMemoryTransfer: Sendable {
 
     /// Cancels an incomplete migration, after which QEMU resumes the guest.
     func abort() async throws {
-        let phase = job.state.progress.phase
+        let phase = control.state.progress.phase
         guard phase != .preparing, !local.process.hasEnded else { return }
         if phase == .deviceState { try await transfer.breakOffSwitchover() } else { try await transfer.cancel(isSwitchingOver: false) }
         try await transfer.settle()
@@ -99,7 +101,7 @@ struct SiteMemoryTransfer: Sendable {
     }
 
     private func report(_ statistics: TransferStatistics, bytesPerSecond: UInt64) {
-        job.update {
+        control.update {
             $0.progress = MigrationProgress(
                 phase: $0.progress.phase, pass: statistics.pass, totalBytes: statistics.totalBytes,
                 transferredBytes: statistics.transferredBytes, remainingBytes: statistics.remainingBytes, bytesPerSecond: bytesPerSecond,

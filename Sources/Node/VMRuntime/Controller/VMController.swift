@@ -178,8 +178,6 @@ actor VMController: ManagedVM {
 
     /// The service ends; the machine runs on.
     func close() async {
-        for backup in copies.backups { backup.task.cancel() }
-        for backup in copies.backups { _ = await backup.task.value }
         await LiveRestore.endShowing(self)
         await local?.detach()
     }
@@ -199,7 +197,8 @@ actor VMController: ManagedVM {
         guard local == nil, rest.state == .stopped, queue.lock.isFree, isSettled, since.nextRound > clock.now else { return false }
         guard !isMovingBetweenSites, inLog.replication?.hasPendingMove != true else { return false }
         let isStopped = inLog.desired == .stopped && inLog.problem == nil && !stored.shouldRun && stored.isConfirmed == true
-        let isBusy = arrival != nil || stored.outgoing != nil || stored.awaitsNode == true || awaitsDependencies || !copies.backups.isEmpty
+        let isBusy =
+            arrival != nil || stored.outgoing != nil || stored.awaitsNode == true || awaitsDependencies || FileBackup.job(of: self) != nil
         let machine = inLog.machine
         let isComplete = machine.isIncomplete != true && machine.partialSnapshot == nil && inLog.withoutLooseRoom == machine
         return isStopped && !isBusy && isComplete && stored.machine == machine

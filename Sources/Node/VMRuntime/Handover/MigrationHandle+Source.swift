@@ -56,7 +56,8 @@ extension MigrationHandle {
         }
         let runner = SourceRunner(id: id, order: order, epoch: record.epoch, local: local, tools: sourceTools)
         departure = runner
-        tools.departures.begin(runner) { await self.attend(runner) }
+        let cancel: @Sendable () async throws(APIError) -> Void = { () async throws(APIError) in _ = try await self.cancelMigration() }
+        tools.departures.begin(runner, cancel: cancel) { await self.attend(runner) }
         return await runner.status
     }
 
@@ -143,7 +144,7 @@ extension MigrationHandle {
                 throw translate(error, while: "Canceling the migration of \(name)")
             }
         }
-        if let job = tools.siteMoves.all.first(where: { $0.id == stored.siteMove?.id }) { return try job.cancel() }
+        if let job = tools.siteMoves.first(where: { $0.id == stored.siteMove?.id }) { return try job.cancel() }
         // One that has its record has ended, and only waits for late frames.
         guard let departure, await departure.record == nil else { throw error(.refused, "\(name) is not being migrated.") }
         if await departure.isCancelled { return await departure.status }

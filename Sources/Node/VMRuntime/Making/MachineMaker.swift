@@ -17,7 +17,9 @@ import VMDefinitions
 package actor MachineMaker: MachinePart {
     package nonisolated let tools: MachineTools
     /// Machines that are being made here.
-    package private(set) var creations: [VMName: Creation] = [:]
+    package var creations: [VMName: Job] {
+        Dictionary(tools.environment.jobs.running(.creation).map { (VMName(unchecked: $0.summary.subject), $0) }) { first, _ in first }
+    }
 
     init(tools: MachineTools) { self.tools = tools }
 
@@ -39,20 +41,16 @@ package actor MachineMaker: MachinePart {
         _ name: VMName, _ id: UUID, _ work: @escaping @Sendable (DiskProgress) async throws(APIError) -> VMStatus
     ) async throws(APIError) -> VMStatus {
         // From here to the entry in `creations` nobody else comes in.
-        if let known = creations[name] {
-            throw error(
-                .refused, "\(name) is already being created by an earlier request. \(known.progress.note) See: apus vm show \(name)")
+        if let known = creations[name]?.detail as? DiskProgress {
+            throw error(.refused, "\(name) is already being created by an earlier request. \(known.note) See: apus vm show \(name)")
         }
         let progress = DiskProgress()
-        let task = Task {
-            let outcome = await Result { () async throws(APIError) in try await work(progress) }
-            self.creations[name] = nil
-            return outcome
-        }
-        creations[name] = Creation(id: id, task: task, progress: progress)
-        // Ends early when whoever asked is gone, or its time is over.
-        if let outcome = await task.value(until: nil) { return try outcome.get() }
-        throw error(.timeout, "\(name) is still being created in the background. \(progress.note) See: apus vm show \(name)")
+        let job = Job(
+            .creation, id: id, kind: .creation, subject: name.rawValue, title: "Creating \(name)",
+            operation: Endpoints.createMachine.description, detail: progress)
+        job.observe { progress.progress }
+        tools.environment.jobs.start(job) { try await work(progress) }
+        return try await job.value()
     }
 
     /// Ends one that nobody wants any more.
@@ -60,15 +58,9 @@ package actor MachineMaker: MachinePart {
     /// - Returns: Whether there was one.
     package func cancel(_ name: VMName) async -> Bool {
         guard let creation = creations[name] else { return false }
-        creation.task.cancel()
-        _ = await creation.task.value
+        creation.cancel(by: requester)
+        await creation.join()
         return true
-    }
-
-    /// This service ends.
-    func close() async {
-        for creation in creations.values { creation.task.cancel() }
-        for creation in creations.values { _ = await creation.task.value }
     }
 
     private func make(

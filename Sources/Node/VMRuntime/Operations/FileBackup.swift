@@ -23,78 +23,74 @@ enum FileBackup {
         _ vm: isolated some VMHandle, to folder: String, by plan: BackupPlanName? = nil,
         _ work: @escaping @Sendable (DiskProgress) async throws(APIError) -> MachineBackup
     ) async throws(APIError) -> MachineBackup {
-        if let other = vm.copies.backups.last(where: { $0.endedAt == nil }) {
-            // Another node leads the cluster by now, and asks for it again.
-            if plan != nil, other.plan == plan, let outcome = await other.task.value(until: nil) { return try outcome.get() }
+        if let other = job(of: vm), let target = other.detail as? Target {
+            // A new leader repeats the request.
+            if plan != nil, target.plan == plan { return try await other.value() }
             throw vm.error(
                 .refused,
-                "\(vm.name) is already being backed up to \(other.folder). Wait, or cancel the backup with: "
+                "\(vm.name) is already being backed up to \(target.folder). Wait, or cancel the backup with: "
                     + "apus vm backup \(vm.name) --cancel")
         }
-        let progress = DiskProgress()
-        let task = Task {
-            let outcome = await Result { () async throws(APIError) in try await work(progress) }.mapError { explain(vm, $0) }
-            noteEnd(vm, outcome)
-            return outcome
-        }
-        // What ended long ago nobody asks for any more.
-        vm.copies.backups.removeAll { $0.endedAt.map { $0 < Date(timeIntervalSinceNow: -3_600) } ?? false }
-        vm.copies.backups.append(Backup(machine: vm.name, folder: folder, plan: plan, progress: progress, task: task))
-        // Ends early when whoever asked is gone, or its time is over.
-        if let outcome = await task.value(until: nil) { return try outcome.get() }
-        throw vm.error(
-            .timeout,
-            "The backup of \(vm.name) is still in progress and continues in the background. Check the progress with: "
-                + "apus vm show \(vm.name)"
-        )
+        let target = Target(folder: folder, plan: plan)
+        let backup = Job(
+            .backup, subject: vm.name.rawValue, title: "Backing up \(vm.name) to \(folder)", operation: Endpoints.backUpMachine.description,
+            detail: target)
+        vm.tools.environment.jobs.start(backup) { [vm] in try await run(vm, target, work) }
+        return try await backup.value()
     }
+
+    private struct Target {
+        var folder: String
+        /// nil for a backup to files.
+        var plan: BackupPlanName?
+    }
+
+    /// Returns the running backup of a VM.
+    static func job(of vm: isolated some VMHandle) -> Job? { vm.tools.environment.jobs.running(.backup, subject: vm.name.rawValue).first }
 
     static func cancelBackup(_ vm: isolated some VMHandle) async throws(APIError) {
-        guard let index = vm.copies.backups.lastIndex(where: { $0.endedAt == nil }) else {
+        guard let backup = job(of: vm), let target = backup.detail as? Target else {
             throw vm.error(.refused, "\(vm.name) is not being backed up.")
         }
-        let backup = vm.copies.backups[index]
-        if backup.cancelledBy == nil { vm.copies.backups[index].cancelledBy = vm.requester }
-        backup.task.cancel()
-        _ = await backup.task.value
-        if vm.copies.backups.first(where: { $0.id == backup.id })?.problem == nil {
-            throw vm.error(.refused, "The backup of \(vm.name) in \(backup.folder) completed before it could be canceled.")
+        backup.cancel(by: vm.requester)
+        await backup.join()
+        if backup.summary.outcome == .done {
+            throw vm.error(.refused, "The backup of \(vm.name) in \(target.folder) completed before it could be canceled.")
         }
     }
 
-    /// Says of one that was cancelled who did that, and not what it was just doing.
+    /// Replaces the error of a canceled backup with the name of the user who canceled it.
     static func explain(_ vm: isolated some VMHandle, _ problem: APIError) -> APIError {
-        guard let by = vm.copies.backups.last?.cancelledBy else { return problem }
-        return vm.error(.refused, "The backup of \(vm.name) was canceled by \(by).")
+        guard let user = Job.current?.canceledBy else { return problem }
+        Job.current?.markCanceled()
+        return vm.error(.refused, "The backup of \(vm.name) was canceled by \(user).")
     }
 
-    private static func noteEnd(_ vm: isolated some VMHandle, _ result: Result<MachineBackup, APIError>) {
-        guard let index = vm.copies.backups.indices.last else { return }
-        vm.copies.backups[index].endedAt = Date()
-        if case .failure(let problem) = result {
-            vm.copies.backups[index].problem = problem.message
+    private static func run(
+        _ vm: isolated some VMHandle, _ target: Target, _ work: @Sendable (DiskProgress) async throws(APIError) -> MachineBackup
+    ) async throws(APIError) -> MachineBackup {
+        do throws(APIError) {
+            let backup = try await work(DiskProgress())
+            vm.note { $0.backup = nil }
+            return backup
+        } catch {
+            let problem = explain(vm, error)
             vm.logger.warning("backup failed", metadata: ["vm": "\(vm.name)", "reason": "\(problem)"])
-            // This service ends, and the next one finds the note and tells of it.
-            if Task.isCancelled, vm.copies.backups[index].cancelledBy == nil { return }
-            // Of a plan's the cluster is told by whoever made it.
-            if vm.copies.backups[index].plan != nil { return }
-            vm.recordEvent(vm.name, "The backup of \(vm.name) to \(vm.copies.backups[index].folder) failed: \(problem.message)", .warning)
+            // The leader reports the failure of a plan, and the next node service reports an interruption.
+            guard target.plan == nil, Job.current?.isInterrupted != true else { throw problem }
+            vm.recordEvent(vm.name, "The backup of \(vm.name) to \(target.folder) failed: \(problem.message)", .warning)
+            vm.note { $0.backup = nil }
+            throw problem
         }
-        vm.note { $0.backup = nil }
     }
 
     /// Its machines have to leave the node, or to shut down because the host goes off.
     ///
     /// - Parameter ofPlansAlone: Others are waited for. Those of plans are made again on the next node.
     static func endBackups(_ vm: isolated some VMHandle, ofPlansAlone: Bool) {
-        for backup in vm.copies.backups where backup.endedAt == nil && backup.plan != nil { backup.task.cancel() }
-        if ofPlansAlone { return }
-        for index in vm.copies.backups.indices
-        where vm.copies.backups[index].endedAt == nil && vm.copies.backups[index].cancelledBy == nil && vm.copies.backups[index].plan == nil
-        {
-            vm.copies.backups[index].cancelledBy = "the shutdown of \(vm.node)"
-            vm.copies.backups[index].task.cancel()
-        }
+        guard let backup = job(of: vm), let target = backup.detail as? Target else { return }
+        if target.plan != nil { return backup.abort() }
+        if !ofPlansAlone { backup.cancel(by: "the shutdown of \(vm.node)") }
     }
 
     /// After a restart of the service: what the one before did not finish is no backup.
@@ -106,7 +102,7 @@ enum FileBackup {
             if try await BackupFiles(of: vm.stored.machine.definition, in: folder).clearAway() { rest = nil }
         } catch { rest = "The partial files end in \(NewImageFile.ending) and can be deleted. Automatic cleanup failed: \(error)" }
         // The next one may be under way.
-        if vm.copies.backups.isEmpty { vm.note { $0.backup = nil } }
+        if job(of: vm) == nil { vm.note { $0.backup = nil } }
         guard let rest else { return }
         vm.recordEvent(
             vm.name, "The backup of \(vm.name) to \(folder) failed because the node service on \(vm.node) stopped. \(rest)", .warning)

@@ -41,7 +41,7 @@ enum RepositoryBackup {
         case .success(let made):
             change = .recordBackup(plan: plan, machine: vm.name, madeAt: WallTime(made.date), problem: nil, unfrozen: made.unfrozen)
         case .failure(let problem):
-            guard vm.copies.backups.last?.cancelledBy != nil else { return }
+            guard Job.current?.canceledBy != nil else { return }
             change = .recordBackup(plan: plan, machine: vm.name, madeAt: nil, problem: FileBackup.explain(vm, problem).message)
         }
         // In a task of its own: one that was cancelled orders nothing any more.

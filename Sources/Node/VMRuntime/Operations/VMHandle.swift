@@ -110,8 +110,6 @@ package struct DiskCopies {
     var progress: DiskProgress?
     /// Set while the VM itself is being created.
     var making: DiskProgress?
-    /// The current and recent backup jobs, oldest first.
-    var backups: [Backup] = []
     var restoring = Restoring()
     var memory: MemoryTransfer?
     /// Increases before anything can write to the disks of a stopped VM. Readers without the operation lock compare it.

@@ -316,7 +316,7 @@ actor ClusterFollower: MachinePart {
         guard let id = registry.nodeID, let state = await registry.state else { return [] }
         let known = Dictionary(state.machines.values.map { ($0.machine.definition.id, $0) }) { _, last in last }
         let making = await maker.creations
-        for (name, creation) in making where roster[name] != nil && known[creation.id]?.owner != id { creation.task.cancel() }
+        for (name, creation) in making where roster[name] != nil && known[creation.id]?.owner != id { creation.abort() }
         return try await withThrowingTaskGroup(of: UUID?.self) { group in
             for controller in roster.all.values { group.addTask { try await controller.endIfForeign(known, in: state, on: id) } }
             var open = Set(making.values.map(\.id))

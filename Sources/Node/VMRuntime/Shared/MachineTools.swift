@@ -19,14 +19,14 @@ package struct MachineTools: Sendable {
     package let networks: HostNetworks
     let launcher: any VMLauncher
     let clock: any NodeClock
-    package let siteMoves = SiteMoveJobs()
+    package var siteMoves: [SiteMoveControl] { environment.jobs.running(.siteMove).compactMap { $0.detail as? SiteMoveControl } }
     let certificateWarning = CertificateWarning()
     let readiness = ReadinessMonitor()
     let heartbeat: HeartbeatProcess
     let secondSite: any SecondSite
 
     /// The VM for an operation between sites; nil if it is not on this node.
-    func handle(of name: VMName) -> (any SiteHandle)? { roster[name] }
+    package func handle(of name: VMName) -> (any SiteHandle)? { roster[name] }
 }
 
 /// A part of the node that looks after machines, or uses what they share.

@@ -13,7 +13,7 @@ struct MigrationFollower {
     let begin: Begin
     var display: any ProgressDisplay
     /// How long to look for a node service that went away.
-    var patience = Duration.seconds(30)
+    var patience = Duration.seconds(60)
 
     private enum Event: Sendable {
         case started(MigrationStatus)
@@ -104,6 +104,10 @@ struct MigrationFollower {
                 }
             } catch {
                 failure = error as? APIError ?? APIError(.failed, String(describing: error))
+            }
+            // After a power failure of the source, only the task history knows the migration.
+            if failure?.code == .notFound, let problem = try? await client.call(Endpoints.task, id).task.problem {
+                failure = APIError(.failed, problem)
             }
             // The node service is restarting, or the network hiccups; the machine and its migration are not bound to either.
             let isWorthWaiting = failure.map { [.unreachable, .timeout].contains($0.code) } ?? true

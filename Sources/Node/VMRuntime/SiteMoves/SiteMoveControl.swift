@@ -3,9 +3,10 @@ import ClusterModel
 import Foundation
 import MigrationRules
 import Synchronization
+import VMMigration
 
 /// The progress and the cancellation of one outgoing move.
-package final class SiteMoveJob: Sendable {
+package final class SiteMoveControl: Sendable {
     package struct State {
         package var progress = MigrationProgress(phase: .preparing)
         package var diskBytes: UInt64 = 0
@@ -24,11 +25,13 @@ package final class SiteMoveJob: Sendable {
     package let source: NodeName
     package let requestedBy = Requester.name ?? Requester.root
     private let began = ContinuousClock.now
-    private let followers = Followers<MigrationStatus>()
+    private let feed: StatusFeed<MigrationStatus>
     private let current = Mutex(State())
-    private let result = Mutex<MigrationStatus?>(nil)
 
-    package init(order: MigrationOrder, source: NodeName) { (self.order, self.source) = (order, source) }
+    package init(order: MigrationOrder, source: NodeName) {
+        (self.order, self.source) = (order, source)
+        feed = StatusFeed(MigrationStatus(id: id, order: order, source: source, progress: State().progress))
+    }
 
     package var state: State { current.withLock { $0 } }
     package var status: MigrationStatus {
@@ -39,12 +42,10 @@ package final class SiteMoveJob: Sendable {
 
     package func update(_ change: (inout State) -> Void) {
         current.withLock { change(&$0) }
-        followers.tell(status)
+        feed.update { $0 = status }
     }
 
-    package func follow() -> Followers<MigrationStatus>.Stream {
-        result.withLock { $0.map(Followers.over) ?? followers.follow(from: status) }
-    }
+    package func follow() -> Followers<MigrationStatus>.Stream { feed.follow() }
 
     package func cancel() throws(APIError) -> MigrationStatus {
         update { if !$0.isCommitted { $0.isCanceled = true } }
@@ -59,30 +60,18 @@ package final class SiteMoveJob: Sendable {
         guard state.isCommitted else { throw CancellationError() }
     }
 
-    package func finish(with status: MigrationStatus) {
-        result.withLock { $0 = status }
-        followers.tell(status)
-        followers.end()
-    }
-}
-
-/// The moves that leave this node for another site. It owns their tasks.
-package final class SiteMoveJobs: Sendable {
-    private let running = Mutex<[UUID: (job: SiteMoveJob, task: Task<Void, Never>)]>([:])
-
-    var all: [SiteMoveJob] { running.withLock { $0.values.map(\.job) } }
-
-    package func start(_ job: SiteMoveJob, _ run: @escaping @Sendable () async -> MigrationStatus) {
-        running.withLock { jobs in
-            let task = Task {
-                let status = await run()
-                self.running.withLock { $0[job.id] = nil }
-                job.finish(with: status)
+    /// Runs the move as a job.
+    ///
+    /// - Parameter run: Returns the final status.
+    package func start(in jobs: JobRegistry, _ run: @escaping @Sendable () async -> MigrationStatus) {
+        let job = MigrationTask.job(id, order, detail: self)
+        job.observe { MigrationTask.progress(self.state.progress) }
+        job.onCancel { () async throws(APIError) in _ = try self.cancel() }
+        job.onFinish {
+            self.feed.close { status in
+                if case .success(let last as MigrationStatus)? = job.result { status = last }
             }
-            jobs[job.id] = (job, task)
         }
+        jobs.start(job) { await run() }
     }
-
-    /// Interrupts all moves. The next node service completes or cancels them.
-    func close() { for entry in running.withLock({ $0 }).values { entry.task.cancel() } }
 }
