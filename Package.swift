@@ -248,8 +248,8 @@ let package = Package(
             [
                 "Checksums", "CloudInitSeed", "ClusterAPI", "ClusterModel", "ClusterRules", "DataPath", "DiskImages", "DurableFiles",
                 "Executors", "Heartbeat", "MachineRules", "Membership", "MigrationRules", "NBDClient", "NodeClient", "NodeContext",
-                "NodeHost", "NodeStorage", "Processes", "QEMU", "QMP", "Restic", "SCSI", "SharedDisks", "SwitchoverFrames", "VMDefinitions",
-                "VMMigration", "VMProcess", "Validation", "Watchdog", crypto, logging, systemPackage,
+                "NodeHost", "NodeStorage", "QEMU", "QMP", "Restic", "SCSI", "SharedDisks", "SwitchoverFrames", "VMDefinitions",
+                "VMMigration", "VMProcess", "Watchdog", logging,
             ]),
         library(
             "Node/VMBackup",

@@ -292,7 +292,7 @@ struct VMControllerTests {
         }
     }
 
-    private func withController(_ body: (Rig) async throws -> Void) async throws {
+    func withController(_ body: (Rig) async throws -> Void) async throws {
         let directory = "/tmp/apus-controller-\(UUID().uuidString.prefix(8))"
         let clock = TestClock()
         let log = try await MemoryLog(clock: clock)
@@ -308,7 +308,7 @@ struct VMControllerTests {
 }
 
 /// A controller, and the part of `ClusterFollower` that tells it about quorum.
-private struct Rig {
+struct Rig {
     static let web = VMName(unchecked: "web")
 
     let log: MemoryLog

@@ -1,70 +1,112 @@
 import MachineRules
+import SeededRandom
 import Testing
 
-@Suite("Whose turn it is to do something to a machine")
+@Suite("Operation lock")
 struct OperationLockTests {
-    @Test("One after the other, in the order in which they asked")
+    /// A lock that a bulk copy holds.
+    private func copying(_ activity: VMActivity, isYielding: Bool) -> (OperationLock, OperationLock.Turn) {
+        var lock = OperationLock()
+        let (turn, _) = lock.ask(for: .change)
+        lock.setActivity(activity, turn)
+        lock.setYielding(isYielding, turn)
+        return (lock, turn)
+    }
+
+    @Test("Operations run in the order of their requests")
     func order() {
-        var turns = OperationLock()
-        let (first, begins) = turns.ask(for: .start)
+        var lock = OperationLock()
+        let (first, begins) = lock.ask(for: .start)
         #expect(begins)
-        let (second, third) = (turns.ask(for: .change), turns.ask(for: .delete))
+        let (second, third) = (lock.ask(for: .change), lock.ask(for: .delete))
         #expect(!second.begins && !third.begins)
-        #expect(turns.takeIfFree(for: .reconcile) == nil)
-        turns.end(first)
-        #expect(turns.next()?.id == second.turn.id)
-        #expect(turns.next() == nil)
-        turns.giveUp(third.turn)
-        turns.end(second.turn)
-        #expect(turns.next() == nil && turns.isFree)
+        #expect(lock.takeIfFree(for: .reconcile) == nil)
+        lock.end(first)
+        #expect(lock.takeIfFree(for: .reconcile) == nil)
+        #expect(lock.next()?.id == second.turn.id)
+        #expect(lock.next() == nil)
+        lock.giveUp(third.turn)
+        lock.end(second.turn)
+        #expect(lock.next() == nil && lock.isFree)
     }
 
-    @Test("Who ends a machine does not wait for one who only waits himself", arguments: OperationLock.Purpose.allCases)
-    func overtaking(purpose: OperationLock.Purpose) {
-        var turns = OperationLock()
-        let (first, _) = turns.ask(for: .shutDown)
-        let (waiting, _) = turns.ask(for: .change)
-        let (other, begins) = turns.ask(for: purpose)
-        #expect(!begins, "the first one is at work")
-        turns.setYielding(true, first)
-        #expect((turns.next()?.id == other.id) == purpose.overtakes)
-        guard purpose.overtakes else { return }
-        #expect(turns.has(first) == false)
-        // Whoever was overtaken has nothing to let go.
-        turns.end(first)
-        #expect(turns.has(other) == true)
-        turns.end(other)
-        #expect(turns.next()?.id == waiting.id)
+    @Test("Only a power-off preempts an operation that waits for the guest", arguments: VMOperation.allCases)
+    func preemption(operation: VMOperation) {
+        var lock = OperationLock()
+        let (first, _) = lock.ask(for: .shutDown)
+        let (waiting, _) = lock.ask(for: .change)
+        let (other, begins) = lock.ask(for: operation)
+        #expect(!begins)
+        lock.setYielding(true, first)
+        let preempts = [.powerOff, .failover, .clusterShutdown].contains(operation)
+        #expect((lock.next()?.id == other.id) == preempts)
+        guard preempts else { return }
+        #expect(lock.has(first) == false)
+        lock.end(first)
+        #expect(lock.has(other) == true)
+        lock.end(other)
+        #expect(lock.next()?.id == waiting.id)
     }
 
-    @Test("The node looks after a machine beside a copy of its disks, unless it reads them itself")
-    func besideCopy() throws {
-        var turns = OperationLock()
-        let (copy, _) = turns.ask(for: .copy)
-        #expect(turns.takeIfFree(for: .reconcile) == nil, "nothing may start it")
-        turns.setYielding(true, copy)
-        #expect(turns.takeIfFree(for: .discard) == nil)
-        guard let look = turns.takeIfFree(for: .reconcile) else {
-            Issue.record("the guest would stand still for hours for want of room")
-            return
+    @Test("The lock executes every cell of the rule for bulk copies", arguments: VMActivity.allCases.filter(\.isBulkCopy), [true, false])
+    func cells(activity: VMActivity, isYielding: Bool) {
+        for operation in VMOperation.allCases {
+            var (lock, copy) = copying(activity, isYielding: isYielding)
+            let (turn, begins) = lock.ask(for: operation)
+            let admission = operation.admission(during: activity)
+            #expect(begins == (admission == .run && isYielding), "\(operation)")
+            #expect(lock.canceler == (admission == .cancel ? operation : nil))
+            if begins {
+                #expect(lock.has(copy) == nil)
+                lock.end(turn)
+                #expect(lock.has(copy) == true)
+            } else if admission == .cancel {
+                lock.revokeCopy()
+                #expect(lock.next() == (isYielding ? turn : nil))
+            }
         }
-        #expect(turns.has(copy) == nil, "he has to wait until that is done")
-        turns.end(look)
-        #expect(turns.has(copy) == true)
-        // The QEMU that copied was ended.
-        let taken = turns.takeIfFree(for: .reconcile)
-        let second = try #require(taken)
-        turns.endCopy()
-        turns.end(second)
-        #expect(turns.has(copy) == false && turns.isFree)
     }
 
-    @Test("A guest whose disk refuses its writes leaves in the middle of a copy")
-    func stuck() {
-        var turns = OperationLock()
-        let (copy, _) = turns.ask(for: .copy)
-        turns.setYielding(true, copy)
-        #expect(!turns.ask(for: .move).begins)
-        #expect(turns.next(isStuck: true)?.purpose == .move)
+    @Test("Canceled zeroing blocks changes and cleanups until its last write has ended")
+    func zeroing() {
+        var (lock, zeroing) = copying(.zeroing, isYielding: true)
+        lock.revokeCopy()
+        let change = lock.ask(for: .change)
+        #expect(!change.begins)
+        #expect(lock.takeIfFree(for: .step) == nil)
+        let round = lock.ask(for: .reconcile)
+        #expect(round.begins)
+        lock.end(round.turn)
+        #expect(lock.next() == nil)
+        lock.end(zeroing)
+        #expect(lock.next() == change.turn)
+    }
+
+    @Test("In any sequence, a working holder keeps the lock, and every request gets it in the end", arguments: UInt64(0)..<100)
+    func sequences(seed: UInt64) throws {
+        var (random, lock) = (SeededGenerator(seed: seed), OperationLock())
+        var (begun, waiting) = ([OperationLock.Turn](), 0)
+        for step in 0..<600 {
+            var working = lock.current.flatMap { $0.isYielding ? nil : $0 }
+            switch step < 300 ? random.below(4) : 3 {
+            case 0:
+                let (turn, begins) = lock.ask(for: VMOperation.allCases[random.below(VMOperation.allCases.count)])
+                if begins { begun.append(turn) } else { waiting += 1 }
+            case 1:
+                if let working, working.operation.access >= .disks, let copy = random.pick(VMActivity.allCases.filter(\.isBulkCopy)) {
+                    lock.setActivity(copy, working)
+                }
+            case 2: if let turn = working.take() { lock.setYielding(true, turn) }
+            default:
+                guard !begun.isEmpty else { continue }
+                let turn = begun.remove(at: random.below(begun.count))
+                lock.end(turn)
+                if turn.id == working?.id { working = nil }
+            }
+            if lock.canceler != nil { lock.revokeCopy() }
+            while let turn = lock.next() { (begun, waiting) = (begun + [turn], waiting - 1) }
+            if let working { try #require(lock.has(working) == true, "seed \(seed), step \(step)") }
+        }
+        #expect(lock.isFree && begun.isEmpty && waiting == 0)
     }
 }

@@ -59,6 +59,40 @@ struct DiskMoveTests {
         #expect(try await place(of: machine) == old)
     }
 
+    @Test("A slow move blocks neither a pause nor a list, a drain names it, and a stop cancels it", .timeLimit(.minutes(6)))
+    func admission() async throws {
+        let machine = try MachinesTrait.get()
+        let (old, _) = try await volumes(machine.stage)
+        let client = try machine.client(n1)
+        try await machine.bring(to: n1)
+        let free = try await client.disks().compactMap(\.freeByteCount)
+        try await machine.stage.lab.throttleStorage(megabitsPerSecond: 16)
+        let move = Task { try await client.call(Endpoints.moveDisks, machine.name, body: MoveDisksRequest(volume: "csv2")) }
+        do {
+            try #require(try await eventually(within: 30) { try await client.machine(machine.name).machine.moves != nil })
+            #expect(try await client.call(Endpoints.snapshots, machine.name).isEmpty)
+            #expect(try await client.call(Endpoints.pauseMachine, machine.name).state == .paused)
+            #expect(try await client.call(Endpoints.resumeMachine, machine.name).state == .running)
+            let drain = try await client.call(Endpoints.pauseNode, n1, body: PauseNodeRequest(drain: true))
+            var isNamed = false
+            for try await change in try await client.follow(Endpoints.followChange, drain.id) {
+                isNamed = change.steps.contains { $0.text.contains("waits for the disk move of \(machine.name)") }
+                if isNamed { break }
+            }
+            #expect(isNamed)
+            try await client.call(Endpoints.resumeNode, n1, body: ResumeNodeRequest(failback: false))
+            #expect(try await client.stopMachine(machine.name, force: true).state == .stopped)
+        } catch { Issue.record(error) }
+        try await machine.stage.lab.throttleStorage(megabitsPerSecond: nil)
+        await #expect { try await move.value } throws: { "\($0)".contains("was canceled because the VM is being powered off") }
+        #expect(try await place(of: machine) == old)
+        #expect(try await eventually(within: 30) { try await client.disks().compactMap(\.freeByteCount) == free })
+        let journal = try await machine.journal()
+        #expect(journal.good)
+        _ = try await client.startMachine(machine.name)
+        try await machine.awaitJournal(beyond: journal.last)
+    }
+
     @Test(
         "A service that is killed in the middle leaves the guest writing, and no room behind", .timeLimit(.minutes(6)),
         arguments: TestPart.of([20, 200, 300, 450, 900], standard: { $0 == 300 }))

@@ -31,12 +31,9 @@ struct ReplicatedVM: Sendable {
         while true {
             guard vm.isOwned, !vm.isMigrating, ContinuousClock.now < deadline else { throw CycleInterruption.operation }
             var result: Result<Value, any Error>?
-            // Without this condition, `ifFree` would also run beside a backup.
-            if vm.currentOperation == nil {
-                await vm.ifFree(for: .reconcile) {
-                    result =
-                        await vm.yielding { await Result { () async throws in try await body() } } ?? .failure(CycleInterruption.operation)
-                }
+            await vm.ifFree(for: .replicate) {
+                result =
+                    await vm.yielding { await Result { () async throws in try await body() } } ?? .failure(CycleInterruption.operation)
             }
             if let result { return try result.get() }
             try await Task.sleep(for: .milliseconds(20))

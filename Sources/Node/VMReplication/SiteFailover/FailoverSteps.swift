@@ -59,7 +59,7 @@ struct FailoverSteps: SitePart {
         _ vm: isolated some SiteHandle, role: ReplicationRole, doing: String,
         _ body: nonisolated(nonsending) (ClusterMachine, ReplicationState) async throws -> Value
     ) async throws(APIError) -> Value {
-        try await vm.withOperationLock(for: .end) { () async throws(APIError) in
+        try await vm.withOperationLock(for: .failover) { () async throws(APIError) in
             guard let entry = await vm.logEntry, let replication = entry.replication, replication.role == role else {
                 throw error(.refused, "\(vm.name) no longer has the role \(role.rawValue). See: apus replica list")
             }

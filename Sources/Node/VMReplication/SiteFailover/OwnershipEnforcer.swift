@@ -80,7 +80,7 @@ struct OwnershipEnforcer: SitePart {
     /// Takes a VM that the other site has released, after its move was interrupted and its incoming QEMU is gone.
     private func completeHandover(_ vm: isolated some SiteHandle) async throws {
         var result = Result<Void, any Error>.success(())
-        await vm.ifFree(for: .change) {
+        await vm.ifFree(for: .step) {
             guard vm.process == nil, !vm.isMigrating, let entry = await vm.logEntry, let change = step(for: entry), case .acquire = change,
                 let handover = claim(to: entry)?.handover, await handoverObstacle(entry) == nil
             else { return }

@@ -30,7 +30,7 @@ struct OutgoingSiteMove: SitePart {
         for _ in 0..<50 where vm.siteMove.stage != nil && vm.stored.siteMove == nil { try await Task.sleep(for: .milliseconds(100)) }
         let checked = try await SiteMovePreflight.check(vm, request)
         guard checked.refusals.isEmpty else { throw vm.error(.refused, checked.refusals.joined(separator: "\n")) }
-        return try await vm.withOperationLock(for: .move) { () async throws(APIError) in
+        return try await vm.withOperationLock(for: .moveToSite) { () async throws(APIError) in
             let entry = try await vm.entryForPowerChange()
             let definition = entry.machine.definition
             guard definition == checked.entry.machine.definition, entry.desired == checked.entry.desired, vm.stored.outgoing == nil,
@@ -148,7 +148,7 @@ struct OutgoingSiteMove: SitePart {
     /// Changes the stage, and waits for a reconciliation that began before.
     private func enter(_ stage: SiteMoveActivity.Stage) async throws {
         await vm.enter(stage)
-        try await vm.withOperationLock(for: .receive) {}
+        try await vm.withOperationLock(for: .step) {}
         guard await vm.local === local else { throw error(.failed, "\(name) stopped or restarted during the move.") }
     }
 
@@ -167,7 +167,7 @@ struct OutgoingSiteMove: SitePart {
     }
 
     private func sendLive(
-        _ memory: SiteMemoryTransfer, _ cycles: ReplicationCycles, over control: SiteChannel
+        _ memory: SiteMemoryTransfer, _ cycles: ReplicationCycles, over channel: SiteChannel
     ) async throws -> CompletedCycle {
         let connector = SiteConnector(environment: environment)
         return try await connector.withChannel(to: move.site, service: .moveStream, target: .node(control.order.destination)) { stream in
@@ -180,11 +180,11 @@ struct OutgoingSiteMove: SitePart {
                 }
                 try await enter(.exclusive)
                 await tools.departures.pausePoint.wait(at: "site-stopped")
-                let last = try await sendLastChanges(cycles, over: control)
+                let last = try await sendLastChanges(cycles, over: channel)
                 // After the device state, only the log can resume the guest.
                 try await requireQuorum(to: "complete a move")
                 try await memory.sendDeviceState()
-                try await SiteMoveMessage.memorySent.perform(on: control)
+                try await SiteMoveMessage.memorySent.perform(on: channel)
                 return last
             }
         }

@@ -43,7 +43,7 @@ struct SiteMoveCompletion: SitePart {
     }
 
     func locked(_ vm: isolated some VMHandle, _ body: nonisolated(nonsending) () async throws -> Void) async throws {
-        try await vm.withOperationLock(for: .receive) { () async throws(APIError) in
+        try await vm.withOperationLock(for: .step) { () async throws(APIError) in
             do { try await body() } catch { throw vm.translate(error, while: "Moving \(vm.name)") }
         }
     }

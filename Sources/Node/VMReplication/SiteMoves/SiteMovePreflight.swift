@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import Foundation
+import MachineRules
 import MigrationRules
 import NodeContext
 import NodeHost
@@ -25,7 +26,7 @@ struct SiteMovePreflight: Sendable {
         }
         let entry = try await vm.entryForPowerChange()
         let hasSnapshots =
-            entry.machine.definition.hasThinDisks && entry.replication?.role.mayRun != false
+            entry.machine.definition.hasThinDisks
             ? try await !Snapshots.all(vm).isEmpty : false
         let process = vm.local?.process
         let guest = (request.restart == true ? nil : process).map {
@@ -36,6 +37,7 @@ struct SiteMovePreflight: Sendable {
         let reasons = await SiteMoveRules.refusals(
             of: entry, state: vm.status.state, hasSnapshots: hasSnapshots, to: site, isLive: guest != nil)
         guard reasons.isEmpty else { throw vm.error(.refused, reasons.joined(separator: "\n")) }
+        if let obstacle = await vm.obstacle(to: .moveToSite) { throw vm.error(.refused, obstacle) }
         let query = SiteMoveMessage.check(
             definition: entry.machine.definition, volume: ReplicaOffer.volume(of: entry.machine, in: state), site: site.name,
             node: request.node, guest: guest, starts: process != nil)

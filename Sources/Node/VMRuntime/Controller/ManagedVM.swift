@@ -13,6 +13,7 @@ protocol ManagedVM: MigrationHandle, SiteHandle {
     func stop(force: Bool) async throws(APIError)
     func reboot(force: Bool) async throws(APIError)
     func openChannel(_ kind: MachineChannelKind) async throws(APIError) -> any MachineChannel
+    func makeWay(for operation: VMOperation) async -> VMActivity?
     func shutDownForDrain(isOverdue: Bool) async
     func close() async
 

@@ -1,7 +1,6 @@
 import ClusterAPI
 import ClusterModel
 import Foundation
-import MachineRules
 import MigrationRules
 import NodeContext
 import QEMU
@@ -9,7 +8,6 @@ import VMProcess
 
 /// What replication, site failover and moves between sites borrow from the controller of a VM. ``VMController`` documents the methods.
 package protocol SiteHandle: PowerHandle {
-    var currentOperation: OperationLock.Purpose? { get }
     var siteMove: SiteMoveActivity { get set }
 
     func shutDownForSiteMove() async throws(APIError)
@@ -43,7 +41,7 @@ package struct StoredSiteMove: Codable, Hashable, Sendable {
         (self.id, self.site, self.generation, self.epoch, self.order) = (id, site, generation, epoch, order)
     }
 
-    var isIncoming: Bool { order == nil }
+    package var isIncoming: Bool { order == nil }
 }
 
 /// What this node service is doing about a move of one VM.
@@ -66,7 +64,7 @@ package struct SiteMoveActivity {
 
 extension SiteHandle {
     /// Whether the ownership record that was read last names this node.
-    var isOwned: Bool { stored.incoming == nil && record?.owner == node }
+    package var isOwned: Bool { stored.incoming == nil && record?.owner == node }
 
     package func enter(_ stage: SiteMoveActivity.Stage?) { siteMove.stage = stage }
 

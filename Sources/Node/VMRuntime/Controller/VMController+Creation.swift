@@ -35,7 +35,7 @@ extension VMController {
 
     /// Creates the VM on the destination of a migration, ready to receive memory.
     func receive(_ offer: IncomingOffer, _ layout: HardwareLayout) async throws(APIError) -> IncomingReady {
-        try await enter(for: .receive) { () async throws(APIError) in
+        try await enter(for: .step) { () async throws(APIError) in
             do {
                 roster.note(offer.migration, brings: self)
                 try tools.store.save(stored)
@@ -57,7 +57,7 @@ extension VMController {
     /// Removes what was left of a creation or deletion that broke off.
     func finishIncomplete() async {
         guard stored.machine.isIncomplete == true, copies.making == nil else { return }
-        await ifFree(for: .discard) {
+        await ifFree(for: .step) {
             let name = name
             do {
                 try await Deletion.destroy(self)
@@ -71,7 +71,7 @@ extension VMController {
     func tidyRoom(_ inLog: ClusterMachine) async {
         guard inLog.machine.isIncomplete != true, inLog.withoutLooseRoom != inLog.machine else { return }
         // Not beside a copy: that is what it would clear away.
-        await ifFree(for: .discard) {
+        await ifFree(for: .step) {
             if inLog.machine.moves != nil { return await DiskMove.clearAwayMoves(self) }
             await allocator.finish("unused extents", inLog.name.rawValue, .tidy(machine: inLog.name))
             do { try await refreshStored() } catch { log("failed to save the VM state", error, .error) }

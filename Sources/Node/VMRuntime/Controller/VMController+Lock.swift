@@ -4,8 +4,6 @@ import Executors
 import Foundation
 import MachineRules
 import NodeContext
-import QEMU
-import VMProcess
 
 /// The ``OperationLock`` of a VM, and the tasks that wait for it.
 struct LockQueue {
@@ -14,6 +12,7 @@ struct LockQueue {
     var waiting: [OperationLock.Turn.ID: CheckedContinuation<Bool, Never>] = [:]
     /// Whoever copies the machine, and has to wait until the node has looked after it.
     var copier: CheckedContinuation<Void, Never>?
+    var copies: [OperationLock.Turn.ID: RunningCopy] = [:]
     var began: [OperationLock.Turn.ID: Duration] = [:]
 }
 
@@ -24,12 +23,13 @@ extension VMController {
     /// - Parameter patience: How long to wait for the lock.
     /// - Throws: The error of `body`, or an error if the wait times out or the VM has left this node.
     func withOperationLock<Result>(
-        for purpose: OperationLock.Purpose, within patience: Duration,
+        for operation: VMOperation, within patience: Duration,
         _ body: nonisolated(nonsending) () async throws(APIError) -> Result
     ) async throws(APIError) -> Result {
-        let turn = try await take(purpose, within: patience)
+        await cancelMigration(for: operation, within: patience)
+        let turn = try await take(operation, within: patience)
         defer { end(turn) }
-        try await prepare(for: purpose)
+        try await admit(operation)
         return try await body()
     }
 
@@ -37,9 +37,9 @@ extension VMController {
     ///
     /// - Throws: What `body` throws; or that there is a machine of its name already.
     func enter<Result>(
-        for purpose: OperationLock.Purpose, _ body: nonisolated(nonsending) () async throws(APIError) -> Result
+        for operation: VMOperation, _ body: nonisolated(nonsending) () async throws(APIError) -> Result
     ) async throws(APIError) -> Result {
-        let (turn, _) = queue.lock.ask(for: purpose)
+        let (turn, _) = queue.lock.ask(for: operation)
         queue.began[turn.id] = clock.now
         defer { end(turn) }
         guard roster.add(self, as: name) else { throw error(.refused, "\(node) already has a VM named \(name).") }
@@ -48,22 +48,21 @@ extension VMController {
 
     /// The same as ``withOperationLock(for:within:_:)`` for what can as well be done later.
     ///
-    /// - Returns: Whether it was done; not while it is somebody else's turn, except as of ``OperationLock/copy``.
+    /// - Returns: Whether it was done; not if the admission rule makes the operation wait.
     @discardableResult
-    func ifFree(for purpose: OperationLock.Purpose, _ body: nonisolated(nonsending) () async -> Void) async -> Bool {
-        guard !isForgotten, let turn = queue.lock.takeIfFree(for: purpose) else { return false }
+    func ifFree(for operation: VMOperation, _ body: nonisolated(nonsending) () async -> Void) async -> Bool {
+        guard !isForgotten, !localConditions.contains(where: { operation.admission(during: $0) == .wait }),
+            let turn = queue.lock.takeIfFree(for: operation)
+        else { return false }
         roster.activate([name])
         queue.began[turn.id] = clock.now
-        let before = local
         await body()
-        // What is copied is one QEMU's.
-        if local !== before { queue.lock.endCopy() }
         end(turn)
         return true
     }
 
     /// Nobody does anything to it, except that the node looks after it: that takes seconds where its QEMU does not answer.
-    var isUndisturbed: Bool { queue.lock.isFree || queue.lock.current?.purpose == .reconcile }
+    var isUndisturbed: Bool { queue.lock.isFree || queue.lock.current?.operation.isPeriodic == true && queue.lock.copy == nil }
 
     /// Waits for something outside. What ends the machine may have its turn meanwhile.
     ///
@@ -73,7 +72,7 @@ extension VMController {
     ) async throws(Failure) -> Result? {
         guard let turn = queue.lock.current else { return nil }
         queue.lock.setYielding(true, turn)
-        admit()
+        advanceQueue()
         defer { queue.lock.setYielding(false, turn) }
         do throws(Failure) {
             let result = try await wait()
@@ -90,16 +89,17 @@ extension VMController {
         return queue.lock.has(turn) == true
     }
 
-    private func take(_ purpose: OperationLock.Purpose, within patience: Duration) async throws(APIError) -> OperationLock.Turn {
+    private func take(_ operation: VMOperation, within patience: Duration) async throws(APIError) -> OperationLock.Turn {
         roster.activate([name])
-        let (turn, begins) = queue.lock.ask(for: purpose, isStuck: isStuck)
+        let (turn, begins) = queue.lock.ask(for: operation)
         queue.began[turn.id] = clock.now
+        // A drain asks again, and must not hold up the other VMs meanwhile.
+        let patience = operation == .drain && queue.lock.copy != nil && queue.lock.canceler == nil ? .zero : patience
         if !begins, await !waits(turn, within: patience) {
             queue.began[turn.id] = nil
             if Task.isCancelled { throw translate(CancellationError(), while: "Waiting for \(name)") }
-            throw error(.refused, refusal)
+            throw error(.refused, refusal(of: operation))
         }
-        wakeCopier()
         guard !isForgotten else {
             end(turn)
             throw error(.notFound, "VM \(name) is no longer on \(node).")
@@ -112,7 +112,10 @@ extension VMController {
         let timer = Task { if await pause(for: patience) { self.giveUp(turn) } }
         defer { timer.cancel() }
         return await withTaskCancellationHandler {
-            await withCheckedContinuation { queue.waiting[turn.id] = $0 }
+            await withCheckedContinuation {
+                queue.waiting[turn.id] = $0
+                advanceQueue()
+            }
         } onCancel: {
             Task { await self.giveUp(turn) }
         }
@@ -127,83 +130,32 @@ extension VMController {
     private func end(_ turn: OperationLock.Turn) {
         queue.began[turn.id] = nil
         queue.lock.end(turn)
-        if turn.purpose != .reconcile { since.nextRound = clock.now }
-        admit()
-        wakeCopier()
+        if !turn.operation.isPeriodic { since.nextRound = clock.now }
+        advanceQueue()
     }
 
-    private func admit() {
-        while let next = queue.lock.next(isStuck: isStuck) {
+    /// Cancels the bulk copy if a waiting operation requires that, and begins the operations that may begin.
+    func advanceQueue() {
+        if let operation = queue.lock.canceler { cancelCopy(for: operation) } else { wakeWaiters() }
+    }
+
+    func wakeWaiters() {
+        while let next = queue.lock.next() {
             queue.began[next.id] = clock.now
             queue.waiting.removeValue(forKey: next.id)?.resume(returning: true)
         }
-    }
-
-    private func wakeCopier() {
         queue.copier?.resume()
         queue.copier = nil
     }
 
-    /// A guest whose disk refuses what it writes stands still until it is elsewhere.
-    private var isStuck: Bool { since.refusedDisk != nil }
-
-    /// For whoever waited in vain.
-    private var refusal: String {
-        guard let other = queue.lock.copy ?? queue.lock.current else { return "\(name) is busy on \(node). Try again." }
-        let what =
-            switch other.purpose {
-            case .create: "is being created"
-            case .start: "is being started"
-            case .shutDown: "is being shut down"
-            case .end, .endForQuorum: "is being powered off"
-            case .move: "is being prepared for migration"
-            case .delete: "is being deleted"
-            case .change: "is being changed"
-            case .copy: "is being copied"
-            case .reconcile: "is being reconciled"
-            case .receive: "is being received in a migration"
-            case .discard: "is being cleaned up"
-            }
+    /// The error for an operation whose wait has timed out.
+    private func refusal(of operation: VMOperation) -> String {
+        if let copy = queue.lock.copy { return copy.activity.obstacle(to: operation, on: name) }
+        guard let other = queue.lock.current else { return "\(name) is busy on \(node). Try again." }
         let seconds = queue.began[other.id].map { (clock.now - $0).components.seconds } ?? 0
         let advice =
-            switch other.purpose {
-            case .shutDown: "Wait, or power it off with: apus vm stop \(name) --force"
-            case .copy:
-                "Try again when the operation has finished. If it is a backup, you can cancel the backup with: "
-                    + "apus vm backup \(name) --cancel"
-            default: "Try again when the operation has finished."
-            }
-        return "\(name) \(what) on \(node) (for \(seconds) s so far). \(advice)"
-    }
-
-    /// What is so now: a QEMU that has ended is gone, and one from before a restart of this service is found again.
-    private func prepare(for purpose: OperationLock.Purpose) async throws(APIError) {
-        if let ended = local, ended.process.hasEnded {
-            rest.note = await clearAway(ended)
-            local = nil
-        }
-        guard purpose.isRequest else { return }
-        // Other requests would also clear away the export of a replication cycle.
-        if isMovingBetweenSites, !purpose.overtakes {
-            throw error(.refused, "\(name) is being moved between sites. Wait, or run at its source: apus vm migrate \(name) --cancel")
-        }
-        if [.change, .delete].contains(purpose) { copies.revision += 1 }
-        // Whoever ends it needs no monitor, and must not wait for one that does not answer.
-        if !purpose.overtakes, local == nil {
-            await adopt()
-            if let local {
-                try? await settleState(local)
-            } else if let process = unreachableProcess {
-                throw error(.refused, silence(of: process))
-            }
-        }
-        guard stored.incoming == nil, isHere else {
-            throw error(.refused, "\(name) is being transferred to another node. Try again in a moment.")
-        }
-        if [.move, .change, .copy].contains(purpose), let refusal = LiveRestore.restoringRefusal(self) { throw error(.refused, refusal) }
-        if [.move, .change, .copy].contains(purpose), let local { try await requireActiveDisks(local) }
-        if !purpose.overtakes, let local {
-            do { try await local.clearAwayCopies() } catch { throw translate(error, while: "Cleaning up a disk copy of \(name)") }
-        }
+            [.shutDown, .restart].contains(other.operation)
+            ? "Wait, or power it off with: apus vm stop \(name) --force" : "Try again when the operation has finished."
+        return "\(name) is \(other.operation.progressText) on \(node) (for \(seconds) s so far). \(advice)"
     }
 }

@@ -11,11 +11,11 @@ import VMProcess
 extension VMController {
     /// Shuts the guest down, or powers it off, and boots it in a new QEMU with its pending changes.
     func reboot(force: Bool) async throws(APIError) {
-        try await withOperationLock(for: force ? .end : .shutDown) { () async throws(APIError) in
+        let notRunning = error(.refused, "\(name) is not running. Start it with: apus vm start \(name)")
+        if isCopiedWhileStopped { throw notRunning }
+        try await withOperationLock(for: force ? .powerOff : .restart) { () async throws(APIError) in
             let entry = try await entryForPowerChange()
-            guard process != nil, entry.savedState == nil else {
-                throw error(.refused, "\(name) is not running. Start it with: apus vm start \(name)")
-            }
+            guard process != nil, entry.savedState == nil else { throw notRunning }
             try await requireSiteOwnership()
             if !force, let local { try await shutDownForRestart(local) }
             do {
@@ -57,7 +57,7 @@ extension VMController {
         local = started
         notes.ranHere = true
         try update { $0.epoch = record?.epoch }
-        try await SavedState.restore(self, image, into: started, isRequested: queue.lock.current?.purpose != .reconcile)
+        try await SavedState.restore(self, image, into: started, isRequested: queue.lock.current?.operation != .reconcile)
     }
 
     /// Why this node cannot load a saved state; nil if it can.
@@ -67,7 +67,7 @@ extension VMController {
 
     /// Rejects a request while an interrupted memory transfer awaits reconciliation. QEMU aborts if its inactive disks are changed.
     func requireActiveDisks(_ local: LocalMachine) async throws(APIError) {
-        guard !isMigrating, await local.state != .running else { return }
+        guard await local.state != .running else { return }
         let condition: QEMUCondition
         do { condition = try await local.condition() } catch { throw translate(error, while: "Querying the QEMU process of \(name)") }
         if await logEntry?.savedState != nil || [.sending, .switchingOver, .sent].contains(condition) {

@@ -92,7 +92,7 @@ extension VMController {
                 "\(isIsolated ? "storage heartbeat" : "quorum") restored: the virtual machine runs on this node again",
                 metadata: ["vm": "\(name)"])
         case .end(let reason):
-            try await withOperationLock(for: .endForQuorum, within: .seconds(2)) { () async throws(APIError) in
+            try await withOperationLock(for: .failover, within: .seconds(2)) { () async throws(APIError) in
                 guard self.local != nil else { return }
                 logger.warning("virtual machine stopped", metadata: ["vm": "\(name)", "reason": "\(reason)"])
                 do { try await endQEMU() } catch { throw translate(error, while: "Stopping \(name)") }
@@ -178,7 +178,7 @@ extension VMController {
                 logger.warning(
                     "the QEMU process of a VM that this node no longer owns was ended", metadata: ["vm": "\(name)", "reason": "\(reason)"])
                 // Whoever has his turn finds that it has ended; else the rest of it goes now.
-                await ifFree(for: .discard) {
+                await ifFree(for: .step) {
                     do { try await endQEMU() } catch { log("failed to clean up a VM, will retry later", error, .error) }
                 }
             }

@@ -27,6 +27,7 @@ extension VMController {
         if isMovingBetweenSites, siteMove.stage != .copyingDisks { return await growDisksDuringSiteMove() }
         if departure != nil { return await growDisksWhileQueued() }
         guard stored.machine.isIncomplete != true else { return }
+        if local == nil { await makeWayForRestart() }
         await ifFree(for: .reconcile) { await reconcileLocked() }
     }
 

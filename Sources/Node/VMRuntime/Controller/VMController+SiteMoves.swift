@@ -14,7 +14,7 @@ extension VMController {
 
     /// Shuts the guest down. QEMU remains, because it knows which blocks have changed.
     func shutDownForSiteMove() async throws(APIError) {
-        try await withOperationLock(for: .receive) { () async throws(APIError) in
+        try await withOperationLock(for: .step) { () async throws(APIError) in
             note { $0.siteMove?.isShuttingDown = true }
             guard let local, try await shutDown(local) else { throw error(.failed, "The shutdown of \(name) was interrupted.") }
         }

@@ -14,7 +14,6 @@ extension VMController {
     func start() async throws(APIError) -> Bool {
         try await withOperationLock(for: .start) { () async throws(APIError) in
             if let local {
-                if await logEntry?.replication?.role.mayRun == false { try await requireSiteOwnership() }
                 try await goOn(local)
             } else if let exclusion = await exclusion {
                 try await startElsewhere(because: exclusion)
@@ -101,14 +100,17 @@ extension VMController {
         throw error(.refused, "The start of \(name) was canceled because the VM was powered off.")
     }
 
+    /// Whether a request to stop the VM would cancel a long copy, only to find no guest.
+    var isCopiedWhileStopped: Bool { (queue.lock.copy != nil || isMigrating) && process == nil }
+
     func stop(force: Bool) async throws(APIError) {
-        let isBeingStarted = queue.lock.current?.purpose == .start
-        try await withOperationLock(for: force ? .end : .shutDown) { () async throws(APIError) in
+        // A request that will be refused must not cancel a copy first.
+        if isCopiedWhileStopped, !stored.shouldRun { throw error(.refused, "\(name) is already stopped.") }
+        if !force, local != nil { try await requireNoPause() }
+        let isBeingStarted = queue.lock.current?.operation == .start
+        try await withOperationLock(for: force ? .powerOff : .shutDown) { () async throws(APIError) in
             guard process != nil || rest.state == .crashed || stored.shouldRun || isBeingStarted else {
                 throw error(.refused, "\(name) is already stopped.")
-            }
-            if isMigrating {
-                throw error(.refused, "\(name) is being migrated. Cancel the migration first with: apus vm migrate \(name) --cancel")
             }
             since.restartDeadline = nil
             // What was sent elsewhere may be another node's by now.
@@ -124,15 +126,18 @@ extension VMController {
         }
     }
 
+    private func requireNoPause() async throws(APIError) {
+        guard await logEntry?.isPaused == true else { return }
+        throw error(.refused, "\(name) is paused and cannot shut down. Use --force, or first run: apus vm resume \(name)")
+    }
+
     /// Asks the guest and waits for it. Until it has shut down nothing else is wanted of the machine than before.
     ///
     /// - Returns: false when somebody ended it by force meanwhile, which is done then.
     func shutDown(_ local: LocalMachine) async throws(APIError) -> Bool {
         let isAccepted: Bool
         do {
-            if await logEntry?.isPaused == true {
-                throw error(.refused, "\(name) is paused and cannot shut down. Use --force, or first run: apus vm resume \(name)")
-            }
+            try await requireNoPause()
             switch try await local.condition() {
             case .shutdown, .broken: return true
             case .paused, .ioError:
@@ -193,6 +198,8 @@ extension VMController {
     func shutDownForDrain(isOverdue: Bool) async {
         if await scheduleDrainSave() { return }
         if isOverdue, since.askedToShutDown != nil { await endForShutdown() } else { await askToShutDown() }
+        // A guest that cannot be asked, for example because of I/O errors, is powered off in the next round.
+        if isOverdue, local != nil { since.askedToShutDown = since.askedToShutDown ?? clock.now }
     }
 
     /// Asks its guest to shut down, again when it has ignored that for a while.
@@ -206,7 +213,8 @@ extension VMController {
 
     /// Its guest does not listen, and its host goes off in any case.
     private func endForShutdown() async {
-        await ifFree(for: .reconcile) {
+        guard local != nil else { return }
+        await ifFree(for: .clusterShutdown) {
             guard local != nil else { return }
             do {
                 try await endQEMU()

@@ -27,9 +27,8 @@ extension VMController {
         do {
             let filling = try await local.fillingDisks()
             guard !filling.isEmpty else { return false }
+            cancelCopy(for: .growDisk)
             if stored.machine.moves != nil {
-                // Where a disk goes there is only as much room as it had when that began.
-                queue.lock.endCopy()
                 try await DiskMove.endMoves(self)
                 recordEvent(
                     name,

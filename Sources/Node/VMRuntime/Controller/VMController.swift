@@ -19,7 +19,10 @@ actor VMController: ManagedVM {
     /// Who may run it, as read last; that is asked again before anything depends on it.
     var record: OwnershipRecord?
     /// The QEMU of it that is here.
-    var local: LocalMachine?
+    var local: LocalMachine? {
+        // A bulk copy belongs to one QEMU.
+        didSet { if local !== oldValue { cancelCopy(because: "its QEMU process has ended") } }
+    }
     /// Whether a new QEMU process is being started and is not in ``local`` yet.
     var isLaunching = false
     /// Identifies the running attempt to connect to a QEMU of an earlier node service.
@@ -96,8 +99,9 @@ actor VMController: ManagedVM {
     /// Another one, or none, has its name now.
     var isForgotten: Bool { roster[name] !== self }
     var isMigrating: Bool { departure != nil || isMovingBetweenSites }
+    var hasDiskErrors: Bool { since.refusedDisk != nil }
     var isHeldForQuorum: Bool { quorum.isHeld }
-    var currentOperation: OperationLock.Purpose? { queue.lock.current?.purpose }
+    var currentOperation: VMOperation? { queue.lock.current?.operation }
 
     // MARK: What others see
 
@@ -188,7 +192,7 @@ actor VMController: ManagedVM {
     /// Whether it is time to look at it, by whether there is a QEMU, and whether it is a whole machine.
     var due: Due? {
         if stored.machine.isIncomplete == true { return .unfinished }
-        guard since.nextRound <= clock.now, queue.lock.isFree || queue.lock.current?.purpose == .copy else { return nil }
+        guard since.nextRound <= clock.now, queue.lock.isFree || queue.lock.copy != nil else { return nil }
         return local == nil ? .atRest : .running
     }
 

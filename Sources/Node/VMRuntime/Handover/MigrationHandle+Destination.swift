@@ -40,7 +40,7 @@ extension MigrationHandle {
         if let loan = request.loan {
             // Not a refusal: the source asks again.
             var answer = Result<ResumeReply, APIError>.failure(error(.unreachable, "\(node) is busy with \(name)."))
-            await ifFree(for: .receive) {
+            await ifFree(for: .step) {
                 do { answer = .success(try await lend(request, loan, to: source)) } catch {
                     answer = .failure(translate(error, while: "Exporting the disks of \(name) to the source node"))
                 }
@@ -204,7 +204,7 @@ extension MigrationHandle {
     func discard(_ migration: UUID, because reason: String) async throws(APIError) {
         // It has run here since.
         guard source(of: migration) != nil else { return }
-        try await withOperationLock(for: .discard, within: .seconds(30)) { () async throws(APIError) in
+        try await withOperationLock(for: .step, within: .seconds(30)) { () async throws(APIError) in
             guard source(of: migration) != nil else { return }
             let read: OwnershipRecord
             do { read = try await registry.read(stored.machine) } catch { throw translate(error, while: "Discarding \(name)") }

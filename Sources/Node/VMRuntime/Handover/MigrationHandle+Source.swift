@@ -21,8 +21,10 @@ extension MigrationHandle {
         while let last = departure, await last.record != nil, ContinuousClock.now < end {
             do { try await Task.sleep(for: .milliseconds(5)) } catch { throw translate(error, while: "Migrating \(name)") }
         }
+        let isDrained = await registry.state?.node(named: node)?.service == .draining
+        let operation: VMOperation = hasDiskErrors ? .rescue : isDrained ? .drain : .migrate
         // A second order at the same moment waits until this one is a migration under way, and is refused for that.
-        return try await withOperationLock(for: .move) { () async throws(APIError) in try await begin(order) }
+        return try await withOperationLock(for: operation) { () async throws(APIError) in try await begin(order) }
     }
 
     private func begin(_ order: MigrationOrder) async throws(APIError) -> MigrationStatus {
@@ -139,11 +141,16 @@ extension MigrationHandle {
     func cancelMigration() async throws(APIError) -> MigrationStatus {
         // The order that is to be cancelled may be on its way to becoming a migration.
         let end = ContinuousClock.now + Self.patience
-        while currentOperation == .move, ContinuousClock.now < end {
+        while currentOperation?.beginsMigration == true, ContinuousClock.now < end {
             do { try await Task.sleep(for: .milliseconds(5)) } catch {
                 throw translate(error, while: "Canceling the migration of \(name)")
             }
         }
+        return try await requestCancellation()
+    }
+
+    /// Cancels the migration or site move in progress, without waiting for its end.
+    func requestCancellation() async throws(APIError) -> MigrationStatus {
         if let job = tools.siteMoves.first(where: { $0.id == stored.siteMove?.id }) { return try job.cancel() }
         // One that has its record has ended, and only waits for late frames.
         guard let departure, await departure.record == nil else { throw error(.refused, "\(name) is not being migrated.") }

@@ -14,8 +14,10 @@ protocol MigrationHandle: VMHandle {
     var departure: SourceRunner? { get set }
     /// The incoming migration, until its last frames are delivered.
     var arrival: IncomingMachine? { get set }
-    /// The purpose for which the operation lock is held.
-    var currentOperation: OperationLock.Purpose? { get }
+    /// The holder of the operation lock.
+    var currentOperation: VMOperation? { get }
+    /// Whether I/O errors have paused the guest.
+    var hasDiskErrors: Bool { get }
 
     /// Connects to a QEMU process that an earlier node service started.
     func adopt() async

@@ -11,18 +11,14 @@ import VMProcess
 enum CloneSource {
     /// Prevents changes to the VM while `copy` runs.
     static func whileCopied<Result: Sendable>(
-        _ vm: isolated some VMHandle, _ copy: @Sendable (VirtualMachine) async throws(APIError) -> Result
+        _ vm: isolated some VMHandle, _ copy: @escaping @Sendable (VirtualMachine) async throws(APIError) -> Result
     ) async throws(APIError) -> Result {
-        try await vm.withOperationLock(for: .copy) { () async throws(APIError) in
-            try await vm.requireNoStandby(to: "clone it")
-            guard !vm.isMigrating else { throw vm.error(.refused, "\(vm.name) is being migrated. Clone it after the migration.") }
+        try await vm.withOperationLock(for: .clone, copyingAs: .clone) { () async throws(APIError) in
             if vm.local != nil {
                 let reason = "\(vm.name) is running, so its disks would change during the copy. Stop it first with: apus vm stop \(vm.name)"
                 try vm.registry.requireReplication(or: vm.error(.refused, reason))
             }
-            let machine: VirtualMachine
-            do { machine = try await Snapshots.finishSnapshots(vm) } catch { throw vm.translate(error, while: "Copying \(vm.name)") }
-            return try await copy(machine)
+            return try await copy(vm.stored.machine)
         }
     }
 
@@ -30,16 +26,14 @@ enum CloneSource {
     ///
     /// - Returns: false if the VM is not running.
     static func copyRunning(_ vm: isolated some VMHandle, to machine: VirtualMachine, _ progress: DiskProgress) async throws -> Bool {
+        // If QEMU has ended since the clone began, the clone is canceled and no longer has the lock.
+        try Task.checkCancellation()
         guard let local = vm.local else { return false }
         let targets = try await vm.storage.attachments(of: machine, for: local.process.user, images: vm.registry.state?.images ?? [:]).disks
         defer { vm.storage.detached(machine.definition.id) }
         let byteCount = Double(machine.definition.disks.reduce(0) { $0 + $1.byteCount })
         let thin = Set(machine.definition.disks.filter { $0.isThin == true }.map(\.name))
-        // A power-off does not wait for the copy.
-        let isCopied: Void? = try await vm.yielding { () async throws in
-            try await local.copyDisks(to: targets, thin: thin) { progress.advance(to: UInt64($0 * byteCount)) }
-        }
-        guard isCopied != nil else { throw vm.error(.refused, "\(vm.name) was powered off while its disks were being copied.") }
+        try await local.copyDisks(to: targets, thin: thin) { progress.advance(to: UInt64($0 * byteCount)) }
         progress.endStep(of: UInt64(byteCount))
         return true
     }

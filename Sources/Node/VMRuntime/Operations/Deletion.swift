@@ -15,7 +15,7 @@ package enum Deletion {
 
     package static func delete(_ vm: isolated some VMHandle) async throws(APIError) {
         try await vm.withOperationLock(for: .delete) { () async throws(APIError) in
-            guard vm.local == nil, !vm.isMigrating else {
+            guard vm.local == nil else {
                 throw vm.error(.refused, "\(vm.name) is not stopped. Stop it first with: apus vm stop \(vm.name)")
             }
             do {

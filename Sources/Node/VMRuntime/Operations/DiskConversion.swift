@@ -11,8 +11,7 @@ import VMMigration
 /// A conversion is a ``DiskMove`` within the volume: one log entry switches both the location and the format of a disk.
 enum DiskConversion {
     static func convert(_ vm: isolated some VMHandle, _ request: ConvertDisksRequest) async throws(APIError) {
-        try await DiskMove.withDiskMove(vm) { progress in
-            try await vm.requireNoStandby(to: "convert its disks")
+        try await DiskMove.withDiskMove(vm, for: .convertDisks, as: .conversion) { progress in
             guard vm.local == nil, await vm.logEntry?.savedState == nil else {
                 throw vm.error(.refused, "The disks of \(vm.name) cannot be converted while it is running or saved. Shut it down first.")
             }
@@ -66,7 +65,7 @@ enum DiskConversion {
             throw vm.error(.failed, "Failed to allocate space for disk \(disk.name) of \(vm.name).")
         }
         try vm.update { $0.machine = machine }
-        let target = try await vm.storage.bytes(of: move.extents).finishingWrites
+        let target = try await vm.storage.bytes(of: move.extents)
         if wasThin {
             try await target.zero(at: 0, count: target.byteCount) { progress.advance(to: $0) }
             progress.endStep(of: disk.byteCount)
@@ -82,6 +81,7 @@ enum DiskConversion {
             converted.definition.disks[index].isThin = wasThin ? nil : true
         }
         await vm.tools.departures.pausePoint.wait(at: "disk-copied")
+        try Task.checkCancellation()
         try await vm.commit(converted)
         await vm.tools.departures.pausePoint.wait(at: "disk-converted")
     }

@@ -49,8 +49,7 @@ enum DiskMove {
 
     /// Switches the CD-ROM drives to the current location of their images. The guest sees no media change.
     static func reopenImages(_ vm: isolated some VMHandle) async throws(APIError) {
-        try await vm.withOperationLock(for: .change) { () async throws(APIError) in
-            guard !vm.isMigrating else { throw vm.error(.refused, "\(vm.name) is being migrated. Try again after the migration.") }
+        try await vm.withOperationLock(for: .moveDisks) { () async throws(APIError) in
             guard let local = vm.local else { return }
             do {
                 let attachments = try await vm.storage.attachments(
@@ -60,13 +59,15 @@ enum DiskMove {
         }
     }
 
-    static func withDiskMove(_ vm: isolated some VMHandle, _ body: (DiskProgress) async throws -> Void) async throws(APIError) {
-        try await vm.withOperationLock(for: .copy) { () async throws(APIError) in
-            guard !vm.isMigrating else { throw vm.error(.refused, "\(vm.name) is being migrated. Move its disks after the migration.") }
+    static func withDiskMove(
+        _ vm: isolated some VMHandle, for operation: VMOperation = .moveDisks, as activity: VMActivity = .diskMove,
+        _ body: @escaping (DiskProgress) async throws -> Void
+    ) async throws(APIError) {
+        try await vm.withOperationLock(for: operation, copyingAs: activity) { () async throws(APIError) in
             try vm.registry.requireReplication(or: vm.error(.refused, "Disks cannot be moved with a fixed list of nodes."))
             let progress = DiskProgress()
             vm.copies.progress = progress
-            defer { vm.copies.progress = nil }
+            defer { if vm.copies.progress === progress { vm.copies.progress = nil } }
             do {
                 try await vm.suspendingReplica {
                     // Clean up after an interrupted move.
@@ -78,6 +79,7 @@ enum DiskMove {
     }
 
     private static func moveDisks(_ vm: isolated some VMHandle, _ request: MoveDisksRequest, _ progress: DiskProgress) async throws {
+        try Task.checkCancellation()
         let before = vm.stored.machine
         let known = before.definition.disks.map(\.name)
         let sizes = request.isCompacted == true ? try await neededRoom(vm, of: request.disks ?? known) : [:]
@@ -97,11 +99,14 @@ enum DiskMove {
                 // Whoever looks after the machine meanwhile finds nothing to change.
                 local.noteFollowed(machine)
                 let attached = disks.filter { machine.exportedByteCount(of: $0) != nil }
-                try await zeroUnexportedSpace(vm, of: attached, machine)
-                let detached = Task { try await copyStopped(vm, disks.subtracting(attached), of: machine, compacting: [], progress) }
+                let detached = Task {
+                    try await zeroUnexportedSpace(vm, of: attached, machine)
+                    try await copyStopped(vm, disks.subtracting(attached), of: machine, compacting: [], progress)
+                }
                 vm.copies.detachedDisks = detached
+                // Before yielding, so that no cleanup can run while QEMU switches to the mirror.
+                try await vm.uninterrupted { try await open(vm, attached, of: machine, local, areCopied: true) }
                 let isCopied: Void? = try await vm.yielding { () async throws in
-                    try await open(vm, attached, of: machine, local, areCopied: true)
                     try await vm.storage.awaitCopies(of: attached, machine) { progress.advance(to: $0) }
                     try await withTaskCancellationHandler {
                         try await detached.value
@@ -111,12 +116,13 @@ enum DiskMove {
                 }
                 isOvertaken = isCopied == nil
                 if isOvertaken {
-                    throw vm.error(
-                        .refused, "\(vm.name) was powered off or a thin disk had to grow during the copy. The disks were not moved.")
+                    detached.cancel()
+                    throw CancellationError()
                 }
             } else {
                 try await copyStopped(vm, disks, of: machine, compacting: Set(sizes.keys), progress)
             }
+            try Task.checkCancellation()
             try await vm.commit(machine.completing(disks))
         } catch {
             if !isOvertaken { await clearAwayMoves(vm) }
@@ -173,7 +179,7 @@ enum DiskMove {
                 progress.endStep(of: source.byteCount)
                 continue
             }
-            let target = try await vm.storage.bytes(of: move.extents, byteCount: source.byteCount).finishingWrites
+            let target = try await vm.storage.bytes(of: move.extents, byteCount: source.byteCount)
             try await target.copy(source, isBlank: false) { progress.advance(to: $0) }
             try await target.synchronize()
             progress.endStep(of: source.byteCount)
@@ -181,7 +187,9 @@ enum DiskMove {
     }
 
     /// Ends what is under way, or was: nothing is copied from then on, and the room that a disk does not lie in goes back. Safe to repeat.
-    static func endMoves(_ vm: isolated some VMHandle) async throws {
+    static func endMoves(_ vm: isolated some VMHandle) async throws { try await vm.uninterrupted { try await removeMoves(vm) } }
+
+    private static func removeMoves(_ vm: isolated some VMHandle) async throws {
         guard let moves = vm.stored.machine.moves else { return }
         let (disks, id) = (Set(moves.keys), vm.stored.machine.definition.id)
         if let copy = vm.copies.detachedDisks {

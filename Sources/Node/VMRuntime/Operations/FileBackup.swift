@@ -84,15 +84,6 @@ enum FileBackup {
         }
     }
 
-    /// Its machines have to leave the node, or to shut down because the host goes off.
-    ///
-    /// - Parameter ofPlansAlone: Others are waited for. Those of plans are made again on the next node.
-    static func endBackups(_ vm: isolated some VMHandle, ofPlansAlone: Bool) {
-        guard let backup = job(of: vm), let target = backup.detail as? Target else { return }
-        if target.plan != nil { return backup.abort() }
-        if !ofPlansAlone { backup.cancel(by: "the shutdown of \(vm.node)") }
-    }
-
     /// After a restart of the service: what the one before did not finish is no backup.
     static func endInterruptedBackup(_ vm: isolated some VMHandle) async {
         guard let folder = vm.stored.backup else { return }
@@ -112,25 +103,21 @@ enum FileBackup {
         _ vm: isolated some VMHandle, to folder: String, _ progress: DiskProgress
     ) async throws(APIError) -> MachineBackup {
         let date = Date()
-        let files = try await vm.withOperationLock(for: .copy) { () async throws(APIError) in
-            try await vm.requireNoStandby(to: "back it up")
-            guard !vm.isMigrating else { throw vm.error(.refused, "\(vm.name) is being migrated. Back it up after the migration.") }
+        let files = try await vm.withOperationLock(for: .backUp, copyingAs: .backup) { () async throws(APIError) in
             vm.copies.progress = progress
-            defer { vm.copies.progress = nil }
+            defer { if vm.copies.progress === progress { vm.copies.progress = nil } }
             let machine = vm.local?.machine ?? vm.stored.machine
             let files = BackupFiles(of: machine.definition, in: folder)
             do {
                 // First: files of which nobody knows would stay for ever.
                 try vm.update { $0.backup = folder }
                 progress.begin(total: machine.definition.disks.reduce(0) { $0 + $1.byteCount })
-                if let local = vm.local {
-                    let isCopied: Void? = try await vm.yielding { () async throws in
-                        try await files.make()
-                        try await copy(local, to: files.images, progress)
-                    }
-                    guard isCopied != nil else { throw vm.error(.refused, "\(vm.name) was powered off while its disks were being copied.") }
+                let local = vm.local
+                try await files.make()
+                if let local {
+                    try Task.checkCancellation()
+                    try await copy(local, to: files.images, progress)
                 } else {
-                    try await files.make()
                     try await copy(vm, machine, to: files.images, progress)
                 }
             } catch {

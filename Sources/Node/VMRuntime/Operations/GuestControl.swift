@@ -15,16 +15,7 @@ package enum GuestControl {
     }
 
     static func run(_ vm: isolated some PowerHandle, _ action: Action) async throws(APIError) {
-        // A backup holds the lock for hours. These actions leave its QEMU and disks alone, so they run beside it like reconciliation.
-        if vm.local != nil, vm.stored.incoming == nil {
-            var failure: APIError?
-            let hasRun = await vm.ifFree(for: .reconcile) {
-                do throws(APIError) { try await perform(vm, action) } catch { failure = error }
-            }
-            if let failure { throw failure }
-            if hasRun { return }
-        }
-        try await vm.withOperationLock(for: .start) { () async throws(APIError) in try await perform(vm, action) }
+        try await vm.withOperationLock(for: .control) { () async throws(APIError) in try await perform(vm, action) }
     }
 
     private static func perform(_ vm: isolated some PowerHandle, _ action: Action) async throws(APIError) {

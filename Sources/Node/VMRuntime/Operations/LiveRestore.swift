@@ -26,15 +26,6 @@ struct Restoring {
 ///
 /// The image records which blocks it has, and the configuration names the backup, so any node can continue the restore (decision 0038).
 enum LiveRestore {
-    /// Why nothing else can be done to its disks; nil when they are whole.
-    static func restoringRefusal(_ vm: isolated some VMHandle) -> String? {
-        guard vm.stored.machine.origin != nil else { return nil }
-        let cure =
-            vm.local == nil
-            ? "The restore continues only while the VM is running. Start it with: apus vm start \(vm.name)"
-            : "Check the progress with: apus vm show \(vm.name)"
-        return "\(vm.name) cannot be migrated, changed or copied until its disks are fully restored from the backup. \(cure)"
-    }
 
     static func restoringNote(_ vm: isolated some VMHandle) -> String? {
         guard vm.stored.machine.origin != nil else { return nil }

@@ -29,7 +29,7 @@ enum MemoryImages {
         try vm.update { $0.machine = machine }
         try await vm.followDefinition()
         await TPMTransfer.settleTPM(vm, local)
-        let target = try await vm.storage.bytes(of: machine.extents(of: extent)).finishingWrites
+        let target = try await vm.storage.bytes(of: machine.extents(of: extent))
         // A failed migration can leave a paused guest in a state from which QEMU sends nothing.
         if try await local.monitor.execute(.queryStatus).status == .postMigrate { try await GuestControl.continueGuest(vm, local) }
         do {
@@ -49,7 +49,8 @@ enum MemoryImages {
             }
         } catch {
             do {
-                if vm.local === local {
+                try await vm.uninterrupted {
+                    guard vm.local === local else { return }
                     _ = try await outcome(of: local)
                     try await GuestControl.continueGuest(vm, local)
                 }

@@ -25,7 +25,7 @@ enum MigrationDiskGrowth {
     static func grow(_ vm: isolated some VMHandle, for order: MigrationOrder, to peer: any PeerOperations) async throws(APIError) {
         guard vm.stored.machine.definition.hasThinDisks else { return }
         // The lock also waits for `growDisksWhileQueued()`.
-        try await vm.withOperationLock(for: .move) { () async throws(APIError) in
+        try await vm.withOperationLock(for: .step) { () async throws(APIError) in
             guard let local = vm.local, await local.state == .running else { return }
             do {
                 let needed = try await predictedGrowth(vm, of: local, for: order, to: peer)

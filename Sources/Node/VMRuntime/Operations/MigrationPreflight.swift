@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import Foundation
+import MachineRules
 import MigrationRules
 import NodeClient
 import NodeContext
@@ -75,7 +76,7 @@ package enum MigrationPreflight {
     static func refusals(_ vm: isolated some VMHandle, of order: MigrationOrder) async throws(APIError) -> [String] {
         if order.site != nil { return ["To move \(order.vm) to another site, use POST /v1/machines/\(order.vm)/site-move."] }
         if order.destination == vm.node { return ["\(order.vm) is already on \(vm.node). Specify another node with --to."] }
-        if let refusal = LiveRestore.restoringRefusal(vm) { return [refusal] }
+        if let refusal = await vm.obstacle(to: .migrate) { return [refusal] }
         guard vm.peers.address(of: order.destination) != nil, let peer = vm.peers.client(of: order.destination) else {
             let known = vm.peers.nodes.map(\.name.rawValue).joined(separator: ", ")
             throw vm.error(.notFound, "There is no node \(order.destination). Available nodes: \(known).")

@@ -21,13 +21,13 @@ extension VMHandle {
         get async { await registry.state?.machines[name].flatMap { $0.machine.definition.id == stored.machine.definition.id ? $0 : nil } }
     }
 
-    /// The entry that a ``PowerChange`` is based on. Fails if the cluster cannot record one, or if the VM is leaving this node.
+    /// The entry that a ``PowerChange`` is based on. Fails if the cluster cannot record one, or if the VM has left this node.
     package func entryForPowerChange() async throws(APIError) -> ClusterMachine {
         guard let state = await registry.state else {
             throw error(.refused, "This operation needs a cluster configuration, which a fixed list of nodes does not have.")
         }
         if let obstacle = state.obstacle(to: .changePower(machine: name, epoch: 0, change: .pause)) { throw error(.refused, obstacle) }
-        guard !isMigrating, let entry = state.machines[name], entry.owner == registry.nodeID else {
+        guard let entry = state.machines[name], entry.owner == registry.nodeID else {
             throw error(.refused, "\(name) is being migrated. Try again after the migration.")
         }
         return entry
@@ -38,7 +38,7 @@ extension VMHandle {
     /// - Parameter isRequested: False if the node acts on its own, so that the event names no user.
     package func commit(_ change: PowerChange, basedOn entry: ClusterMachine, isRequested: Bool = true) async throws {
         let command = ClusterCommand.changePower(machine: name, epoch: entry.epoch, change: change)
-        try await registry.settle(command, requestedBy: isRequested ? requester : nil) { state in
+        try await settle(command, requestedBy: isRequested ? requester : nil) { state in
             guard let now = state.machines[entry.name], now.epoch == entry.epoch else { return false }
             return switch change {
             case .save(let image, _): now.savedState == image

@@ -20,13 +20,7 @@ import VMProcess
 package enum Reconfiguration {
     static func apply(_ vm: isolated some VMHandle, _ request: ChangeMachineRequest) async throws(APIError) {
         try await vm.withOperationLock(for: .change) { () async throws(APIError) in
-            try await vm.requireNoStandby(to: "change it")
-            guard !vm.isMigrating else { throw vm.error(.refused, "\(vm.name) is being migrated. Change it after the migration.") }
-            do {
-                // Disks must not be added or removed while a revert is incomplete.
-                _ = try await Snapshots.finishReverting(vm)
-                try await carryOut(vm, request)
-            } catch { throw vm.translate(error, while: "Changing \(vm.name)") }
+            do { try await carryOut(vm, request) } catch { throw vm.translate(error, while: "Changing \(vm.name)") }
         }
     }
 
@@ -146,6 +140,7 @@ package enum Reconfiguration {
         let larger = missing.isEmpty ? machine : try await vm.allocator.change(.extend(machine: machine.name, disks: missing)).machine
         guard let larger else { throw vm.error(.failed, "Failed to allocate space for \(machine.name).") }
         // Space from an interrupted change is zeroed too, because its content is unknown.
+        var unzeroed: [(bytes: StoredBytes, start: UInt64)] = []
         for disk in wanted.disks {
             let old = machine.storedDisk(disk.name)
             let start = old?.byteCount ?? 0
@@ -158,15 +153,38 @@ package enum Reconfiguration {
                 }
                 continue
             }
-            try await bytes.zero(at: start, count: bytes.byteCount - start)
-            try await bytes.synchronize()
+            unzeroed.append((bytes, start))
         }
         if needsVariables, let variables = larger.firmwareVariables {
             let bytes = try await vm.storage.bytes(of: [variables])
             try await bytes.zero(at: 0, count: bytes.byteCount)
             try await vm.writeFirmwareVariables(to: variables, of: wanted)
         }
-        return larger
+        guard !unzeroed.isEmpty else { return larger }
+        try vm.update { $0.machine = larger }
+        try await zero(vm, unzeroed)
+        // Thin disks may have grown meanwhile.
+        return vm.stored.machine
+    }
+
+    /// Zeroes the new space of thick disks, which can take hours. A running VM is reconciled meanwhile.
+    private static func zero(_ vm: isolated some VMHandle, _ ranges: [(bytes: StoredBytes, start: UInt64)]) async throws(APIError) {
+        let progress = DiskProgress()
+        progress.begin(total: ranges.reduce(0) { $0 + $1.bytes.byteCount - $1.start })
+        let write = { @Sendable () async throws in
+            for (bytes, start) in ranges {
+                try await bytes.zero(at: start, count: bytes.byteCount - start) { progress.advance(to: $0) }
+                try await bytes.synchronize()
+                progress.endStep(of: bytes.byteCount - start)
+            }
+        }
+        try await vm.copying(as: .zeroing) { () async throws(APIError) in
+            do {
+                if vm.local == nil { try await write() } else { try await vm.yielding(write) }
+                // Whatever takes the lock from a copy also cancels it.
+                try Task.checkCancellation()
+            } catch { throw vm.translate(error, while: "Zeroing the disks of \(vm.name)") }
+        }
     }
 
     /// Makes a definition current. Disks that it does not list are kept as detached disks.

@@ -63,11 +63,9 @@ enum RepositoryBackup {
     private static func add(
         _ vm: isolated some VMHandle, to repository: ResticRepository, by plan: BackupPlanName, _ progress: DiskProgress
     ) async throws(APIError) -> Made {
-        try await vm.withOperationLock(for: .copy) { () async throws(APIError) in
-            try await vm.requireNoStandby(to: "back it up")
-            guard !vm.isMigrating else { throw vm.error(.refused, "\(vm.name) is being migrated. Back it up after the migration.") }
+        try await vm.withOperationLock(for: .backUp, copyingAs: .scheduledBackup) { () async throws(APIError) in
             vm.copies.progress = progress
-            defer { vm.copies.progress = nil }
+            defer { if vm.copies.progress === progress { vm.copies.progress = nil } }
             let machine = vm.local?.machine ?? vm.stored.machine
             var definition = machine.definition
             // What was in its CD-ROM drives belongs to the cluster and not to the machine.
@@ -94,14 +92,12 @@ enum RepositoryBackup {
                         "backup completed", metadata: ["vm": "\(definition.name)", "plan": "\(plan)", "read": "\(count >> 20) MiB"])
                     return Made(date: date, unfrozen: source.unfrozen)
                 }
+                // If QEMU has ended since the backup began, the backup is canceled and no longer has the lock.
+                try Task.checkCancellation()
                 guard let local = vm.local, !definition.disks.isEmpty else {
                     return try await exportStopped(vm, machine, at: place, add)
                 }
-                let made = try await vm.yielding { () async throws in
-                    try await exportRunning(vm, local, for: plan, since: last?.bitmap, add)
-                }
-                guard let made else { throw vm.error(.refused, "\(vm.name) was powered off while its disks were being copied.") }
-                return made
+                return try await exportRunning(vm, local, for: plan, since: last?.bitmap, add)
             } catch { throw vm.translate(error, while: "Backing up \(vm.name)") }
         }
     }

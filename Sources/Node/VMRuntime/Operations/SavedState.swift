@@ -12,7 +12,7 @@ import VMProcess
 enum SavedState {
     /// - Parameter isForDrain: The VM continues automatically when its node is resumed.
     static func save(_ vm: isolated some PowerHandle, isForDrain: Bool = false) async throws(APIError) {
-        try await vm.withOperationLock(for: .change) { () async throws(APIError) in
+        try await vm.withOperationLock(for: .save) { () async throws(APIError) in
             let entry = try await vm.entryForPowerChange()
             guard entry.savedState == nil else { throw vm.error(.refused, "\(vm.name) is already saved.") }
             do {
@@ -21,13 +21,13 @@ enum SavedState {
                 try await vm.commit(.save(image: image, staysStopped: !isForDrain), basedOn: entry, isRequested: !isForDrain)
                 await vm.tools.departures.pausePoint.wait(at: "state-saved")
                 if !isForDrain { try vm.update { $0.shouldRun = false } }
-                try await vm.endQEMU()
+                try await vm.uninterrupted { try await vm.endQEMU() }
             } catch { throw vm.translate(error, while: "Saving \(vm.name)") }
         }
     }
 
     static func discard(_ vm: isolated some VMHandle) async throws(APIError) {
-        try await vm.withOperationLock(for: .change) { () async throws(APIError) in
+        try await vm.withOperationLock(for: .save) { () async throws(APIError) in
             do { try await vm.commit(.discardSavedState, basedOn: vm.entryForPowerChange()) } catch {
                 throw vm.translate(error, while: "Discarding the saved state of \(vm.name)")
             }

@@ -2,6 +2,7 @@ import ClusterAPI
 import ClusterModel
 import ClusterRules
 import DiskImages
+import Executors
 import Foundation
 import Logging
 import MachineRules
@@ -15,18 +16,23 @@ import VMProcess
 /// Creates, lists, deletes and reverts the snapshots of a VM. They are stored in its thin disks, and their descriptions and
 /// memory images are recorded in the log.
 package enum Snapshots {
+    /// Lists the snapshots without the lock, so that it neither waits for an operation nor disturbs one.
     package static func all(_ vm: isolated some VMHandle) async throws(APIError) -> [MachineSnapshot] {
         // Replication may be writing to the images.
         if await vm.registry.state?.machines[vm.name]?.isStandby == true { return [] }
-        return try await vm.withOperationLock(for: .copy) { () async throws(APIError) in
-            do { return try await list(vm) } catch { throw vm.translate(error, while: "Listing the snapshots of \(vm.name)") }
+        for _ in 0..<10 {
+            let (machine, local) = (vm.stored.machine, vm.local)
+            if machine.isIncomplete == true { return [] }
+            let result = await Result { () async throws in try await list(vm) }
+            // An operation may have changed or moved the images during the read.
+            guard vm.stored.machine == machine, vm.local === local else { continue }
+            return try result.mapError { vm.translate($0, while: "Listing the snapshots of \(vm.name)") }.get()
         }
+        throw vm.error(.busy, "The disks of \(vm.name) kept changing while its snapshots were listed. Try again.")
     }
 
     static func create(_ vm: isolated some PowerHandle, _ request: SnapshotRequest) async throws(APIError) -> MachineSnapshot {
-        try await vm.withOperationLock(for: .change) { () async throws(APIError) in
-            try await vm.requireNoStandby(to: "take a snapshot")
-            guard !vm.isMigrating else { throw vm.error(.refused, "\(vm.name) is being migrated. Take the snapshot after the migration.") }
+        try await vm.withOperationLock(for: .snapshot) { () async throws(APIError) in
             do {
                 let machine = try await finishSnapshots(vm)
                 try requireThin(vm, machine)
@@ -45,7 +51,7 @@ package enum Snapshots {
                     if request.includesMemory == true {
                         details.memory = try await takeWithMemory(vm, request.name)
                     } else {
-                        try await take(vm, request.name)
+                        try await vm.uninterrupted { try await take(vm, request.name) }
                     }
                 } catch {
                     // The lock may be lost to a power-off, or the disks inactive. ``finishInterrupted(_:)`` cleans up.
@@ -62,7 +68,7 @@ package enum Snapshots {
                     throw error
                 }
                 if try await !record(vm, .addSnapshot(name: request.name, details: details)) { try await mark(vm, nil) }
-                guard let snapshot = try await list(vm).first(where: { $0.name == request.name }) else {
+                guard let snapshot = try await toItsEnd({ try await list(vm) }).first(where: { $0.name == request.name }) else {
                     throw vm.error(.failed, "The snapshot was taken but cannot be found.")
                 }
                 return snapshot
@@ -83,12 +89,12 @@ package enum Snapshots {
     /// Captures the disks and the memory while the guest is stopped. The snapshot of a saved VM shares its image.
     private static func takeWithMemory(_ vm: isolated some PowerHandle, _ snapshot: SnapshotName) async throws -> MemoryImage {
         if let saved = await vm.logEntry?.savedState {
-            try await take(vm, snapshot)
+            try await vm.uninterrupted { try await take(vm, snapshot) }
             return saved
         }
         let local = try await vm.requireGuest()
-        let image = try await MemoryImages.capture(vm, local) { try await take(vm, snapshot) }
-        try await GuestControl.continueGuest(vm, local)
+        let image = try await MemoryImages.capture(vm, local) { try await vm.uninterrupted { try await take(vm, snapshot) } }
+        try await vm.uninterrupted { try await GuestControl.continueGuest(vm, local) }
         return image
     }
 
@@ -106,11 +112,7 @@ package enum Snapshots {
     }
 
     static func delete(_ vm: isolated some VMHandle, _ snapshot: SnapshotName) async throws(APIError) {
-        try await vm.withOperationLock(for: .change) { () async throws(APIError) in
-            try await vm.requireNoStandby(to: "change its snapshots")
-            guard !vm.isMigrating else {
-                throw vm.error(.refused, "\(vm.name) is being migrated. Delete the snapshot after the migration.")
-            }
+        try await vm.withOperationLock(for: .snapshot) { () async throws(APIError) in
             do {
                 // Of one that was half made nothing is left then, which is what is wanted.
                 let isPartial = vm.stored.machine.partialSnapshot == snapshot
@@ -129,9 +131,7 @@ package enum Snapshots {
 
     /// A VM that is running is powered off, reverted and started again.
     static func revert(_ vm: isolated some PowerHandle, to snapshot: SnapshotName) async throws(APIError) {
-        try await vm.withOperationLock(for: .change) { () async throws(APIError) in
-            try await vm.requireNoStandby(to: "change its snapshots")
-            guard !vm.isMigrating else { throw vm.error(.refused, "\(vm.name) is being migrated. Revert it after the migration.") }
+        try await vm.withOperationLock(for: .snapshot) { () async throws(APIError) in
             do {
                 var machine = try await finishSnapshots(vm)
                 guard let kept = try await list(vm).first(where: { $0.name == snapshot }) else { throw unknown(vm, snapshot) }
@@ -161,11 +161,10 @@ package enum Snapshots {
 
     /// Removes what broke off, also of a machine that nobody gives orders for.
     static func finishInterrupted(_ vm: isolated some VMHandle) async {
-        guard vm.stored.machine.partialSnapshot != nil, vm.stored.machine.isIncomplete != true, !vm.isMigrating else { return }
-        // Replication may be writing to the images.
-        if await vm.registry.state?.machines[vm.name]?.isStandby == true { return }
+        guard vm.stored.machine.partialSnapshot != nil, vm.stored.machine.isIncomplete != true, await vm.obstacle(to: .snapshot) == nil
+        else { return }
         do throws(APIError) {
-            try await vm.withOperationLock(for: .change) { () async throws(APIError) in
+            try await vm.withOperationLock(for: .snapshot) { () async throws(APIError) in
                 do { _ = try await finishSnapshots(vm) } catch { throw vm.translate(error, while: "Removing an incomplete snapshot") }
             }
         } catch { vm.logger.info("cannot remove an incomplete snapshot yet", metadata: ["vm": "\(vm.name)", "reason": "\(error)"]) }

@@ -26,18 +26,26 @@ package protocol VMHandle: Actor, MachinePart {
     var isMigrating: Bool { get }
     var copies: DiskCopies { get set }
 
-    /// Runs `body` while no other operation works on the VM.
+    /// Why the admission rule would refuse an operation that had the lock now; nil if it would not.
+    func obstacle(to operation: VMOperation) async -> String?
+    /// Runs `body` under the lock when the admission rule allows it.
     func withOperationLock<Result>(
-        for purpose: OperationLock.Purpose, within patience: Duration,
+        for operation: VMOperation, within patience: Duration,
         _ body: nonisolated(nonsending) () async throws(APIError) -> Result
     ) async throws(APIError) -> Result
     /// Runs `body` only if the lock is free, and returns whether it ran.
     @discardableResult
-    func ifFree(for purpose: OperationLock.Purpose, _ body: nonisolated(nonsending) () async -> Void) async -> Bool
+    func ifFree(for operation: VMOperation, _ body: nonisolated(nonsending) () async -> Void) async -> Bool
     /// Lets a power-off preempt the holder of the lock while it waits. Returns nil if that happened.
     func yielding<Result, Failure: Error>(
         _ wait: nonisolated(nonsending) () async throws(Failure) -> Result
     ) async throws(Failure) -> Result?
+    /// Runs the bulk copy of the lock's holder in a task that other operations can cancel.
+    func copying<Value: Sendable>(
+        as activity: VMActivity, _ body: nonisolated(nonsending) @escaping () async throws(APIError) -> Value
+    ) async throws(APIError) -> Value
+    /// Runs a commit or a cleanup to its end, even if the calling task is canceled.
+    func uninterrupted(_ body: nonisolated(nonsending) @escaping () async throws -> Void) async throws
     /// Changes the state that this node stores for the VM.
     func update(_ change: (inout StoredMachine) -> Void) throws
     /// Reads the ownership record, and fails unless this node is the owner. `isStuck` is for a VM that waits for its disk.
@@ -58,17 +66,30 @@ extension VMHandle {
     package var process: MachineProcess? { local?.process ?? unreachableProcess }
 
     package func withOperationLock<Result>(
-        for purpose: OperationLock.Purpose, _ body: nonisolated(nonsending) () async throws(APIError) -> Result
+        for operation: VMOperation, _ body: nonisolated(nonsending) () async throws(APIError) -> Result
     ) async throws(APIError) -> Result {
-        try await withOperationLock(for: purpose, within: Self.patience, body)
+        try await withOperationLock(for: operation, within: Self.patience, body)
+    }
+
+    /// Takes the lock for an operation that is a bulk copy from beginning to end.
+    package func withOperationLock<Value: Sendable>(
+        for operation: VMOperation, copyingAs activity: VMActivity,
+        _ body: nonisolated(nonsending) @escaping () async throws(APIError) -> Value
+    ) async throws(APIError) -> Value {
+        try await withOperationLock(for: operation) { () async throws(APIError) in try await copying(as: activity, body) }
     }
 
     /// Writes the VM to the cluster configuration, and then to the stored state.
     package func commit(_ machine: VirtualMachine) async throws {
-        try await registry.settle(.changeMachine(machine: machine), requestedBy: requester) {
-            $0.machines[machine.name]?.machine == machine
-        }
+        try await settle(.changeMachine(machine: machine), requestedBy: requester) { $0.machines[machine.name]?.machine == machine }
         try update { $0.machine = machine }
+    }
+
+    /// Writes a command to the log. It ignores cancellation, after which the caller would not know which state to clean up.
+    package func settle(
+        _ command: ClusterCommand, requestedBy user: String?, isDone: @escaping @Sendable (ClusterState) -> Bool
+    ) async throws {
+        try await toItsEnd { [registry] () async throws in try await registry.settle(command, requestedBy: user, isDone: isDone) }
     }
 
     /// Hot-plugs and unplugs devices until the running QEMU matches the stored definition. It is idempotent.
@@ -114,6 +135,6 @@ package struct DiskCopies {
     var memory: MemoryTransfer?
     /// Increases before anything can write to the disks of a stopped VM. Readers without the operation lock compare it.
     package var revision = 0
-    /// Copies the detached disks of a running VM to another volume.
+    /// Writes the parts of a disk move that the data path of a running VM does not copy.
     var detachedDisks: Task<Void, any Error>?
 }

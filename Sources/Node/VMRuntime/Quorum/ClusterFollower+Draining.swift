@@ -2,6 +2,8 @@ import ClusterAPI
 import ClusterModel
 import ClusterRules
 import Logging
+import MachineRules
+import Membership
 import NodeClient
 import NodeContext
 
@@ -14,11 +16,9 @@ extension ClusterFollower {
     /// Asks the guests of those that still run, and again those that ignored it.
     func shutDownForDraining() async {
         guard let id = registry.nodeID, let state = await registry.state, let own = state.nodes[id], own.service == .draining else {
-            drainedSince = nil
+            (drainedSince, drainWaits) = (nil, [:])
             return
         }
-        let goesOff = own.isRestarting == true
-        _ = await roster.askAll { await FileBackup.endBackups($0, ofPlansAlone: !goesOff) }
         let since = drainedSince ?? .now
         drainedSince = since
         let canLeave = state.nodes.values.contains { $0.id != id && $0.takesMachines }
@@ -26,10 +26,21 @@ extension ClusterFollower {
         let isLate = own.isRestarting == true && (!canLeave || elapsed > Self.departureTime)
         // The whole cluster goes off.
         let isSiteOff = state.nodes.values.allSatisfy { $0.presence != .up || $0.isRestarting == true }
+        await makeWay(for: isSiteOff ? .clusterShutdown : own.isRestarting == true ? .hostShutdown : .drain, on: id)
         let due = isSiteOff ? ShutdownOrder.due(in: state, running: await runningMachines(), after: elapsed) : nil
         for machine in state.machines(ownedBy: id)
         where machine.desired == .running && due?.contains(machine.name) != false && (isLate || machine.policy?.departure == .stop) {
             await roster[machine.name]?.shutDownForDrain(isOverdue: isSiteOff && elapsed > ShutdownOrder.limit)
+        }
+    }
+
+    /// Cancels what the drain does not wait for, and records one event for each activity that it does wait for.
+    private func makeWay(for operation: VMOperation, on id: NodeID) async {
+        let waits = await roster.askActive { await $0.makeWay(for: operation) }.compactMapValues(\.self)
+        for (name, activity) in waits where drainWaits[name] != activity {
+            let note = EventNote(
+                node: id, severity: .information, cause: nil, sentence: "The drain of \(node) waits for the \(activity.noun) of \(name).")
+            if case .applied = await registry.order(.noteEvent(note: note)) { drainWaits[name] = activity }
         }
     }
 

@@ -36,6 +36,8 @@ actor ClusterFollower: MachinePart {
     private var silentVolumes = SilentVolumes()
     /// Since when this node is drained.
     var drainedSince: ContinuousClock.Instant?
+    /// The activities that the current drain has reported waiting for.
+    var drainWaits: [VMName: VMActivity] = [:]
     private var seen = SeenMachines()
     private var runningVMs = RunningVMIndex()
 

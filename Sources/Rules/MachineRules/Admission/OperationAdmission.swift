@@ -1,0 +1,142 @@
+/// What happens to an operation that meets an activity on the same VM.
+public enum OperationAdmission: Hashable, Sendable {
+    /// The operation runs beside the activity.
+    case run
+    /// The operation runs after the activity. A request fails if that takes too long.
+    case wait
+    /// The operation fails at once.
+    case refuse
+    /// The operation completes the interrupted activity, and then runs.
+    case finishFirst
+    /// The operation cancels the activity, and then runs.
+    case cancel
+}
+
+extension VMOperation {
+    /// The admission rule (decision 0060). No switch has a default, so every new operation or activity needs all its cells.
+    public func admission(during activity: VMActivity) -> OperationAdmission {
+        switch self {
+        case .start:
+            switch activity {
+            case .liveRestore: .run
+            case .shortOperation, .creation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .wait
+            case .migration, .siteMove, .handover, .standby: .refuse
+            case .interruptedRevert: .finishFirst
+            }
+        case .restart:
+            switch activity {
+            case .liveRestore, .interruptedRevert: .run
+            case .shortOperation, .creation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .wait
+            case .migration, .siteMove, .handover, .standby: .refuse
+            }
+        case .control:
+            switch activity {
+            case .backup, .scheduledBackup, .clone, .diskMove, .zeroing, .liveRestore, .interruptedRevert: .run
+            case .shortOperation, .creation, .saving, .conversion: .wait
+            case .migration, .siteMove, .handover, .standby: .refuse
+            }
+        case .shutDown:
+            switch activity {
+            case .liveRestore, .standby, .interruptedRevert: .run
+            case .shortOperation, .creation, .saving: .wait
+            case .handover: .refuse
+            case .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing, .migration, .siteMove: .cancel
+            }
+        case .powerOff:
+            switch activity {
+            case .liveRestore, .standby, .interruptedRevert: .run
+            case .creation: .wait
+            case .handover: .refuse
+            case .shortOperation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing, .migration, .siteMove:
+                .cancel
+            }
+        case .save, .moveDisks:
+            switch activity {
+            case .standby, .interruptedRevert: .run
+            case .shortOperation, .creation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .wait
+            case .migration, .siteMove, .handover, .liveRestore: .refuse
+            }
+        case .migrate, .moveToSite, .change, .snapshot, .clone, .backUp, .convertDisks:
+            switch activity {
+            case .shortOperation, .creation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .wait
+            case .migration, .siteMove, .handover, .liveRestore, .standby: .refuse
+            case .interruptedRevert: .finishFirst
+            }
+        case .delete:
+            switch activity {
+            case .liveRestore, .standby, .interruptedRevert: .run
+            case .shortOperation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .wait
+            case .migration, .siteMove, .handover: .refuse
+            case .creation: .cancel
+            }
+        case .replicate:
+            switch activity {
+            case .shortOperation, .creation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing, .migration,
+                .siteMove, .handover, .interruptedRevert:
+                .wait
+            case .liveRestore, .standby: .refuse
+            }
+        case .growDisk:
+            switch activity {
+            case .backup, .scheduledBackup, .clone, .zeroing, .siteMove, .liveRestore, .standby, .interruptedRevert: .run
+            case .shortOperation, .creation, .saving, .migration, .handover: .wait
+            // The new location has only the space that the disk had when the copy began.
+            case .diskMove, .conversion: .cancel
+            }
+        case .restartAfterCrash:
+            switch activity {
+            case .siteMove, .liveRestore: .run
+            case .shortOperation, .creation, .saving, .migration, .handover: .wait
+            case .standby: .refuse
+            case .interruptedRevert: .finishFirst
+            case .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .cancel
+            }
+        case .drain:
+            switch activity {
+            case .standby, .interruptedRevert: .run
+            case .shortOperation, .creation, .saving, .backup, .clone, .diskMove, .conversion, .zeroing, .migration, .siteMove, .handover,
+                .liveRestore:
+                .wait
+            // The plan repeats the backup on the next node.
+            case .scheduledBackup: .cancel
+            }
+        case .rescue:
+            switch activity {
+            case .interruptedRevert: .run
+            case .shortOperation, .creation, .saving: .wait
+            case .migration, .siteMove, .handover, .liveRestore, .standby: .refuse
+            case .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .cancel
+            }
+        case .hostShutdown:
+            switch activity {
+            case .creation, .liveRestore, .standby, .interruptedRevert: .run
+            case .shortOperation, .saving, .migration, .handover: .wait
+            case .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing, .siteMove: .cancel
+            }
+        case .clusterShutdown:
+            switch activity {
+            case .creation, .liveRestore, .standby, .interruptedRevert: .run
+            case .saving, .handover: .wait
+            case .shortOperation, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing, .migration, .siteMove: .cancel
+            }
+        case .failover:
+            switch activity {
+            case .migration, .siteMove, .handover, .liveRestore, .standby, .interruptedRevert: .run
+            case .creation: .wait
+            case .shortOperation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .cancel
+            }
+        case .reconcile:
+            switch activity {
+            case .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing, .migration, .siteMove, .handover, .liveRestore,
+                .standby, .interruptedRevert:
+                .run
+            case .shortOperation, .creation, .saving: .wait
+            }
+        case .create, .step:
+            switch activity {
+            case .migration, .siteMove, .handover, .liveRestore, .standby, .interruptedRevert: .run
+            case .shortOperation, .creation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .wait
+            }
+        }
+    }
+}

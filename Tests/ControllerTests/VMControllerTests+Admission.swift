@@ -1,0 +1,98 @@
+import ClusterAPI
+import ClusterModel
+import Executors
+import MachineRules
+import QEMU
+import Testing
+
+@testable import VMRuntime
+
+/// Operations that meet a bulk copy. The copy never ends unless it is canceled, like that of a disk of any size.
+extension VMControllerTests {
+    private static let liveCopies: [VMActivity] = [.backup, .scheduledBackup, .clone, .diskMove, .zeroing]
+
+    /// Returns when the copy has begun. The task returns the copy's error message.
+    private func beginCopy(_ activity: VMActivity, on vm: isolated VMController) async -> Task<String?, Never> {
+        let begun = Inbox<Void>()
+        let task = Task { () -> String? in
+            defer { begun.finish() }
+            do throws(APIError) {
+                try await vm.withOperationLock(for: .change, copyingAs: activity) { () async throws(APIError) in
+                    begun.finish()
+                    if vm.local != nil, !activity.isReadOnlyCopy {
+                        await vm.yielding { await waitForCancellation() }
+                    } else {
+                        await waitForCancellation()
+                    }
+                    throw APIError(.failed, "The copy was interrupted.")
+                }
+                return nil
+            } catch { return error.message }
+        }
+        for await _ in begun {}
+        return task
+    }
+
+    @Test("a stop cancels a bulk copy, which reports the reason", arguments: liveCopies, [false, true])
+    func stopDuringCopy(activity: VMActivity, force: Bool) async throws {
+        try await withController { rig in
+            let qemu = try await rig.boot()
+            let copy = await beginCopy(activity, on: rig.controller)
+            try await rig.controller.stop(force: force)
+            #expect(qemu.process.hasEnded)
+            let reason = force ? "powered off" : "shut down"
+            #expect(await copy.value == "The \(activity.noun) of web was canceled because the VM is being \(reason).")
+            #expect(try await rig.controller.start())
+        }
+    }
+
+    @Test("a guest that crashes during a bulk copy restarts", arguments: liveCopies)
+    func crashDuringCopy(activity: VMActivity) async throws {
+        try await withController { rig in
+            let qemu = try await rig.boot()
+            let copy = await beginCopy(activity, on: rig.controller)
+            try await qemu.process.kill()
+            await rig.reconcile()
+            #expect(await rig.node.launched.map(\.isRunning) == [false, true])
+            #expect(await copy.value?.contains("its QEMU process has ended") == true)
+        }
+    }
+
+    @Test("a backup that begins before the start after a failover does not keep the VM down")
+    func copyBeforeStart() async throws {
+        try await withController { rig in
+            let copy = await beginCopy(.scheduledBackup, on: rig.controller)
+            await rig.reconcile()
+            #expect(await copy.value?.contains("the VM is being started") == true)
+            _ = try await rig.boot()
+        }
+    }
+
+    @Test("a refused stop, reconciliation and a snapshot list leave the copy of a stopped VM alone")
+    func copyOfStoppedVM() async throws {
+        try await withController { rig in
+            _ = try await rig.boot()
+            try await rig.controller.stop(force: true)
+            let copy = await beginCopy(.conversion, on: rig.controller)
+            await #expect { try await rig.controller.stop(force: true) } throws: { "\($0)".contains("already stopped") }
+            await #expect { try await rig.controller.reboot(force: true) } throws: { "\($0)".contains("not running") }
+            await rig.reconcile()
+            #expect(try await Snapshots.all(rig.controller).isEmpty)
+            copy.cancel()
+            #expect(await copy.value == "The copy was interrupted.")
+        }
+    }
+
+    @Test("a drain names the copy that it waits for, and a cluster shutdown cancels it", arguments: liveCopies)
+    func drainDuringCopy(activity: VMActivity) async throws {
+        try await withController { rig in
+            let qemu = try await rig.boot()
+            let copy = await beginCopy(activity, on: rig.controller)
+            #expect(await rig.controller.makeWay(for: .drain) == (activity == .scheduledBackup ? nil : activity))
+            #expect(await rig.controller.makeWay(for: .clusterShutdown) == nil)
+            #expect(await copy.value?.contains(activity == .scheduledBackup ? "migration" : "shut down") == true)
+            await rig.controller.shutDownForDrain(isOverdue: false)
+            #expect(qemu.runState == "shutdown")
+        }
+    }
+}

@@ -1,0 +1,93 @@
+import Foundation
+import MachineRules
+import Testing
+
+@Suite("Admission rule")
+struct AdmissionTests {
+    @Test("Nothing urgent waits for a bulk copy", arguments: VMActivity.allCases.filter(\.isBulkCopy) + [.siteMove, .liveRestore])
+    func urgent(activity: VMActivity) {
+        for operation: VMOperation in [.powerOff, .shutDown, .hostShutdown, .clusterShutdown, .failover, .restartAfterCrash, .growDisk] {
+            #expect([.run, .cancel].contains(operation.admission(during: activity)), "\(operation)")
+        }
+    }
+
+    @Test("A drain cancels only work that resumes")
+    func drain() { #expect(VMActivity.allCases.filter { VMOperation.drain.admission(during: $0) == .cancel } == [.scheduledBackup]) }
+
+    @Test("Nothing uses the disks beside a copy or a migration", arguments: VMOperation.allCases.filter { $0.access >= .disks })
+    func disks(operation: VMOperation) {
+        for activity in VMActivity.allCases.filter(\.isBulkCopy) + [.creation, .migration, .siteMove, .handover] {
+            #expect(operation.admission(during: activity) != .run, "\(activity)")
+        }
+    }
+
+    @Test("Nothing starts from or copies inconsistent disks")
+    func consistency() {
+        for operation: VMOperation in [.start, .restartAfterCrash, .backUp, .clone, .snapshot, .convertDisks, .moveToSite, .replicate] {
+            #expect(operation.admission(during: .interruptedRevert) != .run, "\(operation)")
+            #expect(operation.admission(during: .standby) == .refuse, "\(operation)")
+        }
+    }
+
+    @Test("The tables in the manual match the rule")
+    func manual() throws {
+        let page = URL(filePath: #filePath).appending(path: "../../../Docs/operations.md").standardized
+        let text = try String(contentsOf: page, encoding: .utf8)
+        let start = try #require(text.range(of: "<!-- admission tables -->\n")).upperBound
+        let end = try #require(text.range(of: "<!-- end of admission tables -->")).lowerBound
+        let tables = [true, false].map { isBulk in table(VMActivity.allCases.filter { $0.isBulkCopy == isBulk }) }.joined(separator: "\n")
+        if ProcessInfo.processInfo.environment["APUS_WRITE_DOCS"] != nil {
+            try text.replacingCharacters(in: start..<end, with: tables).write(to: page, atomically: true, encoding: .utf8)
+        } else {
+            #expect(text[start..<end] == tables, "operations.md is out of date: run this test with APUS_WRITE_DOCS=1.")
+        }
+    }
+
+    private func table(_ activities: [VMActivity]) -> String {
+        let head = ["During:"] + activities.map { $0 == .shortOperation ? "short operation" : $0.noun }
+        let rows = VMOperation.allCases.compactMap { operation in
+            title(of: operation).map { [$0] + activities.map { cell(operation.admission(during: $0)) } }
+        }
+        return ([head, head.map { _ in "---" }] + rows).map { "| \($0.joined(separator: " | ")) |\n" }.joined()
+    }
+
+    private func cell(_ admission: OperationAdmission) -> String {
+        switch admission {
+        case .run: "runs"
+        case .wait: "waits"
+        case .refuse: "refused"
+        case .finishFirst: "completes it"
+        case .cancel: "**cancels it**"
+        }
+    }
+
+    /// nil for operations that an administrator does not see.
+    private func title(of operation: VMOperation) -> String? {
+        switch operation {
+        case .start: "Start"
+        case .restart: "Restart"
+        case .shutDown: "Stop"
+        case .powerOff: "Stop or restart with `--force`"
+        case .save: "Save, or discard a saved state"
+        case .migrate: "Migrate"
+        case .moveToSite: "Move to another site"
+        case .change: "Change the definition"
+        case .snapshot: "Create, delete or revert a snapshot"
+        case .clone: "Clone"
+        case .backUp: "Back up"
+        case .moveDisks: "Move disks"
+        case .convertDisks: "Convert disks"
+        case .delete: "Delete"
+        case .control: "Pause, resume or reset"
+        case .replicate: "Replication cycle"
+        case .growDisk: "Growth of a thin disk"
+        case .restartAfterCrash: "Automatic restart"
+        case .drain: "Node drain"
+        case .rescue: "Migration after I/O errors"
+        case .hostShutdown: "Host shutdown"
+        case .clusterShutdown: "Cluster shutdown"
+        case .failover: "Failover"
+        case .create, .reconcile, .step: nil
+        }
+    }
+}
