@@ -82,15 +82,13 @@ package actor ImageLibrary: NodeComponent {
         let addition = Addition()
         underWay[name] = addition
         defer { underWay[name] = nil }
-        return try await toItsEnd { () async throws(APIError) in
-            guard let webFile else { return try await self.add(request, addition.progress) }
-            var request = request
-            request.path = try await self.load(webFile, for: name)
-            do throws(APIError) { return try await self.add(request, addition.progress) } catch {
-                // Whoever orders it again has it loaded again.
-                await self.uploads.finish(request.path)
-                throw error
-            }
+        guard let webFile else { return try await add(request, addition.progress) }
+        var request = request
+        request.path = try await load(webFile, for: name)
+        do throws(APIError) { return try await add(request, addition.progress) } catch {
+            // A repeated request downloads the file again.
+            await uploads.finish(request.path)
+            throw error
         }
     }
 
@@ -114,7 +112,8 @@ package actor ImageLibrary: NodeComponent {
         } catch { throw self.error(.invalid, "\(error)") }
         guard file.byteCount > 0 else { throw error(.invalid, "\(request.path) is empty.") }
         let order = RoomOrder.makeImage(name: name, byteCount: file.byteCount, volume: request.volume, maker: node)
-        guard var image = try await allocator.change(order).image else { throw error(.failed, "Failed to allocate space for \(name).") }
+        let grant = try await toItsEnd { [allocator] () async throws(APIError) in try await allocator.change(order) }
+        guard var image = grant.image else { throw error(.failed, "Failed to allocate space for \(name).") }
         let incomplete = image
         do {
             progress.begin(total: image.extent.byteCount + file.byteCount * 2)
@@ -128,14 +127,14 @@ package actor ImageLibrary: NodeComponent {
             image.digest = try await digest(of: bytes, byteCount: image.byteCount) { progress.advance(to: $0) }
             image.maker = nil
             let whole = image
-            try await registry.settle(.setImage(name: name, image: whole), requestedBy: requester) { $0.images?[name] == whole }
+            try await toItsEnd { () async throws in
+                try await self.registry.settle(.setImage(name: name, image: whole), requestedBy: self.requester) {
+                    $0.images?[name] == whole
+                }
+            }
         } catch {
             let cause = translate(error, while: "Adding \(name)")
-            do {
-                try await requireQuorum(to: "remove an image")
-                // If this node was fenced, the name may belong to another image by now.
-                if await registry.state?.images?[name] == incomplete { try await allocator.change(.removeImage(name: name)) }
-            } catch {
+            do { try await toItsEnd { () async throws in try await self.discard(incomplete, named: name) } } catch {
                 logger.error("failed to remove an incomplete image, will retry later", metadata: ["image": "\(name)", "error": "\(error)"])
             }
             throw cause
@@ -143,6 +142,12 @@ package actor ImageLibrary: NodeComponent {
         await uploads.finish(request.path)
         guard let state = await registry.state else { throw error(.unreachable, "\(node) has lost quorum.") }
         return status(of: name, image, in: state)
+    }
+
+    private func discard(_ image: LibraryImage, named name: ImageName) async throws(APIError) {
+        try await requireQuorum(to: "remove an image")
+        // If this node was fenced, the name may belong to another image by now.
+        if await registry.state?.images?[name] == image { try await allocator.change(.removeImage(name: name)) }
     }
 
     private func digest(of bytes: StoredBytes, byteCount: UInt64, progress: (UInt64) -> Void) async throws -> String {

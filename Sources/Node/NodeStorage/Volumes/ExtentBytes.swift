@@ -8,9 +8,6 @@ package struct StoredBytes: ImageBytes {
     let disk: SharedDisk
     let export: DataPathExport
 
-    /// Every write finishes after a cancellation; see ``ExtentTransport``.
-    package var finishingWrites: StoredBytes { self }
-
     package var byteCount: UInt64 { export.byteCount }
     package var blockByteCount: Int { disk.blockByteCount }
 
