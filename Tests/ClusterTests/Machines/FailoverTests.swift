@@ -80,6 +80,23 @@ struct FailoverTests {
         try await checkJournal(machine)
     }
 
+    @Test("an image import and a VM creation succeed right after a restart of the data path", .timeLimit(.minutes(3)))
+    func writeAfterDataPathRestart() async throws {
+        let stage = try MachinesTrait.get().stage
+        try await stage.settle()
+        let shell = ShellLab(lab: stage.lab, folder: "/var/lib/apus")
+        for (index, node) in stage.lab.nodes.enumerated() {
+            try await shell.run(
+                "head -c 1M /dev/urandom >early.img; echo '{name: early, memory: 64 MiB, disks: [{name: root}]}' >early.yaml", on: index)
+            for command in ["apus image add $PWD/early.img", "apus vm create early.yaml --image early"] {
+                try #require(node.signal(SIGKILL, processesNamed: "apus-diskd") == 1)
+                try await shell.run(command, on: index)
+            }
+            try await shell.client.deleteMachine(VMName(unchecked: "early"))
+            try await shell.run("apus image remove early")
+        }
+    }
+
     @Test("the data path serves strangers as it serves QEMU: what they write is there, zeros too", .timeLimit(.minutes(2)))
     func strangers() async throws {
         let other = GuestMachine(try MachinesTrait.get().stage, number: 4)

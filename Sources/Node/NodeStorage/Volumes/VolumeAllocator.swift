@@ -39,6 +39,7 @@ package struct VolumeAllocator: NodeComponent {
 
     package func allocate(_ request: AllocationRequest) async throws(APIError) -> VirtualMachine {
         try await requireQuorum(to: "write volume metadata")
+        try await waitForWriteAccess()
         guard peers.isCoordinator else { return try await coordinator().call(Endpoints.allocate, body: request) }
         do { return try await toItsEnd { try await storage.allocate(request, in: registry) } } catch {
             throw translate(error, while: "Allocating space for \(request.definition.name)")
@@ -56,6 +57,7 @@ package struct VolumeAllocator: NodeComponent {
         {
             throw error(.refused, "\(machine.name) still has space allocated. Delete it with: apus vm delete \(machine.name)")
         }
+        try await waitForWriteAccess()
         do { try await toItsEnd { try await storage.release(machine, in: registry) } } catch {
             throw translate(error, while: "Freeing the space of \(machine.name)")
         }
@@ -64,9 +66,23 @@ package struct VolumeAllocator: NodeComponent {
     @discardableResult
     package func change(_ order: RoomOrder) async throws(APIError) -> RoomGrant {
         try await requireQuorum(to: "write volume metadata")
+        switch order {
+        case .makeImage, .move: try await waitForWriteAccess()
+        // A node without access to the SAN must still be able to forward the other requests.
+        default: if peers.isCoordinator { try await waitForWriteAccess() }
+        }
         guard peers.isCoordinator else { return try await coordinator().call(Endpoints.changeRoom, body: order) }
         do { return try await toItsEnd { try await storage.carryOut(order, in: registry) } } catch {
             throw translate(error, while: "Changing the space allocation")
+        }
+    }
+
+    /// The coordinator needs write access for the volume metadata, and the requesting node for the new space.
+    private func waitForWriteAccess() async throws(APIError) {
+        // Nodes register only with the volumes of the cluster, and the first allocation can add one.
+        guard await registry.state?.volumes.isEmpty == false else { return }
+        do { try await toItsEnd { try await storage.waitForWriteAccess() } } catch {
+            throw translate(error, while: "Connecting to the shared disks")
         }
     }
 

@@ -112,7 +112,7 @@ actor ReplicaAccess: SitePart {
 
     /// Verifies in the log and on the volume that this node owns the VM.
     func disks(enforcingQuota: Bool = true) async throws -> ReplicaDisks {
-        try await waitForWriteAccess(to: Set(replicas.entry(id).machine.extents.values.map(\.disk)))
+        try await storage.waitForWriteAccess(to: Set(replicas.entry(id).machine.extents.values.map(\.disk)))
         // The controller of a reassigned VM appears within a second.
         let end = ContinuousClock.now + .seconds(5)
         repeat {
@@ -124,16 +124,6 @@ actor ReplicaAccess: SitePart {
             return ReplicaDisks(runtime: runtime, vm: vm, verified: entry, fence: fence, enforcesQuota: enforcingQuota)
         } while await pause(for: .milliseconds(50)) && ContinuousClock.now < end
         throw error(.busy, "The replica is being assigned to another node. Try again in a moment.")
-    }
-
-    /// After a new login to the SAN, the array rejects writes until this node has registered again. The data path holds back only the
-    /// writes of guests. After the timeout, the operation continues, so that it reports the array's own error.
-    private func waitForWriteAccess(to volumes: Set<DiskID>) async throws {
-        let end = ContinuousClock.now + .seconds(10)
-        while ContinuousClock.now < end, let session = try await storage.servedLink()?.session {
-            if volumes.isSubset(of: session.status.disks.filter { $0.state == .served }.map(\.disk)) { return }
-            try await Task.sleep(for: .milliseconds(50))
-        }
     }
 
     /// Makes the disks of a former primary its newest point, unless that was done before.
