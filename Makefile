@@ -9,7 +9,7 @@ RELEASE = -c release --static-swift-stdlib
 # Where SwiftPM builds.
 BUILD = $(or $(SWIFTPM_BUILD_DIR),.build)
 
-.PHONY: help setup build build-tests check format lint test test-all test-hosts storm site-storm site-soak simulate demo lab lab-down bench package repository docs
+.PHONY: help setup build build-tests check format lint test test-all test-hosts storm operation-storm site-storm site-soak simulate demo lab lab-down bench package repository docs
 
 help:
 	@echo "make setup    install missing Debian packages and create the system user (root)"
@@ -20,6 +20,7 @@ help:
 	@echo "make test-all run make test, plus the tests in Tests/extended.txt and every case of the fault matrices"
 	@echo "make test-hosts test the packages of make package on emulated Debian hosts"
 	@echo "make storm    inject node, link and array faults while guests write to disk; MINUTES=20 sets the duration, SEED=1 the fault sequence"
+	@echo "make operation-storm run random commands concurrently, with faults, and verify all disks and copies; MINUTES=100, SEED=1"
 	@echo "make site-storm cut the link and kill nodes at two sites, and verify the recovery points; MINUTES=100, SEED=1"
 	@echo "make site-soak check that CYCLES=3000 replication cycles leak nothing, with the host's QEMU and that of Debian 13"
 	@echo "make simulate simulate the cluster rules under faults: SEED=42 for one seed, SEEDS=1000 for a batch from SEED, STEPS=5000, STORM=log, cluster or failover"
@@ -74,6 +75,10 @@ test-hosts: setup
 storm: setup
 	$(SWIFT) build --build-tests
 	APUS_SEED=$(or $(SEED),1) APUS_MINUTES=$(or $(MINUTES),20) $$($(SWIFT) build --show-bin-path)/apusPackageTests.xctest --testing-library swift-testing --filter FailureStormTests
+
+operation-storm: build-tests
+	APUS_SEED=$(or $(SEED),1) APUS_MINUTES=$(or $(MINUTES),100) APUS_ONLY=$(ONLY) APUS_SKIP=$(SKIP) \
+	  $(BUILD)/debug/apusPackageTests.xctest --testing-library swift-testing --filter ClusterTests.OperationStormTests
 
 site-storm: build-tests
 	APUS_SEED=$(or $(SEED),1) APUS_MINUTES=$(or $(MINUTES),100) $(BUILD)/debug/apusPackageTests.xctest --testing-library swift-testing --filter ClusterTests.SiteStormTests

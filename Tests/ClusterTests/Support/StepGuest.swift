@@ -1,0 +1,69 @@
+import ClusterModel
+import CoreFoundation
+import Foundation
+import Lab
+import LabTesting
+
+/// Follows the serial logs of a VM that runs `Lab/step-guest/steps.c`, on all nodes of a lab.
+final class StepGuest {
+    /// The guest's report that a step is durable.
+    struct Line: Hashable {
+        var step: Int
+        /// Changes with each boot.
+        var boot: Int
+    }
+
+    /// A log stays open, so that its last lines can be read after the node has deleted it.
+    private struct Log {
+        var file: FileHandle
+        var partialLine = ""
+    }
+
+    private let paths: [String]
+    private var logs: [String: Log] = [:]
+
+    init(_ name: String, in lab: Lab) { paths = lab.nodes.map { $0.folder(of: VMName(unchecked: name)) + "/serial.log" } }
+
+    /// Builds the guest and returns the path of its kernel.
+    static func kernel(in lab: Lab) async throws -> String {
+        let result = try await lab.client.exec([lab.tools.scripts + "/step-guest/build.sh"])
+        guard result.isSuccess else { throw Unexpected("Cannot build the step guest: \(result.errors)") }
+        return result.output.trimmingCharacters(in: .newlines)
+    }
+
+    /// Returns the lines that the guest has printed since the last call. Throws if the guest has reported an error.
+    func newLines() throws -> [Line] {
+        var lines: [Line] = []
+        for path in paths {
+            guard var log = logs[path] ?? FileHandle(forReadingAtPath: path).map({ Log(file: $0) }) else { continue }
+            var status = stat()
+            let isDeleted = fstat(log.file.fileDescriptor, &status) != 0 || status.st_nlink == 0
+            let text = log.partialLine + String(decoding: try log.file.readToEnd() ?? Data(), as: UTF8.self)
+            let parts = text.split(separator: "\n", omittingEmptySubsequences: false)
+            log.partialLine = String(parts.last ?? "")
+            logs[path] = isDeleted ? nil : log
+            for part in parts.dropLast() {
+                if part.hasPrefix("ERROR") { throw Unexpected("\(path): \(part)") }
+                // A migration or a reset can split a line.
+                let words = part.split(separator: " ")
+                guard words.count == 4, words[0] == "STEP", let step = Int(words[1]), let boot = Int(words[3]) else { continue }
+                lines.append(Line(step: step, boot: boot))
+            }
+        }
+        return lines
+    }
+
+    /// Waits for a line that the guest prints after this call.
+    @discardableResult
+    func nextLine() async throws -> Line {
+        // The first read can end a deleted log, and the second then reads its successor.
+        for _ in 0..<2 { _ = try newLines() }
+        var line: Line?
+        _ = try await eventually(within: 90, every: 100) {
+            line = try newLines().last
+            return line != nil
+        }
+        guard let line else { throw Unexpected("The guest printed no step within 90 s: \(paths)") }
+        return line
+    }
+}
