@@ -69,18 +69,5 @@ extension GuestMachine {
         return report
     }
 
-    /// Reads the limits from QEMU's second monitor and from the kernel.
-    fileprivate func activeLimits(on node: NodeName) async throws -> [String] {
-        let query = #"""
-            my $monitor = IO::Socket::UNIX->new($ARGV[0]) or die "monitor: $!";
-            print $monitor '{"execute":"qmp_capabilities"}{"execute":"query-block"}';
-            while (<$monitor>) { if (/inserted/) { print; last } }
-            """#
-        let disks = try await stage.node(node).exec([
-            "perl", "-MIO::Socket::UNIX", "-e", query, "/run/apus/machines/\(name)/qmp-events.sock",
-        ])
-        let rules = try await stage.node(node).exec(["nft", "list", "ruleset"])
-        try #require(disks.output.contains("inserted") && rules.isSuccess, "\(disks) \(rules)")
-        return (disks.output + rules.output).matches(of: /"(?:iops|bps)": [1-9]\d*|over \d+ bytes/).map { String($0.output) }.sorted()
-    }
+    fileprivate func activeLimits(on node: NodeName) async throws -> [String] { try await stage.node(node).activeLimits(of: name) }
 }
