@@ -59,19 +59,21 @@ extension ClusterComponent {
     ///   - cancel: Makes the work end early; nil if the operation cannot be canceled.
     package nonisolated func begin(
         _ kind: ClusterChange.Kind, of subject: String, title: String? = nil, isUrgent: Bool = false,
-        cancel: (@Sendable () async throws(APIError) -> Void)? = nil,
+        cancel: (@Sendable (Job) async throws(APIError) -> Void)? = nil,
         work: @escaping @Sendable (_ report: @escaping @Sendable (String) async -> Void) async throws -> String
     ) async throws(APIError) -> ClusterChange {
         let first = ClusterChange(id: UUID(), kind: kind, subject: subject)
         let feed = StatusFeed(first)
         let job = Job(
             .clusterChange, id: first.id, kind: kind == .drainNode ? .drain : .change, subject: subject,
-            title: title ?? kind.title(of: subject), operation: kind == .drainNode ? Endpoints.pauseNode.description : nil,
+            title: title ?? kind.title(of: subject), operation: kind.cancelableOperation,
             isCancelable: cancel != nil, detail: feed)
-        if let cancel { job.onCancel(cancel) }
-        job.observe { JobProgress(step: feed.status.steps.last?.text) }
+        if let cancel { job.onCancel { () async throws(APIError) in try await cancel(job) } }
         let isStarted = jobs.start(job, isExclusive: !isUrgent) {
-            let message = try await work { text in feed.update { $0.steps.append(ClusterChange.Step(at: Date(), text: text)) } }
+            let message = try await work { text in
+                job.report(JobProgress(step: text))
+                feed.update { $0.steps.append(ClusterChange.Step(at: Date(), text: text)) }
+            }
             job.update { $0.step = message }
             return message
         }

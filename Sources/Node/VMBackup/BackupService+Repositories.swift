@@ -39,7 +39,8 @@ extension BackupService {
         _ = try await stateWithRepositories(knowing: request.location)
         let source = try await catalog.formerConfiguration(request, besides: requireMember().clusterID)
         let restoration = restoration(of: source.file, startsMachines: request.start == true)
-        return try await begin(.restoreCluster, of: source.file.configuration.cluster.name.rawValue) { report in
+        let cancel: @Sendable (Job) async throws(APIError) -> Void = { $0.cancel(by: Requester.name ?? Requester.root) }
+        return try await begin(.restoreCluster, of: source.file.configuration.cluster.name.rawValue, cancel: cancel) { report in
             try await restoration.recover(from: request.location, writtenBy: source.plan, report)
         }
     }

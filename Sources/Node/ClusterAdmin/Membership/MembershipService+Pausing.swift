@@ -11,7 +11,7 @@ extension MembershipService {
     public func pauseNode(_ target: NodeName, _ request: PauseNodeRequest) async throws(APIError) -> ClusterChange {
         let node = try await self.node(named: target)
         let (engine, by) = (context.engine, requester)
-        let resume: @Sendable () async throws(APIError) -> Void = { () async throws(APIError) in
+        let resume: @Sendable (Job) async throws(APIError) -> Void = { (_) async throws(APIError) in
             _ = try await self.resumeNode(target, ResumeNodeRequest(failback: false))
         }
         return try await begin(

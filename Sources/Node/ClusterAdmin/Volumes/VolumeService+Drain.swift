@@ -113,7 +113,9 @@ extension VolumeService {
         guard !source.isEmpty, let target = state.transfer(id)?.extents.map(\.extent) else {
             throw error(.refused, "The data was changed or removed.")
         }
-        try await storage.bytes(of: target).copy(storage.bytes(of: source), isBlank: false)
+        let progress = DiskProgress()
+        progress.begin(total: source.reduce(0) { $0 + $1.byteCount })
+        try await storage.bytes(of: target).copy(storage.bytes(of: source), isBlank: false) { progress.advance(to: $0) }
         try await registry.settle(.changeVolume(change: .commitTransfer(id: id)), requestedBy: nil) { $0.transfer(id)?.isCommitted == true }
         if let committed = await registry.state?.transfer(id) { try await end(committed) }
     }

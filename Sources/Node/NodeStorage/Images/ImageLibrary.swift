@@ -13,15 +13,11 @@ package actor ImageLibrary: NodeComponent {
     package nonisolated let environment: NodeEnvironment
     private let storage: StorageAccess
     private let allocator: VolumeAllocator
-    /// Images that are being made here, and how far they are.
-    private var underWay: [ImageName: Addition] = [:]
     package nonisolated let uploads: UploadFolder
 
-    private struct Addition {
-        var progress = DiskProgress()
-        var beganAt = Date()
-        /// What is being loaded from a web server.
-        var file: FileUpload?
+    /// The images that this node is adding.
+    private var additions: [ImageName: Job] {
+        Dictionary(jobs.running(.image).map { (ImageName(unchecked: $0.summary.subject), $0) }) { first, _ in first }
     }
 
     package init(environment: NodeEnvironment, storage: StorageAccess) {
@@ -36,18 +32,23 @@ package actor ImageLibrary: NodeComponent {
         guard let state = await registry.state else { return [] }
         let kept = (state.images ?? [:]).map { status(of: $0.key, $0.value, in: state) }
         // What is still loaded has no room yet.
-        let loaded = underWay.compactMap { name, addition -> ImageStatus? in
-            guard state.images?[name] == nil, let file = addition.file else { return nil }
+        let loaded = additions.compactMap { name, addition -> ImageStatus? in
+            guard state.images?[name] == nil, let file = addition.detail as? FileUpload else { return nil }
             return ImageStatus(
-                name: name, volume: "", byteCount: file.byteCount, digest: nil, addedAt: addition.beganAt, usedBy: [], note: Self.note(file)
+                name: name, volume: "", byteCount: file.byteCount, digest: nil, addedAt: addition.summary.startedAt, usedBy: [],
+                note: Self.note(file)
             )
         }
         return (kept + loaded).sorted { $0.name < $1.name }
     }
 
-    private static func note(_ file: FileUpload) -> String {
+    private static func receivedBytes(of file: FileUpload) -> UInt64 {
         let size = try? FileManager.default.attributesOfItem(atPath: file.path)[.size] as? UInt64
-        let received = size.flatMap(\.self) ?? 0
+        return size.flatMap(\.self) ?? 0
+    }
+
+    private static func note(_ file: FileUpload) -> String {
+        let received = receivedBytes(of: file)
         return "Downloading: "
             + (file.byteCount > 0 ? "\(min(received * 100 / file.byteCount, 100))%." : "\(received >> 20) MiB received.")
     }
@@ -57,7 +58,7 @@ package actor ImageLibrary: NodeComponent {
         if image.digest == nil {
             let maker = image.maker.map { state.name(of: $0) } ?? "a node"
             note =
-                underWay[name].map { "Adding the image: \(Int(($0.progress.fraction ?? 0) * 100))%." }
+                additions[name].map { "Adding the image: \(Int((($0.detail as? DiskProgress)?.fraction ?? 0) * 100))%." }
                 ?? "The image is incomplete: \(maker) is still adding it or was interrupted."
         }
         return ImageStatus(
@@ -74,18 +75,21 @@ package actor ImageLibrary: NodeComponent {
         guard webFile != nil || request.path.hasPrefix("/") else {
             throw error(.invalid, "Specify the image as an absolute path on \(node) or as a URL: https://...")
         }
-        if await registry.state?.images?[name] != nil || underWay[name] != nil {
+        if await registry.state?.images?[name] != nil || additions[name] != nil {
             throw error(
                 .refused,
                 "An image named \(name) already exists. Choose another name, or remove that image first: apus image remove \(name)")
         }
-        let addition = Addition()
-        underWay[name] = addition
-        defer { underWay[name] = nil }
-        guard let webFile else { return try await add(request, addition.progress) }
+        let job = Job(.image, subject: name.rawValue, title: "Adding the image \(name)", operation: Endpoints.addImage.description)
+        jobs.start(job) { try await self.add(request, from: webFile, as: job) }
+        return try await job.value(outlivesCaller: false)
+    }
+
+    private func add(_ request: AddImageRequest, from webFile: WebFile?, as job: Job) async throws(APIError) -> ImageStatus {
+        guard let webFile else { return try await copy(request, as: job) }
         var request = request
-        request.path = try await load(webFile, for: name)
-        do throws(APIError) { return try await add(request, addition.progress) } catch {
+        request.path = try await load(webFile, as: job)
+        do throws(APIError) { return try await copy(request, as: job) } catch {
             // A repeated request downloads the file again.
             await uploads.finish(request.path)
             throw error
@@ -93,10 +97,13 @@ package actor ImageLibrary: NodeComponent {
     }
 
     /// - Returns: Where it is.
-    private func load(_ file: WebFile, for name: ImageName) async throws(APIError) -> String {
+    private func load(_ file: WebFile, as job: Job) async throws(APIError) -> String {
         let byteCount = await file.byteCount() ?? 0
         let upload = try await uploads.begin(loading: UploadRequest(fileName: file.name, byteCount: byteCount))
-        underWay[name]?.file = upload
+        job.detail = upload
+        job.observe {
+            JobProgress(step: "Downloading", completedBytes: Self.receivedBytes(of: upload), totalBytes: byteCount > 0 ? byteCount : nil)
+        }
         do { try await file.fetch(to: upload.path, mostBytes: await uploads.room() ?? 0) } catch {
             await uploads.finish(upload.path)
             throw self.error(.failed, "\(error)")
@@ -104,8 +111,8 @@ package actor ImageLibrary: NodeComponent {
         return upload.path
     }
 
-    private func add(_ request: AddImageRequest, _ progress: DiskProgress) async throws(APIError) -> ImageStatus {
-        let name = request.name
+    private func copy(_ request: AddImageRequest, as job: Job) async throws(APIError) -> ImageStatus {
+        let (name, progress) = (request.name, DiskProgress())
         let file: DiskImage
         do {
             file = try await DiskImage.open(request.path, unpackingIn: configuration.directories.state) { progress.note(unpacked: $0) }
@@ -115,6 +122,7 @@ package actor ImageLibrary: NodeComponent {
         let grant = try await toItsEnd { [allocator] () async throws(APIError) in try await allocator.change(order) }
         guard var image = grant.image else { throw error(.failed, "Failed to allocate space for \(name).") }
         let incomplete = image
+        job.detail = progress
         do {
             progress.begin(total: image.extent.byteCount + file.byteCount * 2)
             let bytes = try await storage.bytes(of: image, named: name, in: registry)
@@ -167,8 +175,8 @@ package actor ImageLibrary: NodeComponent {
         guard let state = await registry.state, let image = state.images?[name] else {
             throw error(.notFound, "There is no image \(name). See: apus image list")
         }
-        if let maker = image.maker.flatMap({ state.nodes[$0] }), maker.name == node ? underWay[name] != nil : !maker.presence.isHarmless {
-            throw error(.refused, "\(name) is still being added by \(maker.name). Wait for that to finish. See: apus image list")
+        if let maker = image.maker.flatMap({ state.nodes[$0] }), maker.name == node ? additions[name] != nil : !maker.presence.isHarmless {
+            throw error(.refused, "\(name) is still being added by \(maker.name). Wait for the task, or cancel it. See: apus tasks")
         }
         try await allocator.change(.removeImage(name: name))
     }
@@ -177,12 +185,12 @@ package actor ImageLibrary: NodeComponent {
     package func tidy() async {
         await uploads.tidy()
         // An addition or removal can finish while the state is read, so both are checked before and after.
-        let active = await storage.imageRemovals.union(underWay.keys)
+        let active = await storage.imageRemovals.union(additions.keys)
         guard let state = await registry.state, let id = registry.nodeID else { return }
         for (name, image) in state.images ?? [:] where image.digest == nil && !active.contains(name) {
             let isOrphan = image.maker.flatMap { state.nodes[$0] } == nil
             guard image.maker == id || isOrphan && peers.isCoordinator, await !storage.imageRemovals.contains(name),
-                await registry.state?.images?[name] == image, underWay[name] == nil
+                await registry.state?.images?[name] == image, additions[name] == nil
             else { continue }
             await allocator.finish("an incomplete image", name.rawValue, .removeImage(name: name))
         }

@@ -1,3 +1,4 @@
+import ClusterAPI
 import ClusterModel
 import Foundation
 import Synchronization
@@ -16,6 +17,14 @@ final class ReplicationMeter: Sendable {
             var progress = state.progress
             if state.totalBytes > 0 { progress.fraction = min(Double(state.doneBytes) / Double(state.totalBytes), 1) }
             return progress
+        }
+    }
+
+    /// The current step, for a job that waits for the cycle.
+    var jobProgress: JobProgress {
+        state.withLock { state in
+            guard state.totalBytes > 0 else { return JobProgress(step: state.progress.activity) }
+            return JobProgress(step: state.progress.activity, completedBytes: state.doneBytes, totalBytes: state.totalBytes)
         }
     }
 

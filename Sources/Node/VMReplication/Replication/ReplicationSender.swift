@@ -60,6 +60,7 @@ actor ReplicationSender {
         try await controller.requireQuorum(to: "replicate a VM")
         await refresh()
         let name = try availableJob(vm).name
+        if let meter = jobs[vm]?.meter { ClusterAPI.Job.current?.observe { meter.jobProgress } }
         jobs[vm]?.requests[id] = request
         defer { jobs[vm]?.requests[id] = nil }
         startDueCycles()

@@ -16,18 +16,26 @@ extension VMController {
     func make(_ fill: @Sendable () async throws -> Void) async throws(APIError) {
         try await enter(for: .create) { () async throws(APIError) in
             defer { copies.making = nil }
+            var isFilled = false
             do {
                 // The node's own notes come before its disks are written: what breaks off is found by them, too.
                 try tools.store.save(stored)
                 record = try await registry.findRecord(of: stored.machine)
                 try await fill()
-                try await registry.complete(stored.machine, requestedBy: requester)
+                try Task.checkCancellation()
+                isFilled = true
+                try await toItsEnd { [machine = stored.machine] () async throws in
+                    try await self.registry.complete(machine, requestedBy: self.requester)
+                }
                 try update { $0.machine.isIncomplete = nil }
             } catch {
                 let cause = translate(error, while: "Creating \(name)")
+                let isCanceledByUser = !isFilled && Job.current?.canceledBy != nil
                 // The cluster may have it as complete, or this service ends: ``finishIncomplete()`` sees to it.
-                guard cause.code != .timeout, !Task.isCancelled else { throw cause }
-                do { try await Deletion.destroy(self) } catch { log("failed to remove an incomplete VM, will retry later", error, .error) }
+                guard isCanceledByUser || cause.code != .timeout && !Task.isCancelled else { throw cause }
+                do { try await toItsEnd { () async throws in try await Deletion.destroy(self) } } catch {
+                    log("failed to remove an incomplete VM, will retry later", error, .error)
+                }
                 throw cause
             }
         }

@@ -1,6 +1,12 @@
 import ClusterAPI
+import ClusterModel
 
 extension ClusterChange.Kind {
+    /// The endpoint that a user must be allowed to call to cancel the operation.
+    var cancelableOperation: EndpointDescription? {
+        self == .drainNode ? Endpoints.pauseNode.description : self == .restoreCluster ? Endpoints.recoverCluster.description : nil
+    }
+
     /// Returns the title in the task list.
     ///
     /// - Parameter subject: ``ClusterChange/subject``.
