@@ -8,8 +8,9 @@ import Testing
 struct DocumentationTests {
     private let text: String
     init() throws {
-        let page = URL(fileURLWithPath: #filePath).appendingPathComponent("../../../Docs/validation.md").standardized
-        text = try String(contentsOf: page, encoding: .utf8)
+        let docs = URL(fileURLWithPath: #filePath).appendingPathComponent("../../../Docs").standardized
+        let pages = ["validation.md", "validation-tests.md", "validation-windows.md"]
+        text = try pages.map { try String(contentsOf: docs.appendingPathComponent($0), encoding: .utf8) }.joined(separator: "\n")
     }
 
     @Test("Every test has its line, with what it proves")
