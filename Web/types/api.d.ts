@@ -43,6 +43,7 @@ interface BackupPlanStatus {
   nextAt?: string  // Start time of the next run.
   plan: BackupPlan
   repository?: RepositoryStatus
+  revision?: string
   run?: { beganAt: string, doneCount: number, endedAt?: string, leftCount: number, problem?: string }  // The run in progress, or the last run.
 }
 
@@ -128,6 +129,7 @@ interface ClusterNetwork {
 }
 
 interface ClusterStatusReport {
+  balancingRevision?: string
   cluster: string
   configuration: string
   failoverObstacles?: ({ cause: 'policy' | 'possible-owners' | 'incompatible' | 'capacity', machine: string, reason: string })[]
@@ -139,9 +141,11 @@ interface ClusterStatusReport {
   isolationLimitSeconds?: number  // How long a node can stay isolated before it is fenced. Absent for no limit.
   leader?: string  // Node that determines the order of configuration changes.
   memoryPercent?: number  // Memory overcommit limit: the percentage of its memory that each host can commit to VMs.
+  memoryRevision?: string
   model: QuorumModel
   node: string  // The responding node.
   nodes: ClusterMemberLine[]
+  quorumRevision?: string
   secondsUntilStop: number  // How long VMs stay paused without quorum before they are stopped, unless stopsPausedVMs is false.
   shortages?: NodeShortage[]  // VMs that could not restart if a node failed.
   stopsPausedVMs?: boolean
@@ -156,19 +160,24 @@ interface ClusterStatusReport {
 }
 
 interface ClusterTask {
+  bytesPerSecond?: number
   canCancel?: boolean
+  completedBytes?: number
   endedAt?: string  // Absent while the task is in progress.
   fraction?: number  // Progress, from 0 to 1.
-  id: string  // ID of the migration, validation or cluster operation. For a VM creation, the ID of the VM.
+  id: string  // ID of the task, and of its migration, validation or cluster operation. For a VM creation, the ID of the VM.
   kind: 'migration' | 'creation' | 'drain' | 'validation' | 'change'
   node?: string  // Node that runs the task.
+  operation?: string  // Endpoint that starts such a task.
   outcome?: 'done' | 'failed' | 'cancelled'
   problem?: string
+  remainingSeconds?: number  // Estimated time until the current step completes.
   requestedBy?: string  // User who started the task. Empty if the cluster started it, and absent if unknown.
   startedAt: string
   step?: string
   subject: string  // Name of the VM, node or cluster.
   title: string
+  totalBytes?: number
 }
 
 interface ClusterUpdateStatus {
@@ -221,12 +230,14 @@ interface FencingNode {
   hasPassword: boolean  // Whether a password is set. The password is never returned.
   name: string
   options: Record<string, string>
+  revision?: string
   watchdogSeconds?: number  // Seconds without quorum after which the node's watchdog resets it.
 }
 
 interface FencingReport {
   nodes: FencingNode[]
   order: FencingLevel[]  // All fencing levels, in the order in which they are tried.
+  revision?: string
 }
 
 interface FileUpload {
@@ -408,6 +419,7 @@ interface NetworkStatus {
   machines: string[]  // VMs that have an adapter in the network.
   network: ClusterNetwork
   nodes: Record<string, NetworkReach>  // Status of the network on each node, by node name.
+  revision?: string
 }
 
 interface NodeFacts {
@@ -492,6 +504,7 @@ interface ReceiverStatus {
   hasSecret: boolean  // Whether a secret or password is set. Its value is never returned.
   problem?: string  // Why delivery to the receiver has been failing.
   receiver: NotificationReceiver  // The receiver, without its secret or password.
+  revision?: string
   sentUpTo: number  // Events up to this ID were sent, or occurred before the receiver was added.
 }
 
@@ -512,6 +525,7 @@ interface ReplicaStatus {
   pointCount?: number  // Number of recovery points. Only for a replica.
   problem?: string
   progress?: { activity?: string, changedBytes: number, cycles: number, fraction?: number, newestPointAt?: string, problem?: string, sentBytes: number }  // Only for a primary.
+  revision?: string
   role: ReplicationRole
   settings: ReplicationSettings
   site: string  // Name of the other site, or its ID if the pairing was revoked.
@@ -528,6 +542,7 @@ interface ReplicationOptions {
 type ReplicationRole = 'primary' | 'replica' | 'superseded' | 'test'
 
 interface ReplicationRuleStatus {
+  revision?: string
   settings: ReplicationSettings
   site: string
   tag: string
@@ -622,6 +637,7 @@ interface SiteStatus {
   name: string
   nodes: Record<string, string>  // Addresses from which the peer's nodes connect, by node name.
   problem?: string  // Why the last link check failed. Absent if it succeeded.
+  revision?: string
   usedBytes: number  // Volume space that counts against the quota.
 }
 
@@ -644,6 +660,7 @@ interface UserStatus {
   hasSecondFactor?: boolean
   name: string
   needsSecondFactor?: boolean
+  revision?: string
   role: 'reader' | 'operator' | 'administrator'
   signsInWithHost: boolean  // Whether PAM on the node that handles the sign-in checks the password.
   signsInWithProvider?: boolean
@@ -716,6 +733,7 @@ interface VMStatus {
   owner?: string  // Node that is allowed to run the VM.
   planned?: VMDefinition  // Definition that takes effect at the next start.
   policy?: MachinePolicy  // High availability policy. Absent for the default policy.
+  policyRevision?: string
   processID?: number
   replication?: { isLate: boolean, role: ReplicationRole, site: string }  // Role in replication. Absent if the VM has no counterpart at another site.
   savedAt?: string  // Time of the saved state that the next start continues from. The state of a saved VM is `stopped`.
