@@ -44,6 +44,18 @@ extension ConsoleTests {
                 try await browser.wait(until: "the screen is drawn after the move", Self.picture)
                 // Only with a connection is there somebody to send it to.
                 try await browser.click(.button, "Ctrl-Alt-Del")
+                #expect(try await browser.value("document.activeElement.closest('.screen') !== null") as Bool)
+                for page in ["screen", "serial"] {
+                    try await stage.visit("machines/web1/\(page)")
+                    try await browser.wait(until: "the console is open", "document.querySelector('.\(page)')")
+                    // The page prevents the default action of each key that it handles as a shortcut.
+                    let shortcuts: [String] = try await browser.value(
+                        """
+                        [...'abcdefghijklmnopqrstuvwxyz/'].filter(key =>
+                          !document.body.dispatchEvent(new KeyboardEvent('keydown', { key, bubbles: true, cancelable: true })))
+                        """)
+                    #expect(shortcuts.isEmpty, "\(page)")
+                }
             }
         }
 

@@ -17,6 +17,8 @@ export const useKeys = openPalette => useEffect(() => {
     if ((event.ctrlKey || event.metaKey) && key.toLowerCase() === 'k') openPalette()
     else if (key === 'F6') focusPane(event.shiftKey ? -1 : 1)
     else if (event.ctrlKey || event.metaKey || event.altKey || isWritten(target)) return
+    // A user who believes that the guest has the keyboard may be typing a password.
+    else if (document.querySelector('.screen-page')) return
     else if (key === '/') focusOn('.page input[type="search"]')
     else if (!doLetter(key)) return
     event.preventDefault()

@@ -17,8 +17,10 @@ export function ScreenPage({ name }) {
   const box = useRef(/** @type {HTMLElement | null} */ (null))
   useWayOut(box, screen)
   const reason = machine && screenReason(machine)
+  // Each button returns the keyboard to the guest.
   /** @param {string} label @param {() => void} act @param {boolean} [isOff] */
-  const button = (label, act, isOff = !screen) => h('button.button.is-slim', { onClick: act, disabled: isOff }, label)
+  const button = (label, act, isOff = !screen) =>
+    h('button.button.is-slim', { onClick: () => { screen?.focus(); act() }, disabled: isOff }, label)
   return h(ConsolePage, {
     name, note: together('Keyboard input goes to the VM. Press ', h('kbd', 'Ctrl'), ' ', h('kbd', 'Alt'), ' to release the keyboard.'),
     tools: h('div.toolbar',
