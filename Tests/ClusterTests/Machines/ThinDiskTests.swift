@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import Foundation
+import Lab
 import LabTesting
 import NodeClient
 import Testing
@@ -38,6 +39,29 @@ struct ThinDiskTests {
         "dd if=/dev/zero of=/dev/vdb bs=1M count=300 2>&1 | head -n1; echo end | dd of=/dev/vdb bs=1M seek=290 2>/dev/null; sync"
     private static let read =
         "echo 3 >/proc/sys/vm/drop_caches; dd if=/dev/vdb bs=1M skip=290 count=1 2>/dev/null | head -c 3 | tr '\\0' -"
+
+    @Test("A thin disk grows while a new thick disk is zeroed, and the change keeps that growth", .timeLimit(.minutes(8)))
+    func growDuringZeroing() async throws {
+        let machine = GuestMachine(try MachinesTrait.get().stage, number: 6)
+        let (client, lab) = (try machine.client(n1), machine.stage.lab)
+        _ = try await start(machine)
+        var definition = try await client.machine(machine.name).machine.definition
+        definition.disks.append(VMDisk(name: "big", byteCount: 4 << 30))
+        // Zeroing reads each block first, and the guest only writes.
+        try await lab.throttleStorage(of: lab.nodes[0], reads: 160, writes: nil)
+        let change = Task { [definition] in
+            try await client.changeMachine(machine.name, ChangeMachineRequest(definition: definition, basis: nil))
+        }
+        try #require(try await eventually(within: 60) { try await client.machine(machine.name).machine.extents["big"] != nil })
+        #expect(try await machine.run(Self.write, on: n1).contains("300+0"))
+        let during = try await client.machine(machine.name).machine
+        #expect(during.definition.disks.count == 2 && during.extents(of: "data").count > 1)
+        try await lab.throttleStorage(of: lab.nodes[0], reads: nil, writes: nil)
+        let after = try await change.value.machine
+        #expect(after.definition.disks.count == 3 && after.extents(of: "data").starts(with: during.extents(of: "data")))
+        #expect(try await machine.run(Self.read, on: n1) == "end")
+        try await machine.delete()
+    }
 
     @Test("They grow while they are written, move, are copied, and go back to what they were", .timeLimit(.minutes(6)))
     func grow() async throws {

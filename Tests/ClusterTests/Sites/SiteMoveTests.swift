@@ -35,6 +35,19 @@ struct SiteMoveTests {
         }
     }
 
+    @Test("A power-off cancels a move whose disk copy would take minutes")
+    func powerOff() async throws {
+        try await TwoSites.run { sites in
+            let guest = try await sites.guest(1)
+            try await sites.hq.apus("replica add web1 --to dr --bandwidth 1Mbit")
+            try await sites.hq.apus("vm migrate web1 --to dr/ --detach")
+            try await sites.hq.apus("vm stop web1 --force")
+            #expect(try await sites.hq.status(of: guest.name)?.state == .stopped)
+            try await sites.hq.apus("vm start web1")
+            try await guest.waitForWrites(at: sites.hq)
+        }
+    }
+
     @Test("A VM without a replica moves live, and its source copy is deleted")
     func withoutReplica() async throws {
         try await TwoSites.run { sites in

@@ -15,10 +15,11 @@ struct ShellLab {
     var client: NodeClient { NodeClient(socketPath: lab.nodes[0].apiSocket).waiting(.seconds(60)) }
 
     /// Runs `body` with a new lab, then removes its hosts and its SAN.
-    static func with<Value>(in folder: String, _ body: (ShellLab) async throws -> Value) async throws -> Value {
+    static func with<Value>(in folder: String, csvGiB: UInt64 = 8, _ body: (ShellLab) async throws -> Value) async throws -> Value {
         let prefix = labPrefix.own
         return try await TestLab.run(prefix: prefix) {
-            let description = try LabDescription(prefix: prefix, nodeCount: 2, owner: getpid())
+            let disks = LabDisk.standard.map { $0.product == "CSV" ? LabDisk(product: "CSV", byteCount: csvGiB << 30) : $0 }
+            let description = try LabDescription(prefix: prefix, nodeCount: 2, disks: disks, owner: getpid())
             let lab = try await LabBuilder(description, tools: .find(), nodes: .unjoined, serviceSeconds: 90).up()
             try await lab.formCluster(of: lab.nodes, witness: .disk(try await lab.diskID(lun: 1)))
             try await lab.makeVolume()
