@@ -135,10 +135,11 @@ extension ConsoleTests {
             }
         }
 
-        @Test("a backup is one task, and tasks survive a power failure", .timeLimit(.minutes(8)))
+        @Test(
+            "a backup is one task, tasks survive a power failure, and the console cancels a task of another node", .timeLimit(.minutes(8)))
         func tasks() async throws {
             try await story { stage, browser in
-                let name = try await create("logged", stage)
+                let name = try await create("logged", on: "n2", stage)
                 let owner = try await stage.owner(of: "logged")
                 // One request is forwarded to the owner, and the other is not.
                 for node in ["n1", "n2"] { _ = try await apus("vm backup logged /var/lib/apus/backup-\(node)", at: node, stage) }
@@ -165,15 +166,24 @@ extension ConsoleTests {
                 try await browser.picture("tasks")
                 let lines = try await apus("tasks logged", at: "n2", stage).split(separator: "\n")
                 #expect(lines.count { $0.contains("Backing up logged") } == 3, "\(lines)")
+
+                try await stage.visit("tasks")
+                let hold = n2.runtimeFolder + "/hold"
+                try FileManager.default.createDirectory(atPath: hold, withIntermediateDirectories: true)
+                defer { try? FileManager.default.removeItem(atPath: hold) }
+                try Data().write(to: URL(filePath: hold + "/disk-copied"))
+                _ = try await apus("vm convert-disks logged thick --detach", at: "n2", stage)
+                try await browser.click(.button, "Cancel")
+                try await browser.see(row: "Converting disks of logged", "canceled by anna")
                 try await delete([name], stage)
             }
         }
 
-        private func create(_ name: String, isThin: Bool = true, _ stage: ConsoleStage) async throws -> VMName {
+        private func create(_ name: String, isThin: Bool = true, on node: String = "n1", _ stage: ConsoleStage) async throws -> VMName {
             let definition = VMDefinition(
                 name: VMName(unchecked: name), id: UUID(), memoryMiB: 64, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2",
                 firmware: .bios, disks: [VMDisk(name: "root", byteCount: 64 << 20, isThin: isThin ? true : nil)], interfaces: [])
-            return try await stage.client("n1").createMachine(CreateMachineRequest(definition: definition)).machine.name
+            return try await stage.client(node).createMachine(CreateMachineRequest(definition: definition)).machine.name
         }
 
         private func delete(_ names: [VMName], _ stage: ConsoleStage) async throws {

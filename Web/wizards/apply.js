@@ -31,7 +31,7 @@ export function Apply() {
   }
   const apply = async () => {
     setProblem('')
-    const report = await order(`Applying ${name}`, () => call('POST', route('apply'), request), '', request, { refused: setProblem })
+    const report = await order('Applying configuration files', () => call('POST', route('apply'), request), '', request, { refused: setProblem })
     if (!report) return
     setResult(report)
     setPlan(undefined)
