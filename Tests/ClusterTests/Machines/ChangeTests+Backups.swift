@@ -194,7 +194,8 @@ extension ChangeTests {
     @Test("a guest that opted out of freezing discards its disk during a backup, and the backup is complete", .timeLimit(.minutes(6)))
     func discardDuringBackup() async throws {
         let stage = try MachinesTrait.get().stage
-        let machine = GuestMachine(stage, number: 7)
+        // No other test of the suite uses this name. An old serial log would make the guest appear to have booted.
+        let machine = GuestMachine(stage, number: 9)
         try await machine.makeWhole()
         let client = try machine.client(Self.n1).waiting(.seconds(120))
         let folder = "/tmp/apus-discarded-\(UUID().uuidString.prefix(8))"
