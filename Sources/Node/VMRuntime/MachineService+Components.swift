@@ -53,6 +53,11 @@ extension MachineService {
 
     /// Moves the disks of a local VM off a volume.
     package func evacuate(_ id: UUID, from disk: DiskID, to destination: String) async throws(APIError) {
+        // The request of another node has only the UUID of the VM.
+        if let job = Job.current, job.summary.operation == Endpoints.performVolumeStep.description.description {
+            let name = try await controller(of: id).stored.machine.name
+            job.update { ($0.subject, $0.title) = (name.rawValue, "Moving disks of \(name) to \(destination)") }
+        }
         try await DiskMove.evacuate(controller(of: id), disk, to: destination)
     }
 
