@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import Foundation
 import Membership
 import SharedDisks
@@ -113,4 +114,19 @@ package enum OwnershipWrite: Hashable, Sendable {
     case notWritten(String)
     /// It may have been written, or may yet be.
     case unknown(String)
+}
+
+extension MachineRegistry {
+    /// Waits until leases have ended or the timeout expires. A lease without I/O ends within a second.
+    ///
+    /// - Returns: The leases that remain.
+    @discardableResult
+    package func awaitRelease(of leases: [ExtentLease], within timeout: Duration = .seconds(5)) async -> [ExtentLease] {
+        let end = ContinuousClock.now + timeout
+        var remaining = leases
+        while !remaining.isEmpty, ContinuousClock.now < end, await pause(for: .milliseconds(20)) {
+            if let state = await state { remaining = remaining.filter((state.leases ?? []).contains) }
+        }
+        return remaining
+    }
 }

@@ -70,3 +70,18 @@ public struct ClusterTask: Hashable, Sendable, Codable, Identifiable {
         self.canCancel = canCancel
     }
 }
+
+extension ClusterTask {
+    /// The problem of a task that was running when its node service stopped.
+    public static func interruption(on node: NodeName?) -> String {
+        "The node service\(node.map { " on \($0)" } ?? "") stopped during this task. Check the event log for the result."
+    }
+
+    /// Throws the reason if the task cannot be canceled.
+    public func requireCancelable() throws(APIError) {
+        guard outcome == nil else { throw APIError(.refused, "The task \"\(title)\" has already finished.", node: node) }
+        guard canCancel != false else {
+            throw APIError(.refused, "The task \"\(title)\" cannot be canceled. Wait for it to finish.", node: node)
+        }
+    }
+}

@@ -109,18 +109,3 @@ package actor ExtentLeases {
         }
     }
 }
-
-extension MachineRegistry {
-    /// Waits until leases have ended or the timeout expires. A lease without I/O ends within a second.
-    ///
-    /// - Returns: The leases that remain.
-    @discardableResult
-    package func awaitRelease(of leases: [ExtentLease], within timeout: Duration = .seconds(5)) async -> [ExtentLease] {
-        let end = ContinuousClock.now + timeout
-        var remaining = leases
-        while !remaining.isEmpty, ContinuousClock.now < end, await pause(for: .milliseconds(20)) {
-            if let state = await state { remaining = remaining.filter((state.leases ?? []).contains) }
-        }
-        return remaining
-    }
-}

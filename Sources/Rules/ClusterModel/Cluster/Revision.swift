@@ -87,17 +87,3 @@ extension ClusterUser {
     /// Changes with the role, the tags and the credential, but not when the user signs in or gets a token.
     public var revision: Revision { Revision(of: [Revision(of: role), Revision(of: tags), Revision(of: credentialSince)]) }
 }
-
-extension NotificationReceiver {
-    /// Changes with every setting except the value of the secret.
-    public var revision: Revision {
-        var masked = self
-        masked.secret = secret.map { _ in Secret("") }
-        return Revision(of: masked)
-    }
-}
-
-extension PeerSite {
-    /// Changes with the settings that an administrator can edit, but not with the peer's key or nodes.
-    public var revision: Revision { Revision(of: [Revision(of: grant), Revision(of: addresses), Revision(of: ifUnreachable)]) }
-}

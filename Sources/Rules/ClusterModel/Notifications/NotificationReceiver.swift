@@ -155,3 +155,12 @@ public struct DeliveryReport: Hashable, Sendable, Codable {
         self.problem = problem
     }
 }
+
+extension NotificationReceiver {
+    /// Changes with every setting except the value of the secret.
+    public var revision: Revision {
+        var masked = self
+        masked.secret = secret.map { _ in Secret("") }
+        return Revision(of: masked)
+    }
+}

@@ -65,3 +65,8 @@ public struct SiteSettings: Hashable, Sendable, Codable {
 
     public init() {}
 }
+
+extension PeerSite {
+    /// Changes with the settings that an administrator can edit, but not with the peer's key or nodes.
+    public var revision: Revision { Revision(of: [Revision(of: grant), Revision(of: addresses), Revision(of: ifUnreachable)]) }
+}
