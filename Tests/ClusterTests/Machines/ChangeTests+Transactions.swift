@@ -29,6 +29,25 @@ extension ChangeTests {
         try await set("apart=none", "description=none")
     }
 
+    @Test("An adapter that replaces another in one request is connected, also after a rollback", .timeLimit(.minutes(3)))
+    func replacedAdapter() async throws {
+        let machine = try MachinesTrait.get()
+        try await machine.bring(to: ClusterStage.n1)
+        let lab = machine.stage.lab
+        func set(_ settings: String...) async throws { _ = try await lab.apus(["vm", "set", "\(machine.name)"] + settings) }
+        // A tap has a carrier while QEMU has it open.
+        func connectedPorts() async throws -> Int {
+            try await lab.node("n1").exec(["ip", "-o", "link", "show", "master", "br0"]).output.ranges(of: "LOWER_UP").count
+        }
+        let before = try await connectedPorts()
+        try await set("network.first=br0")
+        await #expect(throws: LabError.self) { try await set("network.first=none", "network.second=nobridge") }
+        #expect(try await connectedPorts() == before + 1)
+        try await set("network.first=none", "network.second=br0")
+        #expect(try await connectedPorts() == before + 1)
+        try await set("network.second=none")
+    }
+
     @Test("Of simultaneous changes with one revision, exactly one is applied", .timeLimit(.minutes(2)))
     func simultaneousChanges() async throws {
         let machine = try MachinesTrait.get()

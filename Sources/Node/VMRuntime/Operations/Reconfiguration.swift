@@ -79,6 +79,7 @@ package enum Reconfiguration {
         } catch {
             do {
                 if isCommitted, let state = await vm.registry.state {
+                    if let local = vm.local { try await unplug(vm, missingIn: machine.definition, of: new, from: local) }
                     let undo = transaction.rollback(to: machine, in: state)
                     try await vm.registry.settle(undo.commands, if: undo.preconditions, requestedBy: vm.requester) {
                         $0.machines[machine.name]?.machine == machine
@@ -255,7 +256,11 @@ package enum Reconfiguration {
     private static func unplug(
         _ vm: isolated some VMHandle, missingIn new: VMDefinition, of old: VMDefinition, from local: LocalMachine
     ) async throws {
-        do { try await local.unplug(devices(of: old).subtracting(devices(of: new))) } catch let held as DeviceHeld {
+        // Compare names, because a new device can take the port of a removed one.
+        let disks = zip(old.disks, old.diskPorts).filter { disk, _ in !new.disks.contains { $0.name == disk.name } }
+        let adapters = zip(old.interfaces, old.interfacePorts).filter { adapter, _ in !new.interfaces.contains { $0.name == adapter.name } }
+        let removed = Set(disks.map { MachineDevice.diskID($1) } + adapters.map { MachineDevice.interfaceID($1) })
+        do { try await local.unplug(removed) } catch let held as DeviceHeld {
             let disk = zip(old.diskPorts, old.disks).first { MachineDevice.diskID($0.0) == held.device }?.1
             throw DeviceHeld(device: disk.map { "disk \($0.name)" } ?? held.device)
         }
@@ -263,10 +268,6 @@ package enum Reconfiguration {
             try await old.tap(index).delete()
             local.noteRemoved(adapter: interface.name)
         }
-    }
-
-    private static func devices(of definition: VMDefinition) -> Set<String> {
-        Set(definition.diskPorts.map(MachineDevice.diskID) + definition.interfacePorts.map(MachineDevice.interfaceID))
     }
 }
 
