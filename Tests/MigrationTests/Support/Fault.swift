@@ -67,7 +67,8 @@ enum Fault: String, CaseIterable, Sendable, CustomTestStringConvertible {
         case .cutMigrationLink: try await stage.node(destination).restore(.migration)
         case .cutClusterLink: try await stage.node(destination).restore(.cluster)
         case .fullDestinationDisk:
-            let result = try await stage.node(destination).exec(["umount", "/var/lib/apus"])
+            // The service may have opened its load archive meanwhile, and keeps it open.
+            let result = try await stage.node(destination).exec(["umount", "--lazy", "/var/lib/apus"])
             try #require(result.isSuccess, "\(result)")
         }
     }

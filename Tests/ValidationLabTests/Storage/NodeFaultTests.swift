@@ -24,7 +24,8 @@ extension ValidationLab {
                     mount --bind /run/small /var/lib/apus
                     """)
             } mending: {
-                try await inside("umount /var/lib/apus; umount /run/small; rmdir /run/small")
+                // The service may have opened its load archive meanwhile, and keeps it open.
+                try await inside("umount --lazy /var/lib/apus; umount /run/small; rmdir /run/small")
             } _: {
                 let run = try await stage.validate("system/space")
                 let failures = try run.findings("system/space", .failure)
