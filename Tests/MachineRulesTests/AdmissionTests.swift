@@ -14,7 +14,7 @@ struct AdmissionTests {
     @Test("A drain cancels only work that resumes")
     func drain() { #expect(VMActivity.allCases.filter { VMOperation.drain.admission(during: $0) == .cancel } == [.scheduledBackup]) }
 
-    @Test("Nothing uses the disks beside a copy or a migration", arguments: VMOperation.allCases.filter { $0.access >= .disks })
+    @Test("Nothing uses the disks beside a copy or a migration", arguments: VMOperation.allCases.filter { $0.access >= .process })
     func disks(operation: VMOperation) {
         for activity in VMActivity.allCases.filter(\.isBulkCopy) + [.creation, .migration, .siteMove, .handover] {
             #expect(operation.admission(during: activity) != .run, "\(activity)")

@@ -18,6 +18,7 @@ package enum Deletion {
             guard vm.local == nil else {
                 throw vm.error(.refused, "\(vm.name) is not stopped. Stop it first with: apus vm stop \(vm.name)")
             }
+            vm.copies.revision += 1
             do {
                 try await vm.suspendingReplica { if try await !shelve(vm) { try await destroy(vm) } }
             } catch {

@@ -51,9 +51,9 @@ public enum VMOperation: Hashable, Sendable, CaseIterable {
         case .powerOff, .create, .replicate, .growDisk, .restartAfterCrash, .hostShutdown, .clusterShutdown, .failover, .reconcile, .step:
             .nothing
         case .control: .monitor
-        case .start, .restart, .shutDown: .process
+        case .start, .restart, .shutDown, .delete: .process
         case .migrate, .moveToSite, .drain, .rescue, .clone, .backUp, .moveDisks, .convertDisks: .disks
-        case .save, .change, .snapshot, .delete: .diskContent
+        case .save, .change, .snapshot: .diskContent
         }
     }
 
