@@ -7,6 +7,7 @@ import MachineRules
 import NodeContext
 import QEMU
 import Testing
+import VMMigration
 
 @testable import VMReplication
 @testable import VMRuntime
@@ -289,6 +290,24 @@ struct VMControllerTests {
             await rig.reconcile()
             #expect(await rig.controller.isForgotten)
             #expect(await rig.node.launched.count == 1)
+        }
+    }
+
+    @Test("a source that lost power during a migration records it before it forgets the VM")
+    func migrationAfterPowerCut() async throws {
+        try await withController { rig in
+            let (id, order) = (UUID(), MigrationOrder(vm: Rig.web, destination: n2.name, kind: .live))
+            await rig.controller.note { @Sendable stored in (stored.outgoing, stored.order) = (id, order) }
+            for presence in [NodePresence.lost, .fenced] {
+                try await rig.log.commit(.nodeDown(node: n1.id, presence: presence, reason: ""))
+            }
+            try await rig.assign(to: n2, cause: .failover)
+            try await rig.log.commit(.nodeUp(node: n1.id))
+            await rig.open(epoch: 2)
+            await rig.reconcile()
+            #expect(await rig.controller.isForgotten)
+            let record = try #require(rig.controller.tools.departures.history.record(id))
+            #expect(record.outcome == .failed && record.owner == n2.name)
         }
     }
 

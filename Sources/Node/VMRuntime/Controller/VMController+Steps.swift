@@ -65,8 +65,11 @@ extension VMController {
             if [.running, .paused, .ioError].contains(life.qemu) {
                 recordEvent(name, "\(name) was powered off on \(node). \(reason)", .warning)
             }
+            recordInterruptedMigration()
             try await forget()
-        case .forget: try await forget()
+        case .forget:
+            recordInterruptedMigration()
+            try await forget()
         case .claim: try await claim()
         case .cancelTransfer: if let local { try await cancelOrphan(local) }
         case .finishOrRevert: if let local { try await finishOrRevert(local) }

@@ -44,6 +44,14 @@ extension MigrationHandle {
         }
     }
 
+    /// Records a migration whose source has failed, before that node forgets the VM. The node cannot know whether the guest survived.
+    func recordInterruptedMigration() {
+        guard let migration = stored.outgoing, tools.departures[migration] == nil else { return }
+        remember(
+            .failed, owner: record?.owner ?? stored.destination ?? node, isRunning: false,
+            "\(node) failed during the migration and no longer owns \(name). Check the VM with: apus vm show \(name)")
+    }
+
     /// Adds a migration to the history whose runner could not do so.
     private func remember(_ outcome: MigrationOutcome, owner: NodeName, isRunning: Bool, _ message: String) {
         guard let migration = stored.outgoing, let order = stored.order, tools.departures.history.record(migration) == nil else { return }
