@@ -50,7 +50,9 @@ struct ThinDiskTests {
         // Zeroing reads each block first, and the guest only writes.
         try await lab.throttleStorage(of: lab.nodes[0], reads: 160, writes: nil)
         let change = Task { [definition] in
-            try await client.changeMachine(machine.name, ChangeMachineRequest(definition: definition, basis: nil))
+            // Like the CLI, this client waits while the task makes progress. The fixture's client gives up after a minute.
+            try await NodeClient(socketPath: lab.nodes[0].apiSocket)
+                .changeMachine(machine.name, ChangeMachineRequest(definition: definition, basis: nil))
         }
         try #require(try await eventually(within: 60) { try await client.machine(machine.name).machine.extents["big"] != nil })
         #expect(try await machine.run(Self.write, on: n1).contains("300+0"))
