@@ -21,6 +21,7 @@
 /// - 14: paused and saved VMs, snapshots with memory, disk and network limits, start dependencies, automatic balancing
 /// - 15: paired sites and replicated VMs
 /// - 16: extent leases, transactions
+/// - 17: protection events, the heartbeat timeout, quarantine that ends automatically
 extension ClusterState {
     /// From here on what is written to the witness is encrypted.
     public static let sealingLevel = 7
@@ -38,6 +39,8 @@ extension ClusterState {
     public static let siteLevel = 15
     /// From here on the log coordinates concurrent operations, and freed space is reused only after its I/O has ended.
     public static let concurrencyLevel = 16
+    /// From here on the cluster records the loss of a protection, and a quarantined node is the last choice for a VM.
+    public static let protectionLevel = 17
     /// How many extents a volume of this cluster can hold.
     public var extentLimit: Int { hasLevel(Self.volumeLevel) ? VolumeLimits.extentCount : VolumeLimits.legacyExtentCount }
     /// How long, in milliseconds, a new cluster writes nothing in clear to the witness although not all nodes have said what they understand.
