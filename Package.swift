@@ -375,7 +375,7 @@ let package = Package(
             [
                 "ClusterAPI", "ClusterModel", "ClusterRules", "Executors", "Failover", "Heartbeat", "MachineRules", "Membership",
                 "NodeContext", "NodeHost", "NodeStorage", "QEMU", "SCSI", "SeededRandom", "SharedDisks", "UnixSockets", "VMBackup",
-                "VMMigration", "VMReplication", "VMRuntime", "Watchdog", logging,
+                "VMMigration", "VMProcess", "VMReplication", "VMRuntime", "Watchdog", logging,
             ]),
         tests(
             "NodeServiceTests",

@@ -4,6 +4,7 @@ import Executors
 import MachineRules
 import QEMU
 import Testing
+import VMProcess
 
 @testable import VMRuntime
 
@@ -80,6 +81,32 @@ extension VMControllerTests {
             #expect(try await Snapshots.all(rig.controller).isEmpty)
             copy.cancel()
             #expect(await copy.value == "The copy was interrupted.")
+        }
+    }
+
+    @Test("the refused shutdown of a guest with I/O errors leaves its disk move alone")
+    func stopWithIOErrors() async throws {
+        try await withController { rig in
+            let qemu = try await rig.boot()
+            let copy = await beginCopy(.diskMove, on: rig.controller)
+            qemu.runState = "io-error"
+            await rig.controller.local?.set(.ioError)
+            await #expect { try await rig.controller.stop(force: false) } throws: { "\($0)".contains("cannot shut down") }
+            copy.cancel()
+            #expect(await copy.value == "The copy was interrupted.")
+        }
+    }
+
+    @Test("an overdue cluster shutdown powers off a guest that cannot shut down")
+    func overdueShutdown() async throws {
+        try await withController { rig in
+            let qemu = try await rig.boot()
+            qemu.runState = "io-error"
+            await rig.controller.local?.set(.ioError)
+            await rig.controller.shutDownForDrain(isOverdue: false)
+            #expect(!qemu.process.hasEnded)
+            for _ in 0..<2 { await rig.controller.shutDownForDrain(isOverdue: true) }
+            #expect(qemu.process.hasEnded)
         }
     }
 

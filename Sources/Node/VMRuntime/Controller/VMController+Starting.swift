@@ -106,7 +106,10 @@ extension VMController {
     func stop(force: Bool) async throws(APIError) {
         // A request that will be refused must not cancel a copy first.
         if isCopiedWhileStopped, !stored.shouldRun { throw error(.refused, "\(name) is already stopped.") }
-        if !force, local != nil { try await requireNoPause() }
+        if !force, let local {
+            try await requireNoPause()
+            if queue.lock.copy != nil, await local.state == .ioError { throw await cannotShutDown(local) }
+        }
         let isBeingStarted = queue.lock.current?.operation == .start
         try await withOperationLock(for: force ? .powerOff : .shutDown) { () async throws(APIError) in
             guard process != nil || rest.state == .crashed || stored.shouldRun || isBeingStarted else {
@@ -126,6 +129,13 @@ extension VMController {
         }
     }
 
+    private func cannotShutDown(_ local: LocalMachine) async -> APIError {
+        error(
+            .refused,
+            "The guest of \(name) is paused and cannot shut down. \(await local.note ?? "") Power it off with: apus vm stop \(name) --force"
+        )
+    }
+
     private func requireNoPause() async throws(APIError) {
         guard await logEntry?.isPaused == true else { return }
         throw error(.refused, "\(name) is paused and cannot shut down. Use --force, or first run: apus vm resume \(name)")
@@ -140,12 +150,7 @@ extension VMController {
             try await requireNoPause()
             switch try await local.condition() {
             case .shutdown, .broken: return true
-            case .paused, .ioError:
-                throw error(
-                    .refused,
-                    "The guest of \(name) is paused and cannot shut down. \(await local.note ?? "") Power it off with: "
-                        + "apus vm stop \(name) --force"
-                )
+            case .paused, .ioError: throw await cannotShutDown(local)
             default: isAccepted = try await local.askToShutDown()
             }
         } catch { throw translate(error, while: "Stopping \(name)") }
