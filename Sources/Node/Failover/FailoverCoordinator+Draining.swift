@@ -32,6 +32,8 @@ extension FailoverCoordinator {
             _ = await log.submit(.nodeDrained(node: node.id))
             return
         }
+        // The node shuts down its guests, and powers off those that do not respond.
+        guard !ClusterShutdown.isInProgress(in: state) else { return }
         let staying = running.compactMap { state.machines[$0.machine.name] }.filter { !underWay.contains($0.name) }
         // The node itself shuts them down; see `ClusterFollower.shutDownForDraining`.
         for machine in staying where machine.policy?.departure == .stop && !machine.isSavedByDrain(of: node) {

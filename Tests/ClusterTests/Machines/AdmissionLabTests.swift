@@ -38,8 +38,17 @@ struct AdmissionLabTests {
             try await shell.run("apus vm migrate db --to n2 --bandwidth 1Mbit --detach; apus vm stop db --force; apus vm start db")
             #expect(try await shell.client.migrations().map(\.record?.outcome) == [.cancelled])
             try await guest.nextLine()
-            try await duringZeroing(shell, isCanceledBecause: "shut down") { try await shell.run("apus cluster shutdown --yes", on: 1) }
+            try await duringZeroing(shell, isCanceledBecause: "shut down") { try await shutDownDuringDrain(shell) }
         }
+    }
+
+    /// The drain waits for the zeroing, so it ends only if the shutdown takes it over.
+    private func shutDownDuringDrain(_ shell: ShellLab) async throws {
+        async let drain = shell.run("apus node pause n1 --drain")
+        try #require(try await eventually(within: 60) { try await shell.run("apus events").contains("waits for the disk zeroing") })
+        #expect(try await shell.run("apus cluster shutdown --yes", on: 1).contains("All VMs are stopped"))
+        #expect(try await drain.contains("apus node resume n1"))
+        #expect(try await shell.client.machine(name).processID == nil)
     }
 
     private func create(in shell: ShellLab) async throws {

@@ -21,26 +21,25 @@ extension MembershipService {
         return try await begin(
             .shutDownCluster, of: cluster.rawValue, title: savesVMs ? "Saving all VMs of \(cluster)" : nil, isUrgent: true
         ) { report in
-            // First nobody takes machines any more, then all let go of theirs: none moves from node to node.
-            for drain in [false, true] {
-                guard let now = await engine.configuration() else { continue }
-                for node in now.nodes.values.sorted(by: { $0.id < $1.id }) where node.presence == .up {
-                    guard drain ? node.service != .draining : node.takesMachines else { continue }
-                    try await engine.propose(
-                        .pauseNode(
-                            node: node.id, drain: drain, reason: "The cluster is shutting down.", untilUp: true,
-                            savesVMs: savesVMs && drain ? true : nil), requestedBy: by)
+            try await self.awaitShutdown(from: state, engine, report) { current in
+                for command in ClusterShutdown.commands(in: current, savesVMs: savesVMs) {
+                    do { try await engine.propose(command, requestedBy: by) } catch {
+                        // A node can fail and an update can end at any time, and several hosts can run this command at once.
+                        let latest = await engine.configuration() ?? current
+                        if ClusterShutdown.commands(in: latest, savesVMs: savesVMs).contains(command) { throw error }
+                    }
                 }
             }
-            return try await self.awaitShutdown(state.lastEventID, engine, report)
         }
     }
 
-    /// Waits while VMs stop or their saves advance.
+    /// Requests the shutdown, and waits while VMs stop or their saves advance.
     private func awaitShutdown(
-        _ first: UInt64, _ engine: MemberRunner, _ report: @Sendable (String) async -> Void
+        from initial: ClusterState, _ engine: MemberRunner, _ report: @Sendable (String) async -> Void,
+        request: @Sendable (ClusterState) async throws -> Void
     ) async throws -> String {
-        var last = first
+        try await request(initial)
+        var last = initial.lastEventID
         let timeout = ShutdownOrder.limit + .seconds(300)
         var (running, advancedAt, checkedAt) = ([String: String](), ContinuousClock.now, ContinuousClock.now)
         while true {
@@ -67,7 +66,10 @@ extension MembershipService {
             if let resumed = up.filter({ $0.service == .active }).map(\.name).min() {
                 throw APIError(.refused, "\(resumed) was resumed before all VMs had stopped.")
             }
-            if up.allSatisfy({ $0.service == .paused }) {
+            // A later pause or drain of a node replaces its shutdown. Below level 5, the log does not mark a node that was paused before.
+            if state.hasLevel(5), !ClusterShutdown.isInProgress(in: state) {
+                try await request(state)
+            } else if up.allSatisfy({ $0.service == .paused }) {
                 return "All VMs are stopped. You can power off the hosts. The VMs start again when their nodes rejoin the cluster. "
                     + "If the hosts stay on, run for each node: apus node resume NODE"
             }

@@ -37,7 +37,8 @@ extension MembershipService {
             switch (now.presence, now.service) {
             case (.up, .draining): return nil
             case (_, .paused):
-                let end = now.isRestarting == true ? "its host has rebooted." : "you resume it: apus node resume \(node.name)"
+                let resumes = now.isRestarting == true && now.staysPaused != true
+                let end = resumes ? "its host has rebooted." : "you resume it: apus node resume \(node.name)"
                 return "\(node.name) is drained and accepts no VMs until \(end)"
             case (_, .active):
                 Job.current?.markCanceled()

@@ -16,17 +16,18 @@ extension ClusterFollower {
     /// Asks the guests of those that still run, and again those that ignored it.
     func shutDownForDraining() async {
         guard let id = registry.nodeID, let state = await registry.state, let own = state.nodes[id], own.service == .draining else {
-            (drainedSince, drainWaits) = (nil, [:])
+            (drain, drainWaits) = (nil, [:])
             return
         }
-        let since = drainedSince ?? .now
-        drainedSince = since
+        let isSiteOff = ClusterShutdown.isInProgress(in: state)
+        let operation: VMOperation = isSiteOff ? .clusterShutdown : own.isRestarting == true ? .hostShutdown : .drain
+        // A shutdown that takes over a long drain gives the guests its full time.
+        let since = drain.flatMap { $0.operation == operation ? $0.since : nil } ?? .now
+        drain = (operation, since)
         let canLeave = state.nodes.values.contains { $0.id != id && $0.takesMachines }
         let elapsed = ContinuousClock.now - since
         let isLate = own.isRestarting == true && (!canLeave || elapsed > Self.departureTime)
-        // The whole cluster goes off.
-        let isSiteOff = state.nodes.values.allSatisfy { $0.presence != .up || $0.isRestarting == true }
-        await makeWay(for: isSiteOff ? .clusterShutdown : own.isRestarting == true ? .hostShutdown : .drain, on: id)
+        await makeWay(for: operation, on: id)
         let due = isSiteOff ? ShutdownOrder.due(in: state, running: await runningMachines(), after: elapsed) : nil
         for machine in state.machines(ownedBy: id)
         where machine.desired == .running && due?.contains(machine.name) != false && (isLate || machine.policy?.departure == .stop) {

@@ -34,8 +34,8 @@ actor ClusterFollower: MachinePart {
     /// What this node cannot do with the volumes, and why, as was logged last.
     private var volumeProblems: [String: String] = [:]
     private var silentVolumes = SilentVolumes()
-    /// Since when this node is drained.
-    var drainedSince: ContinuousClock.Instant?
+    /// Why and since when this node is drained.
+    var drain: (operation: VMOperation, since: ContinuousClock.Instant)?
     /// The activities that the current drain has reported waiting for.
     var drainWaits: [VMName: VMActivity] = [:]
     private var seen = SeenMachines()
