@@ -135,6 +135,24 @@ struct FailoverCoordinatorTests {
         #expect(await owner == n2.id)
     }
 
+    @Test("a VM fails over to a quarantined node as the last choice, and the quarantine ends after an hour")
+    func quarantine() async throws {
+        try await log.commit(.raiseLevel(level: ClusterState.protectionLevel))
+        for _ in 1...3 {
+            try await log.commit(
+                .nodeDown(node: n2.id, presence: .lost, reason: ""), .nodeDown(node: n2.id, presence: .fenced, reason: ""),
+                .nodeUp(node: n2.id))
+        }
+        await hosts.set { $0.withoutMemory = [n1.name] }
+        try await loseNode()
+        await failOver()
+        #expect(await owner == n2.id)
+        await maintain(rounds: 720)
+        #expect(await log.state.nodes[n2.id]?.state == .quarantined)
+        await maintain(rounds: 3)
+        #expect(await log.state.nodes[n2.id]?.state == .up)
+    }
+
     // MARK: Maintenance
 
     @Test("a drain migrates live, waits for the migration, falls back to a quick one, and ends when the node is empty")

@@ -438,6 +438,7 @@ interface NodeFacts {
   cpuVendor?: string  // GenuineIntel or AuthenticAMD.
   disks: string[]
   isCompared?: boolean  // Whether the VMs running on the node have been reconciled with the cluster configuration.
+  isQuarantined?: boolean
   layouts?: number[]  // Device layouts that the node supports. Absent if it supports only layout 1.
   machineTypes: string[]
   machinesRunning: number

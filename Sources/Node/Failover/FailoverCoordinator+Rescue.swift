@@ -35,9 +35,7 @@ extension FailoverCoordinator {
             return logger.warning(
                 "cannot migrate VMs off a node without storage access yet", metadata: ["node": "\(name)", "reason": "\(error)"])
         }
-        let able = facts.filter { id, facts in
-            id != node && disks.isSubset(of: facts.disks) && state.nodes[id]?.takesMachines == true
-        }
+        let able = state.destinations(among: facts).filter { id, facts in id != node && disks.isSubset(of: facts.disks) }
         // Its guest stands still anyway.
         await send(machines, from: node, to: able, .quick, state) { "\(name) lost access to the shared disk, and \($0) still has access." }
     }

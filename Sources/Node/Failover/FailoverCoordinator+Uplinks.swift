@@ -12,9 +12,7 @@ extension FailoverCoordinator {
             }
             guard misses.persist(!cutOff.isEmpty, of: .network, at: node) else { continue }
             for machine in cutOff {
-                let able = facts.filter {
-                    $0.key != node && $0.value.hasNetwork(for: machine) && state.nodes[$0.key]?.takesMachines == true
-                }
+                let able = state.destinations(among: facts).filter { $0.key != node && $0.value.hasNetwork(for: machine) }
                 await send([machine], from: node, to: able, .live, state) {
                     "A bridge on \(here.node) lost its network link, and the bridge on \($0) still has a link."
                 }

@@ -36,9 +36,10 @@ package actor FailoverCoordinator {
     var updating: (step: UpdateStep, since: Duration)?
     /// Since when each node has accepted VMs, as far as this leader has seen.
     var wellSince: [NodeID: Duration] = [:]
+    private var quarantine = QuarantineTimer()
     /// When each periodic task runs next.
     private var nextTurns: [SlowDuty: Duration] = [:]
-    enum SlowDuty { case reservations, rescue, returns, failback }
+    enum SlowDuty { case reservations, rescue, returns, failback, quarantine }
 
     init(
         node: NodeName, log: any LeaderLog, changes: Inbox<Void>, nodes: any ClusterNodes, devices: any FencingDevices,
@@ -72,6 +73,7 @@ package actor FailoverCoordinator {
     func failOver(in group: inout DiscardingTaskGroup) async {
         guard let state = await log.stateToLead() else {
             (stranded, wellSince) = ([:], [:])
+            quarantine = QuarantineTimer()
             // A fence in progress notices by itself that another node leads.
             fences = fences.filter(\.value.isUnderWay)
             return
@@ -88,6 +90,16 @@ package actor FailoverCoordinator {
         await rescueMachines()
         await returnMachines()
         await failBack()
+        await endQuarantines()
+    }
+
+    private func endQuarantines() async {
+        guard let state = await stateToLead(.quarantine, every: .seconds(10)) else { return }
+        for command in quarantine.observe(state, at: clock.now) {
+            let outcome = await log.submit(command)
+            if case .applied = outcome { continue }
+            logger.info("cannot end a quarantine yet", metadata: ["reason": "\(outcome)"])
+        }
     }
 
     /// The configuration, if it is this node that decides, for a duty that is due only every so often; nil while it is not.
@@ -159,8 +171,9 @@ package actor FailoverCoordinator {
 
     /// What the nodes have that take machines. One that does not answer at once takes none.
     func facts(_ state: ClusterState, ofPaused: Bool = false) async -> [NodeID: NodeFacts] {
-        let asked = state.nodes.filter { _, node in ofPaused ? node.presence == .up : node.takesMachines }
-        return await asked.mapAtOnce { await self.facts(of: $0.name) }.compactMapValues(\.self)
+        let asked = state.nodes.filter { _, node in ofPaused ? node.presence == .up : state.acceptsVMs(node.id) }
+        let found = await asked.mapAtOnce { await self.facts(of: $0.name) }.compactMapValues(\.self)
+        return ofPaused ? found : state.destinations(among: found)
     }
 
     /// After a change of the ring a node compares first what runs there, which takes it a moment.

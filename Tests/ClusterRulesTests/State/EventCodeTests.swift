@@ -51,7 +51,9 @@ struct EventCodeTests {
 
     @Test("Every code is recorded, and its message has no placeholder")
     func everyCode() throws {
-        let events = try finalState().history.dropFirst() + placementEvents() + PairingRulesTests.events() + TwoSiteStormTests.events()
+        let events =
+            try finalState().history.dropFirst() + placementEvents() + PairingRulesTests.events() + TwoSiteStormTests.events()
+            + QuarantineTests.events()
         // A cluster is created at level 1.
         #expect(
             Set(EventCode.allCases.map(\.rawValue)).subtracting(PowerTests.codes.map(\.rawValue))

@@ -29,7 +29,7 @@ struct LossOutlook: Sendable {
         return await outlook.known.flatMap { $0.takers == Self.takers(in: state) ? $0.obstacles : nil }
     }
 
-    private static func takers(in state: ClusterState) -> Set<NodeID> { Set(state.nodes.values.filter(\.takesMachines).map(\.id)) }
+    private static func takers(in state: ClusterState) -> Set<NodeID> { Set(state.nodes.keys.filter(state.acceptsVMs)) }
 
     /// Has the nodes asked in the background, unless they were a moment ago.
     func renew(in state: ClusterState, after age: Duration) async {

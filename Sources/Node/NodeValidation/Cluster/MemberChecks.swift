@@ -159,8 +159,8 @@ enum MemberTests: TestFamily {
             }
             if line.isQuarantined == true {
                 return .warning(
-                    subject, "\(name) is quarantined because it failed three times within an hour. It receives no VMs until you resume it.",
-                    cure: "Find the cause of the failures with `apus events`. Then run: apus node resume \(name)")
+                    subject, "\(name) is quarantined because it failed three times within an hour.",
+                    cure: "Find the cause of the failures with `apus events`. To end the quarantine now, run: apus node resume \(name)")
             }
             switch line.service {
             case .active: return .pass(subject, "Up, \(line.votes) \(line.votes == 1 ? "vote" : "votes").")

@@ -83,7 +83,7 @@ struct ReplicaSetup: SitePart {
 
     private func target(in state: ClusterState) throws(APIError) -> NodeName {
         let target = offer.node.map(state.node(named:)) ?? ReplicaAdmission.node(for: id, in: state).flatMap { state.nodes[$0] }
-        guard let target, target.takesMachines else {
+        guard let target, state.acceptsVMs(target.id) else {
             throw error(
                 .refused, "The other site has no node \(offer.node.map { "\($0) " } ?? "")that accepts VMs. Run there: apus node list")
         }

@@ -111,8 +111,10 @@ struct SiteMoveService: SitePart {
         let candidates = try await factsOfTakers(in: state).filter {
             (wanted == nil || $0.value.node == wanted) && (owners.isEmpty || owners.contains($0.value.node))
         }
-        // The replica's owner comes first, and then the node with the most free memory.
-        func rank(_ node: (key: NodeID, value: NodeFacts)) -> Int { node.key == replica?.owner ? .max : node.value.memoryAvailableMiB }
+        // The replica's owner comes first, and then the node with the most free memory. Quarantined nodes come last.
+        func rank(_ node: (key: NodeID, value: NodeFacts)) -> Int {
+            node.value.isQuarantined == true ? .min : node.key == replica?.owner ? .max : node.value.memoryAvailableMiB
+        }
         let verdicts = candidates.sorted { rank($0) > rank($1) }.map { _, facts in
             let name = "\(label)/\(facts.node)"
             return SiteMoveVerdict(

@@ -96,9 +96,9 @@ extension VMController {
 
     /// Cancels the bulk copy of a VM without QEMU if the node is about to start the VM.
     func makeWayForRestart() async {
-        guard queue.lock.copy != nil, let id = registry.nodeID, await registry.state?.nodes[id]?.quarantinedAt == nil else { return }
         // The administrator must be able to copy and change a VM that cannot start.
-        let canStart = gate.mayStart && attempts.reason == nil && quorum.dispute == nil && !rest.awaitsSite && stored.awaitsNode != true
-        if isToStart, canStart, rest.state != .crashed { cancelCopy(for: .restartAfterCrash) }
+        let canStart = gate.mayStart && attempts.reason == nil && quorum.dispute == nil && stored.awaitsNode != true
+        guard queue.lock.copy != nil, isToStart, canStart, rest.state != .crashed, await !deferRestart() else { return }
+        if isToStart { cancelCopy(for: .restartAfterCrash) }
     }
 }

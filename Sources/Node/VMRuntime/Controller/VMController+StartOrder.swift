@@ -26,7 +26,7 @@ extension VMController {
         case .wait(let note):
             dependencyWait = wait
             show(.starting, note: note)
-            if state.node(named: node)?.takesMachines == false { await giveAway(after: clock.now - wait.began) }
+            if registry.nodeID.map(state.acceptsVMs) == false { await giveAway(after: clock.now - wait.began) }
             return true
         case .start(let warnings):
             endDependencyWait()

@@ -119,23 +119,22 @@ extension VMController {
 
     // MARK: Starting it again
 
-    func restart() async throws {
-        let breakdown = await local?.breakdown
-        let isSaved = await logEntry?.savedState != nil
-        let isNewTestCopy = await logEntry?.replication?.role == .test && !notes.ranHere
+    /// Returns true if an automatic start must wait for the source of a migration or for the other site.
+    func deferRestart() async -> Bool {
         // A source that still holds the memory asks for it within this time; booting from disk would throw that away.
         if let expected = stored.incoming, let peer = peers.client(of: expected.source),
             let theirs = try? await peer.ownMigrations(), theirs.contains(where: { $0.id == expected.migration && $0.record == nil })
         {
-            return
+            return true
         }
-        if !notes.ranHere, let id = registry.nodeID, await registry.state?.nodes[id]?.quarantinedAt != nil {
-            rest.note =
-                "\(node) failed three times within an hour and is quarantined. "
-                + "It does not start VMs automatically until you resume it: apus node resume \(node)"
-            return
-        }
-        if await deferStartForSite() { return }
+        return await deferStartForSite()
+    }
+
+    func restart() async throws {
+        let breakdown = await local?.breakdown
+        let isSaved = await logEntry?.savedState != nil
+        let isNewTestCopy = await logEntry?.replication?.role == .test && !notes.ranHere
+        if await deferRestart() { return }
         if try await deferStartForDependencies() { return }
         // Whoever reads "stopped" meanwhile would start it.
         rest.state = .starting

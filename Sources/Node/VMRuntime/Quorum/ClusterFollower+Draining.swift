@@ -24,7 +24,7 @@ extension ClusterFollower {
         // A shutdown that takes over a long drain gives the guests its full time.
         let since = drain.flatMap { $0.operation == operation ? $0.since : nil } ?? .now
         drain = (operation, since)
-        let canLeave = state.nodes.values.contains { $0.id != id && $0.takesMachines }
+        let canLeave = state.nodes.values.contains { $0.id != id && state.acceptsVMs($0.id) }
         let elapsed = ContinuousClock.now - since
         let isLate = own.isRestarting == true && (!canLeave || elapsed > Self.departureTime)
         await makeWay(for: operation, on: id)

@@ -98,10 +98,10 @@ extension MachinePart {
     /// What the nodes have that the cluster may place machines on.
     package nonisolated func factsOfTakers(in state: ClusterState) async throws(APIError) -> [NodeID: NodeFacts] {
         let facts = try await nodeStatuses().compactMap { status -> (NodeID, NodeFacts)? in
-            guard let facts = status.facts, let node = state.node(named: status.name), node.takesMachines else { return nil }
+            guard let facts = status.facts, let node = state.node(named: status.name) else { return nil }
             return (node.id, facts)
         }
-        return Dictionary(uniqueKeysWithValues: facts)
+        return state.destinations(among: Dictionary(uniqueKeysWithValues: facts))
     }
 
     /// Every machine of the cluster, as far as its nodes answer, sorted by name.

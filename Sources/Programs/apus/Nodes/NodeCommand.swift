@@ -62,7 +62,7 @@ struct NodeCommand: AsyncParsableCommand {
                 }
             }
             let quarantined = nodes.filter { $0.state == .quarantined }.map {
-                "\($0.name): Quarantined after three failures within an hour. To let it run VMs again, run: apus node resume \($0.name)"
+                "\($0.name): Quarantined after three failures within an hour. To end the quarantine now, run: apus node resume \($0.name)"
             }
             let isolated = nodes.filter { $0.state == .isolated }.map {
                 "\($0.name): Isolated from the cluster. Its VMs keep running. See: apus cluster status"

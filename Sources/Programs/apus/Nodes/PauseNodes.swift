@@ -37,8 +37,8 @@ struct ResumeNode: RemoteCommand {
     static let configuration = CommandConfiguration(
         commandName: "resume", abstract: "Resume a paused or quarantined node, so that it can run VMs again.",
         discussion: """
-            A node that fails three times within an hour is quarantined and receives no VMs until you resume it. Check `apus events` for \
-            the cause first.
+            A node that fails three times within an hour is quarantined and receives only VMs that no other node can run. The \
+            quarantine ends when the node has been up for an hour. Before you end it earlier, check `apus events` for the cause.
 
             EXAMPLE
               apus node resume n1 --failback

@@ -41,6 +41,8 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
     case recordBalancing(move: BalanceMove)
     /// The last machine has left a draining node.
     case nodeDrained(node: NodeID)
+    /// A quarantined node has been stable since the failure with this ``ClusterNode/lossIndex``. From level 17 on.
+    case endQuarantine(node: NodeID, loss: UInt64?)
     /// With `failback` the machines that left it when it was drained come back; that is from level 2 on.
     case resumeNode(node: NodeID, failback: Bool? = nil)
 
@@ -173,6 +175,7 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
         case .beginUpdate(let update): update.level
         case .nodeUpdated, .endUpdate: 5
         case .setMemoryPromise: 6
+        case .endQuarantine: ClusterState.protectionLevel
         case .setBalancing, .recordBalancing: ClusterState.operationsLevel
         case .endSession, .takeProof, .renewAuthority: 7
         case .setSignOn(let provider): provider?.scopes == nil ? 7 : 12

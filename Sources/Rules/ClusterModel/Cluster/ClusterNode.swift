@@ -18,7 +18,7 @@ public struct ClusterNode: Hashable, Sendable, Codable {
     public var lossIndex: UInt64?
     /// When it was lost, the last ones; nil for never, and after an operator has let it take machines again.
     public var losses: [WallTime]?
-    /// Since when it gets no machines, because it was lost too often; nil when it may have some.
+    /// When the node was quarantined after repeated failures; nil if it is not quarantined.
     public var quarantinedAt: WallTime?
     /// While it is lost: until when its machines wait for it.
     public var awaitedUntil: WallTime?
@@ -46,7 +46,7 @@ public struct ClusterNode: Hashable, Sendable, Codable {
         self.certificate = certificate
     }
 
-    /// Whether the cluster may place machines on it.
+    /// Whether the node is up and neither paused nor quarantined.
     public var takesMachines: Bool { presence == .up && service == .active && quarantinedAt == nil }
 
     /// The one word `apus node list` shows.

@@ -20,6 +20,7 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
     case nodeFenced = "node-fenced"
     case nodeConfirmedOff = "node-confirmed-off"
     case nodeQuarantined = "node-quarantined"
+    case nodeQuarantineEnded = "node-quarantine-ended"
     case nodeDraining = "node-draining"
     case nodePaused = "node-paused"
     case nodeDrained = "node-drained"
@@ -165,7 +166,7 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
         case .nodeQuarantined: .nodeQuarantined
         case .nodeDraining: .nodeDraining
         case .nodePaused, .nodeDrained: .nodePaused
-        case .nodeResumed: .nodeResumed
+        case .nodeResumed, .nodeQuarantineEnded: .nodeResumed
         case .fenceDeviceSet, .fenceDeviceRemoved, .fencingOrderSet: .fencingChanged
         case .quorumModelSet, .quorumOptionsSet, .resilienceSet: .quorumChanged
         case .votesChanged: .votesChanged

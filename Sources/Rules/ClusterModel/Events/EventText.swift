@@ -52,6 +52,9 @@ struct EventText {
         case .nodeFenceRequested: "Fencing of \(f.node) was requested."
         case .nodeFenced: "\(f.node) was fenced."
         case .nodeConfirmedOff: "An administrator confirmed that \(f.node) is powered off. Apus did not verify this."
+        case .nodeQuarantineEnded: "The quarantine of \(f.node) ended because the node has been up for \(f.minutes) minutes."
+        case .nodeQuarantined where f["minutes"] != nil:
+            "\(f.node) is quarantined until it has been up for \(f.minutes) minutes. It receives only VMs that no other node can run."
         case .nodeQuarantined: "\(f.node) is quarantined and accepts no VMs. To end the quarantine, run: apus node resume \(f.node)"
         case .nodeDraining: "\(f.node) is being drained."
         case .nodePaused: "\(f.node) is paused and accepts no new VMs."

@@ -14,9 +14,9 @@ struct BalancingConstraints {
         }
     }
 
-    /// The nodes that take part in balancing. In a cluster with KVM, nodes that use emulation do not.
+    /// The nodes that take part in balancing. Quarantined nodes do not, nor do nodes that use emulation in a cluster with KVM.
     static func participants(among nodes: [NodeID: NodeFacts]) -> [NodeID] {
-        let usable = nodes.filter { $0.value.accelerationProblem == nil }
+        let usable = nodes.filter { $0.value.accelerationProblem == nil && $0.value.isQuarantined != true }
         let hasKVM = usable.values.contains { $0.acceleration == .kvm }
         return usable.filter { !hasKVM || $0.value.acceleration == .kvm }.keys.sorted()
     }

@@ -30,10 +30,7 @@ extension ClusterState {
     public func nodeWarnings(at now: WallTime) -> [String] {
         nodes.values.sorted { $0.id < $1.id }.compactMap { node in
             if node.state == .isolated { return Self.isolationWarning(about: node.name) }
-            if node.quarantinedAt != nil {
-                return "\(node.name) failed three times within an hour and is quarantined. To let it accept VMs again, run: "
-                    + "apus node resume \(node.name)"
-            }
+            if node.quarantinedAt != nil { return quarantineWarning(about: node.name) }
             guard node.presence == .lost, node.isAwaited(at: now) else { return nil }
             if node.isLate == true {
                 return

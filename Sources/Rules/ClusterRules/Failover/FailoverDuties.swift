@@ -14,7 +14,7 @@ public struct FailoverDuties: Hashable, Sendable {
         (toLeaveOff, orphans) = ([:], [])
         let fenced = Set(state.nodes.values.filter { $0.presence == .fenced }.map(\.id))
         // A replica needs a running owner, so it does not wait for a node that was shut down.
-        let canReassign = state.sites != nil && state.nodes.values.contains(where: \.takesMachines)
+        let canReassign = state.sites != nil && state.nodes.keys.contains(where: state.acceptsVMs)
         let stopped = Set(state.nodes.values.filter { $0.presence == .stopped && canReassign }.map(\.id))
         guard !fenced.isEmpty || !stopped.isEmpty else { return }
         func isOrphan(_ vm: ClusterMachine) -> Bool { fenced.contains(vm.owner) || vm.isStandby && stopped.contains(vm.owner) }

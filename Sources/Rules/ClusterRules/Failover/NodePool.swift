@@ -6,6 +6,7 @@ import ClusterModel
 struct NodePool {
     /// How well a node suits a VM. The properties are in order of importance, and the lowest score wins.
     struct Score: Comparable {
+        var isQuarantined: Bool
         /// Emulation is many times slower than KVM, which outweighs every preference.
         var isEmulated: Bool
         /// This excludes no node, because a failed switch affects all of them.
@@ -17,6 +18,7 @@ struct NodePool {
         var index: Int
 
         static func < (left: Score, right: Score) -> Bool {
+            if left.isQuarantined != right.isQuarantined { return right.isQuarantined }
             if left.isEmulated != right.isEmulated { return right.isEmulated }
             return (left.unlinkedAdapters, left.antiAffinityPeers, right.affinityPeers, left.preference, right.freeMiB, left.index)
                 < (right.unlinkedAdapters, right.antiAffinityPeers, left.affinityPeers, right.preference, left.freeMiB, right.index)
@@ -77,7 +79,8 @@ struct NodePool {
             else { continue }
             scores.append(
                 Score(
-                    isEmulated: facts[index].acceleration != .kvm, unlinkedAdapters: hardware[index].unlinkedAdapters,
+                    isQuarantined: facts[index].isQuarantined == true, isEmulated: facts[index].acceleration != .kvm,
+                    unlinkedAdapters: hardware[index].unlinkedAdapters,
                     antiAffinityPeers: apart?[index] ?? 0, affinityPeers: together?[index] ?? 0,
                     preference: policy.preferredOwners.firstIndex(of: facts[index].node) ?? policy.preferredOwners.count,
                     freeMiB: freeMiB[index], index: index))

@@ -10,7 +10,7 @@ public struct Placement: Hashable, Sendable {
 
 /// Gives each machine a node, those of high priority first and then the largest, since they fit worst.
 ///
-/// Among the nodes that can run a machine and may, it is one with KVM; then one whose bridges have a link; then one that keeps it apart from those it must be apart from; then one that has those it
+/// Among the nodes that can run a machine and may, it is one that is not quarantined; then one with KVM; then one whose bridges have a link; then one that keeps it apart from those it must be apart from; then one that has those it
 /// belongs to; then the one that it prefers; then the one that has the most memory free.
 ///
 /// Pure, and the same for the same input: what a node has free was asked before.

@@ -19,12 +19,12 @@ extension ClusterState {
         }
         let survivors = after.nodes.values.filter { $0.presence == .up }.sorted { $0.id < $1.id }
         let quorum = QuorumStanding(of: self, present: survivors.map(\.id), witnessHolder: witness.isUsable ? survivors.first?.id : nil)
-        let usable = facts.filter { after.nodes[$0.key]?.takesMachines == true }
+        let usable = after.destinations(among: facts)
         let forecasts = after.forecasts(after: quorum.isQuorate ? after.failover(to: usable, at: now) : nil, inactive: inactive)
 
         let tally = "\(quorum.votesPresent) of \(quorum.votesTotal) votes remain, \(quorum.votesNeeded) needed"
         var summary = quorum.isQuorate ? "The cluster keeps quorum: \(tally)." : "The cluster loses quorum: \(tally). No VM can start."
-        for node in survivors where node.takesMachines && facts[node.id] == nil {
+        for node in survivors where acceptsVMs(node.id) && facts[node.id] == nil {
             summary += " \(node.name) does not respond and is not considered as a destination."
         }
         return FailureForecast(

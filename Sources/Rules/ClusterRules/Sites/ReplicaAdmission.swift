@@ -67,7 +67,10 @@ public enum ReplicaAdmission {
         let vm = state.machine(withID: id)
         if let vm, state.nodes[vm.owner]?.takesMachines == true { return vm.owner }
         let possible = vm?.policy?.possibleOwners ?? []
-        let nodes = state.nodes.values.filter { $0.takesMachines && (possible.isEmpty || possible.contains($0.name)) }.map(\.id).sorted()
+        let candidates = state.nodes.values.filter { state.acceptsVMs($0.id) && (possible.isEmpty || possible.contains($0.name)) }
+        let stable = candidates.filter(\.takesMachines)
+        if let vm, stable.isEmpty, state.acceptsVMs(vm.owner) { return vm.owner }
+        let nodes = (stable.isEmpty ? candidates : stable).map(\.id).sorted()
         var load: [NodeID: Int] = [:]
         for other in state.machines.values where other.desired == .running || other.isStandby {
             load[other.owner, default: 0] += other.machine.definition.memoryMiB

@@ -47,8 +47,11 @@ public enum TestCopy {
         let copies = state.machines.values.filter { $0.replication?.role == .test }
         if let used = copies.compactMap({ $0.policy?.possibleOwners.first }).min() { return used }
         let ranked = nodes.values.map { facts in
-            (replicas.count { facts.cpuObstacle(for: $0.machine.definition) != nil }, -facts.memoryAvailableMiB, facts.node)
+            (
+                replicas.count { facts.cpuObstacle(for: $0.machine.definition) != nil }, facts.isQuarantined == true ? 1 : 0,
+                -facts.memoryAvailableMiB, facts.node
+            )
         }
-        return ranked.min { $0 < $1 }?.2
+        return ranked.min { $0 < $1 }?.3
     }
 }

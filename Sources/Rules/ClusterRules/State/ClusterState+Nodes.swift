@@ -123,9 +123,22 @@ extension ClusterState {
         // A first loss far in the future comes from a wrong clock, so its age is unknown. Older versions count it.
         if hasLevel(Self.repositoryLevel), first.rawValue - place.time.rawValue > Self.lossWindow { return }
         nodes[node.id]?.quarantinedAt = place.time
-        recordEvent(.nodeQuarantined, .error, node: node.id, with: ["failures": String(Self.lossLimit)], at: place)
+        let minutes = hasLevel(Self.protectionLevel) ? String(QuarantineTimer.stableMinutes) : nil
+        recordEvent(.nodeQuarantined, .error, node: node.id, with: ["failures": String(Self.lossLimit), "minutes": minutes], at: place)
     }
-    /// A node that is lost so often within ``lossWindow`` gets no machines any more.
+
+    mutating func endQuarantine(of id: NodeID, loss: UInt64?, at place: CommandPlace) throws(CommandRejection) {
+        let node = try member(id)
+        guard node.presence == .up else { throw .nodeIsDown(node.name, node.presence) }
+        guard node.quarantinedAt != nil, node.lossIndex == loss else {
+            throw .invalidSetting("\(node.name) has failed again or is no longer quarantined.")
+        }
+        nodes[id]?.quarantinedAt = nil
+        nodes[id]?.losses = nil
+        recordEvent(.nodeQuarantineEnded, node: id, with: ["minutes": String(QuarantineTimer.stableMinutes)], at: place)
+    }
+
+    /// This number of failures within ``lossWindow`` quarantines a node.
     private static let lossLimit = 3
     /// Milliseconds.
     private static let lossWindow: Int64 = 3_600_000

@@ -100,7 +100,8 @@ struct LegacyEventText {
         case .vmPolicyChanged: "Where and when \(f.vm) runs was changed."
         case .replicationRuleSet, .replicationRuleRemoved, .replicationLate, .replicationCaughtUp: code.rawValue
         // These events do not occur below level 14.
-        case .vmDependencyRemoved, .vmBalancing, .balancingSet, .replicationConfigured, .replicationDisabled, .replicaCreated,
+        case .nodeQuarantineEnded, .vmDependencyRemoved, .vmBalancing, .balancingSet, .replicationConfigured, .replicationDisabled,
+            .replicaCreated,
             .replicaFailedOver, .replicaFailedBack, .vmSuperseded, .vmLeftSite, .vmArrivedAtSite:
             code.rawValue
         case .siteTokenCreated, .sitePaired, .siteChanged, .siteRemoved, .siteRevoked, .siteKeyAccepted: code.rawValue

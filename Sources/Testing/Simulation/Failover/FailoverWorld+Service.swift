@@ -199,10 +199,10 @@ extension FailoverWorld {
         var facts: [NodeID: NodeFacts] = [:]
         // Only one that has ended what is not its own any more: it would take an old guest for the machine that it is given back.
         for node in nodes
-        where node.isHeard && !node.isServiceHung && node.isCompared && node.epoch == epoch && view.nodes[node.id]?.takesMachines == true {
+        where node.isHeard && !node.isServiceHung && node.isCompared && node.epoch == epoch {
             facts[node.id] = ScenarioWorld.facts(of: node.id, guests: node.guests.count)
         }
-        return facts
+        return view.destinations(among: facts)
     }
 
     private mutating func recordFence(of victim: NodeID, _ loss: UInt64?, _ node: Int) {
