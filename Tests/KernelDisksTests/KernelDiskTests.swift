@@ -70,6 +70,23 @@ struct KernelDiskTests {
         return system
     }
 
+    @Test("The state of each SCSI path and NVMe controller is read from sysfs")
+    func pathStates() throws {
+        let system = try FakeSystem()
+        defer { system.remove() }
+        try system.addDisk("sdb", at: "platform/host2/session1/target2:0:0/2:0:0:1", wwid: "naa.1")
+        try system.addDisk("sdc", at: "platform/host3/session2/target3:0:0/3:0:0:1", wwid: "naa.1")
+        try system.addMap("dm-0", id: "mpath-1", called: "mpatha", over: ["sdb", "sdc"])
+        try system.addSpace("nvme0n1", number: 2, wwid: "uuid.2", controllers: ["tcp", "tcp"])
+        let states = [
+            "sdb/device": "running", "sdc/device": "transport-offline", "nvme0n1/device/nvme0": "connecting",
+            "nvme0n1/device/nvme1": "live",
+        ]
+        for (device, state) in states { try Data((state + "\n").utf8).write(to: URL(filePath: "\(system.path)/block/\(device)/state")) }
+        let found = KernelDisk.all(in: system.path).map { $0.pathStates(in: system.path) }
+        #expect(found == [["sdb": true, "sdc": false], ["nvme0": false, "nvme1": true]])
+    }
+
     @Test("Paths are one disk above multipath; the host's own disks are none")
     func discovery() throws {
         let system = try system()

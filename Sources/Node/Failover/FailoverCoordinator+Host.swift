@@ -18,7 +18,7 @@ extension FailoverCoordinator {
             node: environment.configuration.node, log: context, changes: context.delegate.placementChanges,
             nodes: APINodes(environment: environment, local: machines), devices: HostDevices(storage: storage, volumes: volumes),
             heartbeats: HeartbeatMonitor(context: context, storage: storage, logger: environment.logger), clock: SystemClock(),
-            logger: environment.logger)
+            logger: environment.logger, polledFacts: environment.polledFacts)
     }
 }
 

@@ -12,6 +12,7 @@ extension FailoverCoordinator {
     func rescueMachines() async {
         guard let state = await stateToLead(.rescue, every: .seconds(5)) else { return }
         let facts = await facts(state, ofPaused: true)
+        polledFacts.publish(facts)
         await leaveNodesWithoutNetwork(facts, state)
         let seen = facts.mapValues { Set($0.disks) }
         for (node, disks) in seen.sorted(by: { $0.key < $1.key }) {

@@ -21,6 +21,7 @@ package actor FailoverCoordinator {
     let logger: Logger
     /// Signals that nodes or VMs have changed.
     let changes: Inbox<Void>
+    let polledFacts: PolledFacts
 
     /// The fencing progress of each failed node.
     var fences: [NodeID: Fence] = [:]
@@ -43,8 +44,9 @@ package actor FailoverCoordinator {
 
     init(
         node: NodeName, log: any LeaderLog, changes: Inbox<Void>, nodes: any ClusterNodes, devices: any FencingDevices,
-        heartbeats: any StorageHeartbeats, clock: any NodeClock, logger: Logger
+        heartbeats: any StorageHeartbeats, clock: any NodeClock, logger: Logger, polledFacts: PolledFacts = PolledFacts()
     ) {
+        self.polledFacts = polledFacts
         self.node = node
         self.log = log
         self.changes = changes

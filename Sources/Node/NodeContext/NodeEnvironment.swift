@@ -15,6 +15,10 @@ package struct NodeEnvironment: Sendable {
     package let jobs: JobRegistry
     /// Events about local VMs that are not in the cluster's log yet.
     package let pendingEvents = PendingEvents()
+    /// The facts of all nodes, while this node is the leader.
+    package let polledFacts = PolledFacts()
+    /// The condition that this node reports in its facts.
+    package let condition = LocalCondition()
 
     package init(configuration: NodeConfiguration, registry: any MachineRegistry, peers: Peers, logger: Logger) {
         self.configuration = configuration

@@ -25,8 +25,9 @@ package enum HostFacts {
     /// proc(5): MemTotal, MemAvailable.
     package static func memoryBytes() throws -> (total: UInt64, available: UInt64) {
         let text = try String(contentsOfFile: "/proc/meminfo", encoding: .utf8)
+        let lines = text.utf8.split(separator: UInt8(ascii: "\n")).lazy.map { Substring($0) }
         func bytes(_ key: String) throws -> UInt64 {
-            for line in text.split(separator: "\n") where line.hasPrefix(key + ":") {
+            for line in lines where line.hasPrefix(key + ":") {
                 if let value = line.split(separator: " ").dropFirst().first.flatMap({ UInt64($0) }) { return value * 1_024 }
             }
             throw CocoaError(.fileReadCorruptFile, userInfo: [NSDebugDescriptionErrorKey: "/proc/meminfo has no \(key) line"])
@@ -57,17 +58,24 @@ package enum HostFacts {
     ///
     /// Network cards, bonds and VLANs lead out; where a bridge has none of them, all ports do that are no machine's tap (`tun_flags` in sysfs).
     package static func hasLostUplink(bridge: String) -> Bool {
-        let ports = ((try? FileManager.default.contentsOfDirectory(atPath: "/sys/class/net/\(bridge)/brif")) ?? []).filter {
-            access("/sys/class/net/\($0)/tun_flags", F_OK) != 0
-        }
+        let uplinks = uplinkPorts(of: bridge)
+        return !uplinks.isEmpty && !uplinks.contains(where: hasCarrier)
+    }
+
+    static func uplinkPorts(of bridge: String) -> [String] {
+        let ports = entries(of: "/sys/class/net/\(bridge)/brif").filter { access("/sys/class/net/\($0)/tun_flags", F_OK) != 0 }
         let cards = ports.filter { port in
             ["device", "bonding"].contains { access("/sys/class/net/\(port)/\($0)", F_OK) == 0 }
                 || access("/proc/net/vlan/\(port)", F_OK) == 0
         }
-        let uplinks = cards.isEmpty ? ports : cards
-        // An interface that is down has no carrier that could be read.
-        return !uplinks.isEmpty && !uplinks.contains { line(of: "/sys/class/net/\($0)/carrier") == "1" }
+        return cards.isEmpty ? ports : cards
     }
+
+    /// The carrier of an interface that is down cannot be read.
+    static func hasCarrier(_ interface: String) -> Bool { line(of: "/sys/class/net/\(interface)/carrier") == "1" }
+
+    /// The names in a directory of the kernel; empty if it has disappeared.
+    static func entries(of directory: String) -> [String] { (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? [] }
 
     /// Memory of a process that is in RAM, in bytes (proc(5): VmRSS); nil when it has ended.
     package static func residentBytes(of process: Int32) -> UInt64? {
@@ -82,6 +90,12 @@ package enum HostFacts {
 
     /// What a file of the kernel says that has one line; nil when it cannot be read.
     static func line(of file: String) -> String? {
-        (try? String(contentsOfFile: file, encoding: .utf8))?.trimmingCharacters(in: .whitespacesAndNewlines)
+        // The leader polls these files, and Foundation needs several times as many system calls.
+        let descriptor = open(file, O_RDONLY | O_CLOEXEC)
+        guard descriptor >= 0 else { return nil }
+        defer { close(descriptor) }
+        var buffer = [UInt8](repeating: 0, count: 4_096)
+        let count = read(descriptor, &buffer, buffer.count)
+        return count < 0 ? nil : String(decoding: buffer[..<count], as: UTF8.self).trimmingCharacters(in: .whitespacesAndNewlines)
     }
 }

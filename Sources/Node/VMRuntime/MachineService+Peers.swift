@@ -126,11 +126,7 @@ extension MachineService: PeerOperations {
 
     /// Files of the host that a machine's QEMU reads when it is built.
     private func filesToBoot(_ machine: VirtualMachine) -> [String] {
-        switch machine.definition.firmware {
-        case .bios: []
-        case .uefi: [UEFIFirmware(for: machine.definition).codePath] + (machine.definition.isTrusted ? [MachineTPM.program] : [])
-        case .kernel(let path, let initrd, _): [path] + (initrd.map { [$0] } ?? [])
-        }
+        machine.definition.bootFiles + (machine.definition.isTrusted ? [MachineTPM.program] : [])
     }
 
     public func resumeIncoming(_ request: ResumeRequest) async throws(APIError) -> ResumeReply {

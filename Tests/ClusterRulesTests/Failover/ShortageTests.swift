@@ -14,9 +14,13 @@ struct ShortageTests {
                     NodeFacts(
                         node: NodeName(unchecked: "node\(id)"), apusVersion: "1", qemuVersion: "7", acceleration: .kvm,
                         accelerationEvidence: "", machineTypes: ["pc-q35-7.2"], cpuModels: ["Nehalem"], memoryTotalMiB: 1 << 20,
-                        memoryAvailableMiB: free, bridges: [], disks: [], machinesRunning: 0, acceptsPostCopy: true)
+                        memoryAvailableMiB: free, bridges: [], disks: [], machinesRunning: 0, acceptsPostCopy: true
+                    ).healthy
                 )
             })
+    }
+    private func shortages(in state: ClusterState, freeMiB: [Int]) -> [NodeShortage] {
+        state.failoverForecast(facts: facts(freeMiB), at: WallTime(milliseconds: 0)).shortages
     }
     /// Machines of 512 MiB each, dealt out to the nodes in turn.
     private func cluster(nodes: Int, machines: Int) throws -> ClusterState {
@@ -34,22 +38,22 @@ struct ShortageTests {
     func named() throws {
         var state = try cluster(nodes: 2, machines: 4)
         state.machines[VMName(unchecked: "vm2")]?.policy = MachinePolicy(priority: .high)
-        let shortages = state.shortages(on: facts([2_000, 600]))
+        let shortages = self.shortages(in: state, freeMiB: [2_000, 600])
         #expect(shortages == [NodeShortage(node: NodeName(unchecked: "node1"), machines: [VMName(unchecked: "vm0")], count: 1)])
-        #expect(state.shortages(on: facts([2_000, 2_000])).isEmpty)
+        #expect(self.shortages(in: state, freeMiB: [2_000, 2_000]).isEmpty)
     }
 
     @Test("A missing CPU feature is not reported as missing memory")
     func incompatible() throws {
         var state = try cluster(nodes: 2, machines: 1)
         state.machines[VMName(unchecked: "vm0")]?.machine.definition.cpuFeatures = ["sha-ni"]
-        #expect(state.shortages(on: facts([2_000, 2_000])).map(\.reason) == ["node2 lacks the CPU feature sha-ni."])
+        #expect(self.shortages(in: state, freeMiB: [2_000, 2_000]).map(\.reason) == ["node2 lacks the CPU feature sha-ni."])
     }
 
     @Test("With a thousand VMs on 16 nodes, only a few are named", .timeLimit(.minutes(1)))
     func large() throws {
         let state = try cluster(nodes: 16, machines: 1_000)
-        let shortages = state.shortages(on: facts(Array(repeating: 1_000, count: 16)))
+        let shortages = self.shortages(in: state, freeMiB: Array(repeating: 1_000, count: 16))
         #expect(shortages.count == 16 && shortages.allSatisfy { $0.machines.count == NodeShortage.longestList && $0.count > 40 })
     }
 }

@@ -9,7 +9,8 @@ struct FailoverObstacleTests {
             node: NodeName(unchecked: "node2"), apusVersion: "", qemuVersion: "", acceleration: .tcg, accelerationEvidence: "",
             machineTypes: [machineType],
             cpuModels: ["Nehalem"], memoryTotalMiB: 4_096, memoryAvailableMiB: memoryMiB, bridges: [], disks: [], machinesRunning: 0,
-            acceptsPostCopy: false)
+            acceptsPostCopy: false
+        ).healthy
     }
 
     private func causes(_ other: NodeFacts = facts(), _ change: (inout MachinePolicy) -> Void = { _ in }) throws -> [FailoverObstacle.Cause]
@@ -18,7 +19,7 @@ struct FailoverObstacleTests {
         change(&policy)
         let web = StateFixture.machine("web")
         state.machines[web.name] = ClusterMachine(machine: web, owner: StateFixture.id(1), epoch: 1, desired: .running, policy: policy)
-        return state.failoverObstacles(on: [StateFixture.id(2): other], at: WallTime(milliseconds: 0)).map(\.cause)
+        return state.failoverForecast(facts: [StateFixture.id(2): other], at: WallTime(milliseconds: 0)).obstacles.map(\.cause)
     }
 
     @Test("Each obstacle has its own cause")
@@ -35,7 +36,8 @@ struct FailoverObstacleTests {
         var (state, web) = (try StateFixture.cluster(nodes: 2), StateFixture.machine("web"))
         web.definition.onCrash = .stop
         state.machines[web.name] = ClusterMachine(machine: web, owner: StateFixture.id(1), epoch: 1, desired: .running)
-        let obstacles = state.failoverObstacles(on: [StateFixture.id(2): Self.facts(memoryMiB: memoryMiB)], at: WallTime(milliseconds: 0))
+        let obstacles = state.failoverForecast(facts: [StateFixture.id(2): Self.facts(memoryMiB: memoryMiB)], at: WallTime(milliseconds: 0))
+            .obstacles
         #expect(obstacles.map(\.cause) == [.policy])
         #expect(obstacles.first?.reason.contains("onCrash=stop") == true)
     }

@@ -49,6 +49,20 @@ struct WhatIfTests {
         #expect(outcomes() == [.down, .pauses])
     }
 
+    @Test("With 64 nodes and 8,000 VMs, the forecast for all nodes equals what-if and avoids degraded nodes")
+    func large() throws {
+        let cluster = GeneratedCluster(nodes: 64, machines: 8_000, seed: 1)
+        var facts = cluster.facts
+        let ids = facts.keys.sorted()
+        for id in ids.suffix(4) { facts[id]?.condition?.systemDiskProblem = "has a full system disk" }
+        let forecast = cluster.state.failoverForecast(facts: facts, at: place.time)
+        #expect(forecast.machines.count == cluster.state.machines.values.count { $0.desired == .running })
+        #expect(Set(forecast.machines.values.map(\.destination)).isDisjoint(with: ids.suffix(4).map { facts[$0]?.node }))
+        let whatIf = cluster.state.forecast(failureOf: [ids[0]], facts: facts, at: place.time)
+        let affected = whatIf.machines.filter { [.restarts, .down].contains($0.outcome) }
+        #expect(affected.count > 50 && affected.map(\.destination) == forecast.nodes[ids[0]]?.machines.map(\.destination))
+    }
+
     @Test("The best node comes with the criterion that decided")
     func bestNode() throws {
         let cluster = GeneratedCluster(nodes: 3, machines: 1, seed: 1)

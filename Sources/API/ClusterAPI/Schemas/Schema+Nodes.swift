@@ -27,6 +27,21 @@ extension NodeFacts: Described {
     }
 }
 
+extension NodeCondition: Described {
+    public static var notes: [String: Note] {
+        [
+            "hasWitnessAccess": "Absent if there is no witness or the access is unknown.",
+            "missingFiles": "Kernel and firmware files that VMs need and the node lacks. Absent if unknown.",
+            "fenceDevices": "Whether the node can use the fence device of another node, by node name. Untested devices are omitted.",
+            "links": "Storage paths, uplinks, and the cluster links that are down.",
+        ]
+    }
+}
+extension VolumeCondition: Described {}
+extension VolumeCondition.Access: Described {}
+extension LinkCondition: Described {}
+extension LinkCondition.Kind: Described {}
+
 extension NodeStatus: Described {
     public static var notes: [String: Note] {
         [

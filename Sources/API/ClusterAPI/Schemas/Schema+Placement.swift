@@ -14,14 +14,21 @@ extension WhatIfRequest: Described {
     public static var notes: [String: Note] { ["nodes": "Nodes that are assumed to lose power at the same time."] }
 }
 extension FailureForecast: Described {
-    public static var notes: [String: Note] { ["hasQuorum": "Whether the remaining nodes would have quorum."] }
+    public static var notes: [String: Note] {
+        [
+            "hasQuorum": "Whether the remaining nodes would have quorum.",
+            "isQuorumUnknown": "True if hasQuorum is false only because a fact is unknown.",
+        ]
+    }
 }
 extension VMForecast.Outcome: Described {}
+extension VMForecast.Cause: Described {}
 extension VMForecast: Described {
     public static var notes: [String: Note] {
         [
             "node": "Current owner.",
             "outcome": "A VM that fails and does not restart is down. A VM that does not run now is stopped.",
+            "cause": "Why the VM is not protected. With the cause network, the VM restarts on a node whose uplink is down.",
             "destination": "Node on which the VM restarts.",
             "reason": "Why the VM stays down, or what delays its restart.",
         ]

@@ -54,7 +54,7 @@ public struct UEFIFirmware: Hashable, Sendable {
     /// The size of the second flash chip. OVMF finds its variables only if it is exactly this.
     public var variablesByteCount: UInt64
     public init(
-        codePath: String = "/usr/share/OVMF/OVMF_CODE_4M.fd", variablesTemplatePath: String = "/usr/share/OVMF/OVMF_VARS_4M.fd",
+        codePath: String = FirmwarePath.uefi, variablesTemplatePath: String = "/usr/share/OVMF/OVMF_VARS_4M.fd",
         variablesByteCount: UInt64 = 540_672
     ) {
         self.codePath = codePath
@@ -64,7 +64,7 @@ public struct UEFIFirmware: Hashable, Sendable {
 
     /// The one with Secure Boot. New machines trust what Microsoft has signed, which is Windows and the loaders of most distributions.
     public static let trusted = UEFIFirmware(
-        codePath: "/usr/share/OVMF/OVMF_CODE_4M.secboot.fd", variablesTemplatePath: "/usr/share/OVMF/OVMF_VARS_4M.ms.fd")
+        codePath: FirmwarePath.secureBoot, variablesTemplatePath: "/usr/share/OVMF/OVMF_VARS_4M.ms.fd")
     /// What a machine is built with.
     public init(for definition: VMDefinition) { self = definition.isTrusted ? .trusted : UEFIFirmware() }
 }

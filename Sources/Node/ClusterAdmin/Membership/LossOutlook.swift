@@ -25,7 +25,7 @@ struct LossOutlook: Sendable {
 
     /// nil while they are not known.
     func failoverObstacles(in state: ClusterState) async -> [FailoverObstacle]? {
-        guard state.nodes.count > 1 else { return state.failoverObstacles(on: [:], at: WallTime(Date())) }
+        guard state.nodes.count > 1 else { return state.failoverForecast(facts: [:], at: WallTime(Date())).obstacles }
         return await outlook.known.flatMap { $0.takers == Self.takers(in: state) ? $0.obstacles : nil }
     }
 
@@ -44,7 +44,8 @@ struct LossOutlook: Sendable {
                 [state.cpuWarning(about: node), node.node == machines.node ? nil : node.certificateWarning].compactMap(\.self)
                     + state.networkWarnings(about: node)
             }
-            return (state.shortages(on: facts), state.failoverObstacles(on: facts, at: WallTime(Date())), warnings, Set(facts.keys))
+            let forecast = state.failoverForecast(facts: facts, at: WallTime(Date()))
+            return (forecast.shortages, forecast.obstacles, warnings, Set(facts.keys))
         }
     }
 }

@@ -81,8 +81,13 @@ extension MembershipService {
             throw error(.refused, Self.noDevice(of: target))
         }
         do {
-            return FenceDeviceAnswer(node: node, isOn: try await FenceAgent(device.agent).power(at: device) == .on, problem: nil)
-        } catch { return FenceDeviceAnswer(node: node, isOn: nil, problem: "\(error)") }
+            let power = try await FenceAgent(device.agent).power(at: device)
+            environment.condition.recordTest(of: device, succeeded: true)
+            return FenceDeviceAnswer(node: node, isOn: power == .on, problem: nil)
+        } catch {
+            if !Task.isCancelled { environment.condition.recordTest(of: device, succeeded: false) }
+            return FenceDeviceAnswer(node: node, isOn: nil, problem: "\(error)")
+        }
     }
 
     private static func noDevice(of node: NodeName) -> String {

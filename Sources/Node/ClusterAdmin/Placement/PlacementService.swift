@@ -38,7 +38,7 @@ package struct PlacementService: NodeComponent {
             throw error(.notFound, "There is no node \(unknown) in the cluster. See: apus node list")
         }
         let failed = Set(names.compactMap { state.node(named: $0)?.id })
-        let facts = try await machines.placementFacts(in: state)
+        let facts = try await machines.factsOfMembers(in: state)
         let inactive = try await machines.machines().filter { [.stopped, .crashed, .lost].contains($0.state) }.map(\.machine.name)
         return state.forecast(failureOf: failed, facts: facts, inactive: Set(inactive), at: WallTime(Date()))
     }

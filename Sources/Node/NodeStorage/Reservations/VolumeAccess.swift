@@ -108,6 +108,14 @@ package actor VolumeAccess {
         return served.map { .registered(key: $0.rawValue) } ?? (registration.unreservable.contains(disk) ? .unreserved : nil)
     }
 
+    /// The volumes that the data path serves through its current session.
+    func registrations() -> [DiskID: VolumeCondition.Access] {
+        guard let status = storage.dataPath?.status, status.session == registration.session else { return [:] }
+        return status.disks.filter { $0.state == .served }.reduce(into: [:]) { result, disk in
+            result[disk.disk] = access(to: disk.disk).map { $0 == .unreserved ? .unreserved : .registered }
+        }
+    }
+
     /// Ends this host's pending writes to extents that it has closed.
     ///
     /// - Returns: Whether none of them can still reach the disk. If not, call it again later.

@@ -70,6 +70,7 @@ extension MachinePart {
             facts.vhostNetProblem = hypervisor.isKVMWorking ? hypervisor.vhostNet.problem : nil
             facts.networks = await tools.networks.reach()
             facts.certificateWarning = tools.certificateWarning.text.withLock { $0 }
+            facts.condition = await environment.condition.current(with: facts)
             return facts
         } catch { throw translate(error, while: "Reading the status of \(node)") }
     }
@@ -97,11 +98,14 @@ extension MachinePart {
 
     /// What the nodes have that the cluster may place machines on.
     package nonisolated func factsOfTakers(in state: ClusterState) async throws(APIError) -> [NodeID: NodeFacts] {
-        let facts = try await nodeStatuses().compactMap { status -> (NodeID, NodeFacts)? in
-            guard let facts = status.facts, let node = state.node(named: status.name) else { return nil }
-            return (node.id, facts)
+        state.destinations(among: try await factsOfMembers(in: state))
+    }
+
+    /// The facts of the nodes that are up and respond.
+    package nonisolated func factsOfMembers(in state: ClusterState) async throws(APIError) -> [NodeID: NodeFacts] {
+        try await nodeStatuses().reduce(into: [:]) { facts, status in
+            if let node = state.node(named: status.name), node.presence == .up { facts[node.id] = status.facts }
         }
-        return state.destinations(among: Dictionary(uniqueKeysWithValues: facts))
     }
 
     /// Every machine of the cluster, as far as its nodes answer, sorted by name.
@@ -149,6 +153,7 @@ extension VMStatus {
         (status.policy, status.planned) = (inLog?.policy, inLog?.planned)
         (status.savedAt, status.isPausedByUser) = (inLog?.savedState?.savedAt.date, inLog?.isPaused)
         status.policyRevision = state?.revision(of: .policy(vm: machine.name))
+        status.ownerState = inLog.flatMap { state?.nodes[$0.owner]?.state }.flatMap { [.isolated, .down].contains($0) ? $0 : nil }
         status.namedAt = inLog?.naming?.time.date
         status.backedUpAt = inLog?.backups?.values.compactMap(\.madeAt).max()?.date
         return status

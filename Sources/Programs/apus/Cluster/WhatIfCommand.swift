@@ -8,7 +8,7 @@ struct WhatIfCommand: RemoteCommand {
         commandName: "what-if", abstract: "Show what would happen to each VM if nodes failed now.",
         discussion: """
             The command assumes that the nodes lose power at the same time, and applies the quorum and failover rules to the current \
-            state. It changes nothing. The exit code is 1 if the cluster would lose quorum or a VM would stay down.
+            state. It changes nothing. The exit code is 1 if the cluster would lose quorum, a VM would stay down, or a result is unknown.
 
             EXAMPLES
               apus cluster what-if n2
@@ -29,12 +29,15 @@ struct WhatIfCommand: RemoteCommand {
             }
             return forecast.summary + "\n\n" + table.text(none: "There are no VMs.")
         }
-        if !forecast.hasQuorum || forecast.machines.contains(where: { $0.outcome == .down }) { throw CommandFailure() }
+        if !forecast.hasQuorum || forecast.machines.contains(where: { $0.outcome == .down || $0.outcome == .unknown }) {
+            throw CommandFailure()
+        }
     }
 
     private static func result(of vm: VMForecast) -> String {
         switch vm.outcome {
         case .down: "stays down"
+        case .unknown: "unknown"
         case .pauses: "is paused"
         case .restarts: "restarts on \(vm.destination?.rawValue ?? "another node")"
         case .stays: "keeps running"

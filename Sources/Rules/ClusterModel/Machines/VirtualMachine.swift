@@ -148,6 +148,8 @@ public struct VMStatus: Hashable, Sendable, Codable {
     public var state: VMRunState
     /// The node that may run it, from the ownership record.
     public var owner: NodeName?
+    /// `isolated` or `down` if the owner is not in the cluster; otherwise nil. VMs keep running on an isolated node.
+    public var ownerState: NodeState?
     /// Counts changes of ownership.
     public var epoch: UInt64
     public var processID: Int32?

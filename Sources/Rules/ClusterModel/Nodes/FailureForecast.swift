@@ -4,6 +4,8 @@ public struct FailureForecast: Hashable, Sendable, Codable {
     public var failedNodes: [NodeName]
     /// Whether the remaining nodes would have quorum.
     public var hasQuorum: Bool
+    /// True if ``hasQuorum`` is false only because a fact is unknown; otherwise nil.
+    public var isQuorumUnknown: Bool?
     /// The effect on the cluster. It names no VMs.
     public var summary: String
     /// The effect on each VM, sorted by name.
@@ -24,6 +26,8 @@ public struct VMForecast: Hashable, Sendable, Codable {
     public enum Outcome: String, Hashable, Sendable, Codable, CaseIterable {
         /// The VM fails and does not restart.
         case down
+        /// The result depends on a fact that is unknown.
+        case unknown
         /// The VM is paused until its node has quorum again.
         case pauses
         /// The VM fails and restarts on another node.
@@ -32,6 +36,32 @@ public struct VMForecast: Hashable, Sendable, Codable {
         case stays
         /// The VM is already stopped.
         case stopped
+    }
+
+    /// Why a VM is not protected against the failure.
+    public enum Cause: String, Hashable, Sendable, Codable, CaseIterable {
+        /// The settings of the VM prevent an automatic restart.
+        case policy
+        /// No available node is among its possible owners.
+        case possibleOwners = "possible-owners"
+        /// The other nodes lack its CPU, machine type, networks or boot files.
+        case incompatible
+        /// The suitable nodes do not have enough free memory.
+        case capacity
+        /// No other node accepts VMs.
+        case noNode = "no-node"
+        /// The other nodes cannot access its volumes.
+        case storage
+        /// The VM restarts on a node whose uplink is down.
+        case network
+        /// The other nodes cannot write to their system disks.
+        case systemDisk = "system-disk"
+        /// The remaining nodes have no quorum.
+        case quorum
+        /// The remaining nodes cannot fence the failed node.
+        case fencing
+        /// A necessary fact is unknown.
+        case unknown
     }
 
     /// The VM.
@@ -44,6 +74,8 @@ public struct VMForecast: Hashable, Sendable, Codable {
     public var destination: NodeName?
     /// Why the VM stays down, or what delays its restart.
     public var reason: String?
+    /// Why the VM of a failed node is not protected; nil if it is.
+    public var cause: Cause?
 
     /// Creates the forecast for one VM.
     public init(name: VMName, node: NodeName, outcome: Outcome, destination: NodeName? = nil, reason: String? = nil) {

@@ -9,7 +9,8 @@ public enum DestinationChoice: Hashable, Sendable {
 
     /// Selects one of `nodes` other than the VM's owner.
     public init(for machine: ClusterMachine, in state: ClusterState, on nodes: [NodeID: NodeFacts]) {
-        var pool = NodePool(nodes.filter { $0.key != machine.owner }, others: state.machines.values, leaving: [machine.name])
+        var pool = NodePool(
+            nodes.filter { $0.key != machine.owner }, others: state.machines.values, leaving: [machine.name], images: state.images ?? [:])
         let ranking = pool.scores(for: machine).sorted()
         guard let best = ranking.first else {
             self = .impossible(reason: pool.rejection(of: machine))

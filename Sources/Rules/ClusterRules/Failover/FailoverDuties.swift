@@ -51,7 +51,7 @@ public struct NewOwners: Hashable, Sendable {
 
     /// - Parameter nodes: What each node that takes machines can offer.
     public init(of orphans: [ClusterMachine], in state: ClusterState, on nodes: [NodeID: NodeFacts]) {
-        let placement = place(orphans, on: nodes, beside: state.machines.values)
+        let placement = state.failoverPlacement(of: orphans, on: nodes, beside: state.machines.values)
         left = placement.left
         let ranks = Dictionary(grouping: orphans.filter { $0.epoch < .max }, by: \.rank).sorted { $0.key < $1.key }
         changes = ranks.map { _, alike in

@@ -53,9 +53,14 @@ struct NodePool {
     private var groups: [String: [Int]] = [:]
     private var cpuCache: [VirtualCPU: [String?]] = [:]
     private var hardwareCache: [Hardware: [HardwareSupport]] = [:]
+    private var faultCache: [HostNeeds: [NodeObstacle?]] = [:]
+    private let images: [ImageName: LibraryImage]
+    private let isDegraded: Bool
 
     /// - Parameter leaving: The VMs among `others` that are about to be placed.
-    init(_ nodes: [NodeID: NodeFacts], others: some Sequence<ClusterMachine>, leaving: Set<VMName>) {
+    init(_ nodes: [NodeID: NodeFacts], others: some Sequence<ClusterMachine>, leaving: Set<VMName>, images: [ImageName: LibraryImage]) {
+        self.images = images
+        isDegraded = nodes.values.contains { $0.condition?.isDegraded == true }
         ids = nodes.keys.sorted()
         facts = ids.compactMap { nodes[$0] }
         freeMiB = facts.map(\.memoryAvailableMiB)
@@ -71,10 +76,12 @@ struct NodePool {
         let hardware = support(for: machine.machine.definition)
         let (apart, together) = (policy.apart.flatMap { groups[$0] }, policy.together.flatMap { groups[$0] })
         let (isRunning, neededMiB) = (machine.desired == .running, machine.neededMemory)
+        let faults = faults(for: machine)
         var scores: [Score] = []
         scores.reserveCapacity(ids.count)
         for index in ids.indices {
-            guard !isRunning || freeMiB[index] >= neededMiB && cpu[index] == nil && hardware[index].obstacle == nil,
+            guard
+                !isRunning || freeMiB[index] >= neededMiB && cpu[index] == nil && hardware[index].obstacle == nil && faults?[index] == nil,
                 policy.possibleOwners.isEmpty || policy.possibleOwners.contains(facts[index].node)
             else { continue }
             scores.append(
@@ -101,11 +108,42 @@ struct NodePool {
         let owners = machine.policy?.possibleOwners ?? []
         let allowed = ids.indices.filter { owners.contains(facts[$0].node) }
         let listed = (allowed + ids.indices.filter { !allowed.contains($0) }).prefix(ids.count <= 5 ? 5 : 3).sorted()
+        let faults = faults(for: machine)
         var reasons = listed.compactMap { index in
-            facts[index].lack(for: machine, free: freeMiB[index], cpuObstacle: cpu[index]).map { facts[index].node.rawValue + " " + $0 }
+            facts[index].lack(for: machine, free: freeMiB[index], cpuObstacle: cpu[index], fault: faults?[index])
+                .map { facts[index].node.rawValue + " " + $0 }
         }
         if listed.count < ids.count { reasons.append("the other \(ids.count - listed.count) nodes cannot run the VM either") }
         return reasons.joined(separator: "; ") + "."
+    }
+
+    /// The obstacle of the node that comes closest to running a VM that no node can run.
+    mutating func rejectionCause(of machine: ClusterMachine) -> VMForecast.Cause {
+        let cpu = cpuObstacles(for: machine.machine.definition)
+        let hardware = support(for: machine.machine.definition)
+        let faults = faults(for: machine)
+        let owners = machine.policy?.possibleOwners ?? []
+        var cause: VMForecast.Cause = ids.isEmpty ? .noNode : .possibleOwners
+        for index in ids.indices where owners.isEmpty || owners.contains(facts[index].node) {
+            if cpu[index] == nil, hardware[index].obstacle == nil {
+                guard let fault = faults?[index] else { return .capacity }
+                cause = fault.cause
+            } else if cause == .possibleOwners {
+                cause = .incompatible
+            }
+        }
+        return cause
+    }
+
+    /// The obstacles from the condition of each node and from the VM's saved state; nil if there can be none.
+    private mutating func faults(for machine: ClusterMachine) -> [NodeObstacle?]? {
+        guard isDegraded || machine.savedState != nil else { return nil }
+        let needs = HostNeeds(of: machine, images: images)
+        let found = faultCache[needs] ?? facts.map { $0.condition?.obstacle(for: needs) }
+        faultCache[needs] = found
+        guard let image = machine.savedState else { return found }
+        return zip(found, facts).map { fault, node in fault ?? image.obstacle(on: node).map { NodeObstacle(cause: .incompatible, text: $0) }
+        }
     }
 
     private mutating func joinGroups(of machine: ClusterMachine, at index: Int) {

@@ -5,6 +5,8 @@ public struct Placement: Hashable, Sendable {
     public var nodes: [VMName: NodeID] = [:]
     /// Those that no node can take, each with a sentence.
     public var left: [VMName: String] = [:]
+    /// The kind of obstacle for each VM in ``left``.
+    var causes: [VMName: VMForecast.Cause] = [:]
     public init() {}
 }
 
@@ -19,13 +21,15 @@ public struct Placement: Hashable, Sendable {
 ///   - machines: Those that are not to run need no memory, and get a node all the same.
 ///   - nodes: What each node that may take machines can offer.
 ///   - others: Every machine of the cluster, for those that belong together or apart.
+///   - images: The image library, for the volumes of CD-ROMs.
 public func place(
-    _ machines: some Sequence<ClusterMachine>, on nodes: [NodeID: NodeFacts], beside others: some Sequence<ClusterMachine> = []
+    _ machines: some Sequence<ClusterMachine>, on nodes: [NodeID: NodeFacts], beside others: some Sequence<ClusterMachine> = [],
+    images: [ImageName: LibraryImage] = [:]
 ) -> Placement {
     let machines = Array(machines)
     // Sorting small keys is much faster than sorting the VMs.
     let keys = machines.map { ($0.rank, -$0.neededMemory, $0.name) }
-    var pool = NodePool(nodes, others: others, leaving: Set(keys.map { $0.2 }))
+    var pool = NodePool(nodes, others: others, leaving: Set(keys.map { $0.2 }), images: images)
     var placement = Placement()
     for index in keys.indices.sorted(by: { keys[$0] < keys[$1] }) {
         let machine = machines[index]
@@ -34,9 +38,19 @@ public func place(
             placement.nodes[machine.name] = pool.ids[best.index]
         } else {
             placement.left[machine.name] = pool.rejection(of: machine)
+            placement.causes[machine.name] = pool.rejectionCause(of: machine)
         }
     }
     return placement
+}
+
+extension ClusterState {
+    /// Places the VMs of failed nodes. The failover and its forecast both use this rule.
+    func failoverPlacement(
+        of orphans: [ClusterMachine], on nodes: [NodeID: NodeFacts], beside others: some Sequence<ClusterMachine>
+    ) -> Placement {
+        place(orphans.lazy.map(\.starting), on: nodes, beside: others, images: images ?? [:])
+    }
 }
 
 extension ClusterMachine {
@@ -49,16 +63,18 @@ extension NodeFacts {
     ///
     /// - Parameter free: Memory in MiB that is left on it.
     func lack(for machine: ClusterMachine, free: Int) -> String? {
-        lack(for: machine, free: free, cpuObstacle: cpuObstacle(for: machine.machine.definition))
+        let fault = condition.flatMap { $0.isDegraded ? $0.obstacle(for: HostNeeds(of: machine, images: [:])) : nil }
+        return lack(for: machine, free: free, cpuObstacle: cpuObstacle(for: machine.machine.definition), fault: fault)
     }
 
-    func lack(for machine: ClusterMachine, free: Int, cpuObstacle: String?) -> String? {
+    func lack(for machine: ClusterMachine, free: Int, cpuObstacle: String?, fault: NodeObstacle?) -> String? {
         let owners = machine.policy?.possibleOwners ?? []
         if !owners.isEmpty, !owners.contains(node) { return "is not a possible owner" }
         guard machine.desired == .running else { return nil }
         let needed = machine.neededMemory
         if let cpuObstacle { return cpuObstacle }
         if let obstacle = machine.savedState?.obstacle(on: self) { return obstacle }
+        if let fault { return hardwareObstacle(for: machine.machine.definition) ?? fault.text }
         if free < needed { return "has \(max(free, 0)) MiB of free memory, but the VM needs \(needed) MiB" }
         return hardwareObstacle(for: machine.machine.definition)
     }

@@ -42,12 +42,15 @@ public struct GeneratedCluster: Sendable {
         var usedMiB: [NodeID: Int] = [:]
         for vm in state.machines.values where vm.desired == .running { usedMiB[vm.owner, default: 0] += vm.machine.definition.memoryMiB }
         return state.nodes.filter(\.value.takesMachines).mapValues { node in
-            NodeFacts(
+            var facts = NodeFacts(
                 node: node.name, apusVersion: "1", qemuVersion: "7.2", acceleration: .kvm, accelerationEvidence: "",
                 machineTypes: ["pc-q35-7.2"], cpuModels: ["EPYC"], memoryTotalMiB: nodeMemoryMiB,
                 memoryAvailableMiB: nodeMemoryMiB - usedMiB[node.id, default: 0],
                 bridges: Array(Self.bridges.dropFirst(node.id.rawValue.isMultiple(of: 3) ? 1 : 0)), disks: [], machinesRunning: 0,
                 acceptsPostCopy: false, cpuFeatures: Self.features)
+            facts.condition = NodeCondition()
+            facts.condition?.hasWitnessAccess = true
+            return facts
         }
     }
 

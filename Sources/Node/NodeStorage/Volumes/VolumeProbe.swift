@@ -1,0 +1,88 @@
+import ClusterModel
+import Executors
+import KernelDisks
+import Logging
+import Membership
+import NodeContext
+import SCSI
+import SharedDisks
+
+/// Tracks whether this node can use each volume.
+///
+/// A node sends nothing to a volume without local VMs, so the probe reads one sector of each volume every 5 seconds.
+package actor VolumeProbe {
+    private static let interval = Duration.seconds(5)
+    /// A volume has failed when no read has succeeded for this long. A LUN reset or a short stall is over sooner.
+    private static let timeout = Duration.seconds(8)
+    /// The same while one of several paths is up. Multipath needs up to 15 s to leave a path that has failed silently.
+    private static let multipathTimeout = Duration.seconds(20)
+
+    private let context: ClusterContext
+    private let storage: StorageAccess
+    private let access: VolumeAccess
+    /// The start of each unfinished probe.
+    private var pending: [DiskID: ContinuousClock.Instant] = [:]
+    private var paths: [DiskID: [String: Bool]] = [:]
+
+    package init(context: ClusterContext, storage: StorageAccess, access: VolumeAccess) {
+        (self.context, self.storage, self.access) = (context, storage, access)
+    }
+
+    /// Runs until it is canceled.
+    package func run() async {
+        await withDiscardingTaskGroup { group in
+            while await pause(about: Self.interval) {
+                let volumes = await context.engine.view?.state.volumes ?? [:]
+                paths = paths.filter { volumes[$0.key] != nil }
+                for disk in volumes.keys {
+                    await readPaths(of: disk)
+                    guard pending[disk] == nil else { continue }
+                    pending[disk] = .now
+                    group.addTask { await self.probe(disk) }
+                }
+            }
+        }
+    }
+
+    /// The access to the volumes and the state of their paths. It does not wait for the SAN.
+    ///
+    /// - Parameter connected: The disks of the current session.
+    package func condition(of volumes: [DiskID: String], connected: [DiskID]) async -> (volumes: [VolumeCondition], paths: [LinkCondition])
+    {
+        let registrations = await access.registrations()
+        var (conditions, links): ([VolumeCondition], [LinkCondition]) = ([], [])
+        for (disk, label) in volumes.sorted(by: { $0.key < $1.key }) {
+            let states = paths[disk] ?? [:]
+            let timeout = states.count > 1 && states.values.contains(true) ? Self.multipathTimeout : Self.timeout
+            let hasFailed = !connected.contains(disk) || pending[disk].map { ContinuousClock.now - $0 >= timeout } == true
+            conditions.append(VolumeCondition(disk: disk, label: label, access: hasFailed ? .failed : registrations[disk] ?? .pending))
+            guard states.count > 1 else { continue }
+            links += states.sorted { $0.key < $1.key }.map { LinkCondition(.storage, name: $0.key, target: label, isUp: $0.value) }
+        }
+        return (conditions, links)
+    }
+
+    /// Repeats the read until it succeeds, or the volume or the session is gone.
+    private func probe(_ id: DiskID) async {
+        defer { pending[id] = nil }
+        while let member = context.member, await context.engine.view?.state.disks[id] != nil, let disk = await storage.connectedDisk(id) {
+            do {
+                _ = try await HeartbeatSectors(on: disk, cluster: member.clusterID, timeout: DiskPatience.question).resetRequest(
+                    of: member.nodeID)
+                return
+            } catch { storage.logger.debug("cannot read a volume", metadata: ["disk": "\(id)", "error": "\(error)"]) }
+            guard await pause(for: .milliseconds(500)) else { return }
+        }
+    }
+
+    private func readPaths(of id: DiskID) async {
+        guard storage.usesKernelDisks, let lun = await storage.connectedDisk(id)?.lun else { return }
+        paths[id] = Self.merge(storage.kernelDisk(lun.number)?.pathStates() ?? [:], into: paths[id] ?? [:])
+    }
+
+    /// The kernel can remove a failed path and add it again under another name, so a path counts as failed until it is replaced.
+    static func merge(_ current: [String: Bool], into known: [String: Bool]) -> [String: Bool] {
+        let removed = known.keys.filter { current[$0] == nil }.sorted().prefix(max(known.count - current.count, 0))
+        return removed.reduce(into: current) { $0[$1] = false }
+    }
+}

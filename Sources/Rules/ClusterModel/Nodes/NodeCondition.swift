@@ -1,0 +1,77 @@
+/// The present state of everything that a node needs to take over VMs.
+///
+/// It contains no counters or times, so two values are equal while nothing has changed.
+public struct NodeCondition: Hashable, Sendable, Codable {
+    /// The access to each volume of the cluster, sorted by disk. The state of a volume that is not listed is unknown.
+    public var volumes: [VolumeCondition] = []
+    /// Whether the node can use the witness; nil if there is none, or the node has not read it yet.
+    public var hasWitnessAccess: Bool?
+    /// Why the node cannot store state, as a predicate whose subject is the node; nil if it can.
+    public var systemDiskProblem: String?
+    /// False if the node has failed to write its copy of the configuration, so that its vote does not count.
+    public var storesConfiguration = true
+    /// The kernel and firmware files that VMs of the cluster need and the node lacks, sorted; nil if unknown.
+    public var missingFiles: [String]? = []
+    /// Whether the node can use the fence device of another node, by that node's name. An untested device is not listed.
+    public var fenceDevices: [String: Bool] = [:]
+    /// The cluster links, storage paths and uplinks, in a stable order.
+    public var links: [LinkCondition] = []
+
+    /// Creates a condition without volumes or links.
+    public init() {}
+
+    /// The access to a volume; nil if it is unknown.
+    public func access(to disk: DiskID) -> VolumeCondition.Access? { volumes.first { $0.disk == disk }?.access }
+}
+
+/// The access of a node to one volume.
+public struct VolumeCondition: Hashable, Sendable, Codable {
+    /// What the node can do on the volume.
+    public enum Access: String, Hashable, Sendable, Codable, CaseIterable {
+        /// The node can run VMs from the volume, and fence other nodes from it.
+        case registered
+        /// The node can run VMs from the volume, which does not support persistent reservations.
+        case unreserved
+        /// The node is connected to the volume, but has not registered yet.
+        case pending
+        /// The node is not connected to the volume, or the volume does not respond.
+        case failed
+    }
+
+    /// The disk of the volume.
+    public var disk: DiskID
+    /// The label of the volume.
+    public var label: String
+    /// What the node can do on the volume.
+    public var access: Access
+
+    /// Creates the condition of one volume.
+    public init(disk: DiskID, label: String, access: Access) { (self.disk, self.label, self.access) = (disk, label, access) }
+}
+
+/// The state of one connection of a node. `kind`, `name` and `target` identify it.
+public struct LinkCondition: Hashable, Sendable, Codable {
+    /// What the connection carries.
+    public enum Kind: String, Hashable, Sendable, Codable, CaseIterable {
+        /// A Corosync link to another node. It is listed only while it is down and another link reaches that node.
+        case cluster
+        /// A path to a multipath volume.
+        case storage
+        /// A network interface below a bridge for VMs. Each member of a bond is listed separately.
+        case uplink
+    }
+
+    /// What the connection carries.
+    public var kind: Kind
+    /// The network, path or interface, such as `first cluster network`, `sdb` or `eno1`.
+    public var name: String
+    /// The node, volume or bridge that the connection serves.
+    public var target: String
+    /// Whether the connection works.
+    public var isUp: Bool
+
+    /// Creates the state of one connection.
+    public init(_ kind: Kind, name: String, target: String, isUp: Bool) {
+        (self.kind, self.name, self.target, self.isUp) = (kind, name, target, isUp)
+    }
+}

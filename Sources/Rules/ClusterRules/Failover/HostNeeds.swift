@@ -1,0 +1,48 @@
+import ClusterModel
+
+/// The volumes and host files that a VM needs to start.
+struct HostNeeds: Hashable {
+    var disks: [DiskID]
+    var files: [String]
+
+    /// - Parameter images: The image library, for the volumes of the VM's CD-ROMs.
+    init(of vm: ClusterMachine, images: [ImageName: LibraryImage]) {
+        let definition = vm.machine.definition
+        disks = vm.machine.disks + (definition.cdroms ?? []).compactMap { $0.image.flatMap { images[$0]?.extent.disk } }
+        files = definition.bootFiles
+    }
+}
+
+/// Why a node cannot run a VM.
+struct NodeObstacle {
+    var cause: VMForecast.Cause
+    /// A predicate whose subject is the node.
+    var text: String
+}
+
+extension NodeCondition {
+    /// Whether ``obstacle(for:)`` can find anything.
+    var isDegraded: Bool { systemDiskProblem != nil || missingFiles?.isEmpty == false || volumes.contains { $0.access == .failed } }
+
+    /// The known fault that prevents the start of a VM. An unknown fact is no obstacle, because it must not block a failover.
+    func obstacle(for needs: HostNeeds) -> NodeObstacle? {
+        if let volume = volumes.first(where: { $0.access == .failed && needs.disks.contains($0.disk) }) {
+            return NodeObstacle(cause: .storage, text: "cannot access the volume \(volume.label)")
+        }
+        if let systemDiskProblem { return NodeObstacle(cause: .systemDisk, text: systemDiskProblem) }
+        return missingFiles?.first(where: needs.files.contains).map { NodeObstacle(cause: .incompatible, text: "lacks the file \($0)") }
+    }
+}
+
+extension ClusterMachine {
+    /// The definition that the next start uses. Pending changes apply unless the VM continues from a saved state.
+    public var startDefinition: VMDefinition { (savedState == nil ? planned : nil) ?? machine.definition }
+
+    /// The VM with its ``startDefinition``.
+    var starting: ClusterMachine {
+        guard planned != nil else { return self }
+        var vm = self
+        vm.machine.definition = startDefinition
+        return vm
+    }
+}

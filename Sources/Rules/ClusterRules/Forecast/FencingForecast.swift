@@ -1,0 +1,88 @@
+import ClusterModel
+
+/// Predicts whether the remaining nodes can detect the failure of a node and fence it.
+///
+/// Any of them can become the leader, so the result is certain only if it is the same for all of them.
+struct FencingForecast {
+    private let state: ClusterState
+    private let survivors: [ClusterNode]
+    private let facts: [NodeID: NodeFacts]
+    private let volumes: [DiskID]
+    /// Whether each remaining node can remove a registration from all volumes.
+    private let preempts: [NodeID: Certainty]
+
+    init(survivors: [ClusterNode], facts: [NodeID: NodeFacts], in state: ClusterState) {
+        let volumes = state.volumes.keys.sorted()
+        (self.state, self.survivors, self.facts, self.volumes) = (state, survivors, facts, volumes)
+        preempts = survivors.reduce(into: [:]) { result, node in
+            let condition = facts[node.id]?.condition
+            result[node.id] = volumes.map { Self.certainty(of: condition?.access(to: $0), needsRegistration: true) }.min() ?? .yes
+        }
+    }
+
+    /// - Parameter heartbeatVolumes: The volumes of the node's storage heartbeat. Only a degraded cluster needs them.
+    func fence(_ victim: ClusterNode, heartbeatVolumes: @autoclosure () -> Set<DiskID>) -> StepForecast {
+        let degraded = survivors.filter { preempts[$0.id] != .yes }
+        guard !degraded.isEmpty else { return StepForecast(succeeds: .yes) }
+        let (levels, heartbeat) = (state.fencingLevels(of: victim.id), heartbeatVolumes())
+        let results = degraded.map { leader in
+            min(detectsFailure(leader.id, on: heartbeat), levels.map { succeeds($0, against: victim, leader: leader.id) }.max() ?? .no)
+        }
+        guard let index = results.firstIndex(where: { $0 != .yes }) else { return StepForecast(succeeds: .yes) }
+        let fails = results.count { $0 == .no } == survivors.count
+        return StepForecast(
+            succeeds: fails ? .no : .unknown,
+            reason: "The remaining nodes \(fails ? "cannot" : "may be unable to") fence \(victim.name). "
+                + explanation(for: degraded[index], against: victim))
+    }
+
+    /// ``LostNodeAssessment`` needs a stopped heartbeat, or a leader that has lost a volume that another node still reaches.
+    private func detectsFailure(_ leader: NodeID, on heartbeat: Set<DiskID>) -> Certainty {
+        let detects = heartbeat.map { disk -> Certainty in
+            guard facts[leader]?.disks.contains(disk) == false else { return reaches(leader, disk) }
+            return survivors.filter { state.acceptsVMs($0.id) }.map { Certainty(facts[$0.id]?.disks.contains(disk)) }.max() ?? .no
+        }
+        // An isolation limit ends the wait, possibly much later.
+        return max(detects.max() ?? .yes, state.isolationLimitSeconds == nil ? .no : .unknown)
+    }
+
+    private func succeeds(_ level: FencingLevel, against victim: ClusterNode, leader: NodeID) -> Certainty {
+        switch level {
+        case .reservations:
+            // The leader asks the other nodes only if it is disconnected from a volume.
+            let delegates = facts[leader].map { !volumes.allSatisfy($0.disks.contains) } ?? false
+            return (delegates ? preempts.values.max() : preempts[leader]) ?? .no
+        case .agent: return Certainty(facts[leader]?.condition?.fenceDevices[victim.name.rawValue])
+        case .watchdog:
+            // The leader writes the reset request to every volume.
+            return state.hasLevel(ClusterState.isolationLevel) ? volumes.map { reaches(leader, $0) }.min() ?? .yes : .yes
+        }
+    }
+
+    private func reaches(_ node: NodeID, _ disk: DiskID) -> Certainty {
+        Self.certainty(of: facts[node]?.condition?.access(to: disk), needsRegistration: false)
+    }
+
+    private static func certainty(of access: VolumeCondition.Access?, needsRegistration: Bool) -> Certainty {
+        switch access {
+        case .registered: .yes
+        case .unreserved: needsRegistration ? .no : .yes
+        case .pending, nil: .unknown
+        case .failed: .no
+        }
+    }
+
+    private func explanation(for node: ClusterNode, against victim: ClusterNode) -> String {
+        guard let condition = facts[node.id]?.condition else { return "\(node.name) does not report its condition." }
+        if let failed = condition.volumes.first(where: { $0.access == .failed }) {
+            return "\(node.name) cannot access the volume \(failed.label)."
+        }
+        guard let unreserved = condition.volumes.first(where: { $0.access == .unreserved }) else {
+            return "\(node.name) is not registered with all volumes yet."
+        }
+        let cause = "The volume \(unreserved.label) does not support persistent reservations"
+        guard victim.fenceDevice != nil else { return "\(cause), and \(victim.name) has no fence device and no watchdog." }
+        let result = condition.fenceDevices[victim.name.rawValue] == false ? "failed its last test" : "has no recent test"
+        return "\(cause), and the fence device \(result) from \(node.name). Run: apus node fencing \(victim.name) --test"
+    }
+}
