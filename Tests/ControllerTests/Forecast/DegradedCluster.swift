@@ -1,0 +1,160 @@
+import ClusterModel
+import Foundation
+import SeededRandom
+
+/// A seeded cluster with faults. It holds the truth about its hosts, which the rules see only through ``facts(of:)``.
+struct DegradedCluster {
+    struct Host {
+        var freeMiB: Int
+        var disconnected: Set<DiskID> = []
+        /// Volumes that are connected, but do not respond.
+        var hanging: Set<DiskID> = []
+        var faults: Set<Fault> = []
+
+        func reaches(_ disk: DiskID) -> Bool { !disconnected.contains(disk) && !hanging.contains(disk) }
+    }
+    enum Fault: CaseIterable {
+        case witness, bridge, uplink, kvm, cpuFeature, kernel, firmware, fullDisk, database, fenceNetwork
+        /// These hide facts.
+        case untestedFence, olderVersion, slowAPI
+    }
+
+    static let volumes = [DiskID("naa.0002"), DiskID("naa.0003")]
+    private static let kernel = "/srv/vmlinuz"
+
+    var state = ClusterState()
+    private(set) var hosts: [NodeID: Host] = [:]
+    let hasReservations: Bool
+    var random: SeededGenerator
+
+    init(seed: UInt64) {
+        random = SeededGenerator(seed: seed)
+        hasReservations = !random.chance(200)
+        let time = WallTime(milliseconds: 0)
+        let nodes = (1...UInt16(2 + random.below(4))).map(TestNode.init)
+        state.identity = ClusterIdentity(id: UUID(), name: ClusterName(unchecked: "office"), createdAt: time)
+        state.level = ClusterCoding.version
+        for disk in Self.volumes {
+            state.disks[disk] = ClusterDisk(id: disk, use: .clusterSharedVolume(id: UUID(), label: disk.description), addedAt: time)
+        }
+        if nodes.count.isMultiple(of: 2), !random.chance(100) {
+            state.witness.witness = .disk(id: DiskID("naa.0001"))
+            state.votes.witness = 1
+        }
+        for node in nodes {
+            var member = ClusterNode(
+                id: node.id, name: node.name, addresses: NodeAddresses(rings: [], migration: ""), presence: .up, joinedAt: time,
+                certificate: CertificateFacts(serial: "", fingerprint: "", notAfter: time))
+            if random.chance(400) { member.fenceDevice = FenceDevice(agent: "fence_ipmilan", options: [:]) }
+            if random.chance(200) { member.watchdogSeconds = 10 }
+            state.nodes[node.id] = member
+            state.votes.nodes[node.id] = 1
+            hosts[node.id] = Host(freeMiB: 1_024 << random.below(5))
+            for _ in 0...random.below(5) { addVM(to: node, among: nodes) }
+        }
+        for _ in 0..<random.below(2 * nodes.count) { degrade(nodes[random.below(nodes.count)].id) }
+        if random.chance(100) {
+            state.nodes[n2.id]?.presence = .lost
+            state.nodes[n2.id]?.isIsolated = true
+        }
+    }
+
+    private mutating func addVM(to owner: TestNode, among nodes: [TestNode]) {
+        let number = state.machines.count
+        var definition = VMDefinition(
+            name: VMName(unchecked: "vm\(number)"), id: UUID(), memoryMiB: 256 << random.below(4), vcpus: 1, cpuModel: "Nehalem",
+            machineType: "pc-q35-7.2",
+            firmware: random.pick([.uefi, .bios, .kernel(path: Self.kernel, initrd: nil, commandLine: "")]) ?? .bios,
+            disks: [], interfaces: [])
+        if random.chance(700), let mac = MACAddress("52:54:00:00:00:01") {
+            definition.interfaces = [VMInterface(name: "lan", mac: mac, bridge: "br0")]
+        }
+        if random.chance(300) { definition.cpuFeatures = ["avx2"] }
+        var (policy, planned) = (MachinePolicy(), VMDefinition?.none)
+        switch random.below(16) {
+        case 0: definition.onCrash = .stop
+        case 1: policy.startsByItself = false
+        case 2: policy.possibleOwners = [owner.name, nodes[random.below(nodes.count)].name]
+        case 3: policy.preferredOwners = [nodes[random.below(nodes.count)].name]
+        case 4, 5: policy.apart = "apart"
+        case 6: policy.priority = .high
+        case 7:
+            planned = definition
+            planned?.cpuFeatures = ["avx2"]
+            planned?.memoryMiB *= 2
+        default: break
+        }
+        let slot = OwnershipSlot(disk: Self.volumes[random.below(2)], index: number)
+        var vm = ClusterMachine(
+            machine: VirtualMachine(definition: definition, extents: [:], firmwareVariables: nil, ownershipSlot: slot), owner: owner.id,
+            epoch: 1, desired: random.chance(100) ? .stopped : .running, policy: policy)
+        vm.planned = planned
+        state.machines[vm.name] = vm
+    }
+
+    private mutating func degrade(_ node: NodeID) {
+        let (disk, fault) = (Self.volumes[random.below(2)], Fault.allCases[random.below(Fault.allCases.count)])
+        switch random.below(20) {
+        case 0:
+            hosts[node]?.disconnected = Set(Self.volumes)
+            hosts[node]?.faults.insert(.witness)
+        case 1: hosts[node]?.disconnected.insert(disk)
+        case 2: hosts[node]?.hanging.insert(disk)
+        case 3: state.nodes[node]?.service = .paused
+        case 4: state.nodes[node]?.quarantinedAt = WallTime(milliseconds: 0)
+        default: hosts[node]?.faults.insert(fault)
+        }
+    }
+
+    func has(_ fault: Fault, _ node: NodeID) -> Bool { hosts[node]?.faults.contains(fault) == true }
+
+    /// What a node reports.
+    func facts(of id: NodeID) -> NodeFacts? {
+        guard let host = hosts[id], let node = state.nodes[id], node.presence == .up else { return nil }
+        var facts = NodeFacts(
+            node: node.name, apusVersion: "1", qemuVersion: "7", acceleration: .kvm, accelerationEvidence: "", machineTypes: ["pc-q35-7.2"],
+            cpuModels: ["Nehalem"], memoryTotalMiB: 32_768, memoryAvailableMiB: host.freeMiB, bridges: has(.bridge, id) ? [] : ["br0"],
+            disks: Self.volumes.filter { !host.disconnected.contains($0) }, machinesRunning: 0, acceptsPostCopy: true,
+            unlinkedBridges: has(.uplink, id) ? ["br0"] : nil, cpuFeatures: has(.cpuFeature, id) ? [] : ["avx2"])
+        if has(.kvm, id) { facts.accelerationProblem = "no device" }
+        guard !has(.olderVersion, id) else { return facts }
+        var condition = NodeCondition()
+        condition.volumes = Self.volumes.map {
+            VolumeCondition(
+                disk: $0, label: $0.description, access: !host.reaches($0) ? .failed : hasReservations ? .registered : .unreserved)
+        }
+        condition.hasWitnessAccess = !has(.witness, id)
+        condition.systemDiskProblem = has(.fullDisk, id) ? "has a full system disk" : nil
+        condition.storesConfiguration = !has(.database, id)
+        condition.missingFiles = (has(.kernel, id) ? [Self.kernel] : []) + (has(.firmware, id) ? [FirmwarePath.uefi] : [])
+        for other in state.nodes.values where other.fenceDevice != nil && !has(.untestedFence, id) {
+            condition.fenceDevices[other.name.rawValue] = !has(.fenceNetwork, id)
+        }
+        facts.condition = condition
+        return facts
+    }
+
+    /// Whether the log of a partition opens. A database on a full disk sometimes still works.
+    mutating func hasQuorum(_ partition: [NodeID]) -> Bool {
+        let fullDiskVotes = random.chance(500)
+        let votes = partition.count { !has(.database, $0) && (fullDiskVotes || !has(.fullDisk, $0)) }
+        let witness = partition.contains { !has(.witness, $0) } ? state.votes.witness : 0
+        return 2 * (votes + witness) > hosts.count + state.votes.witness
+    }
+
+    /// Starts a VM on its owner after a failover, without asking the placement rules.
+    ///
+    /// - Returns: Whether it runs.
+    mutating func start(_ vm: ClusterMachine) -> Bool {
+        let definition = vm.planned ?? vm.machine.definition
+        var fatal: Set<Fault> = [.kvm, .fullDisk]
+        if !definition.interfaces.isEmpty { fatal.insert(.bridge) }
+        if definition.cpuFeatures != nil { fatal.insert(.cpuFeature) }
+        if definition.firmware != .bios { fatal.insert(definition.firmware == .uefi ? .firmware : .kernel) }
+        guard let host = hosts[vm.owner], state.nodes[vm.owner]?.presence == .up, vm.desired == .running, definition.onCrash != .stop,
+            host.faults.isDisjoint(with: fatal), host.reaches(vm.machine.ownershipSlot.disk), host.freeMiB >= definition.memoryMiB
+        else { return false }
+        hosts[vm.owner]?.freeMiB -= definition.memoryMiB
+        return true
+    }
+}

@@ -1,0 +1,87 @@
+import ClusterModel
+import ClusterRules
+import SeededRandom
+import Testing
+
+/// Degrades a cluster at random, takes the forecast, fails a node, and compares the two.
+@Suite("Forecast against failover", .timeLimit(.minutes(10)))
+struct ForecastSimulationTests {
+    private static let seeds = UInt64(0)..<1_000
+
+    /// A deliberate defect of the forecast or of the real placement.
+    enum Defect: CaseIterable {
+        case ignoresStorage, ignoresWitness, ignoresSystemDisk, ignoresDatabase, ignoresFiles, ignoresUplinks, ignoresKVM
+        case assumesReservations, distrustsFenceDevices, ignoresIsolatedNodes, placementIgnoresConditions
+
+        func distort(_ facts: inout NodeFacts) {
+            func register(_ access: VolumeCondition.Access) {
+                for index in (facts.condition?.volumes ?? []).indices where facts.condition?.volumes[index].access == access {
+                    facts.condition?.volumes[index].access = .registered
+                }
+            }
+            switch self {
+            case .ignoresStorage: register(.failed)
+            case .assumesReservations: register(.unreserved)
+            case .ignoresWitness: facts.condition?.hasWitnessAccess = true
+            case .ignoresSystemDisk: facts.condition?.systemDiskProblem = nil
+            case .ignoresDatabase: facts.condition?.storesConfiguration = true
+            case .ignoresFiles: facts.condition?.missingFiles = []
+            case .ignoresUplinks: facts.unlinkedBridges = nil
+            case .ignoresKVM: facts.accelerationProblem = nil
+            case .distrustsFenceDevices:
+                for name in (facts.condition?.fenceDevices ?? [:]).keys { facts.condition?.fenceDevices[name] = false }
+            case .ignoresIsolatedNodes, .placementIgnoresConditions: break
+            }
+        }
+    }
+
+    private func compare(seed: UInt64, defect: Defect? = nil) async throws -> (forecasts: [VMForecast], errors: [String]) {
+        var cluster = DegradedCluster(seed: seed)
+        let ids = cluster.hosts.keys.sorted()
+        let victim = ids[cluster.random.below(ids.count)]
+        var (state, facts) = (cluster.state, [NodeID: NodeFacts]())
+        for id in ids where !cluster.has(.slowAPI, id) {
+            guard var reported = cluster.facts(of: id) else { continue }
+            defect?.distort(&reported)
+            facts[id] = reported
+        }
+        if defect == .ignoresIsolatedNodes { for id in ids where id != victim { state.nodes[id]?.isIsolated = nil } }
+        let now = WallTime(milliseconds: 0)
+        let forecast = try #require(state.failoverForecast(facts: facts, at: now).nodes[victim])
+        let whatIf = state.forecast(failureOf: [victim], facts: facts, at: now)
+        #expect(forecast.machines == whatIf.machines.filter { forecast.failedNodes == [$0.node] && $0.outcome != .stopped }, "seed \(seed)")
+
+        var after = try await SimulatedFailover(cluster) { if defect == .placementIgnoresConditions { $0.condition = nil } }.powerOff(
+            victim)
+        var errors = forecast.isQuorumUnknown == true || forecast.hasQuorum == (after != nil) ? [] : [forecast.summary]
+        for vm in forecast.machines {
+            var (node, isUnlinked): (NodeName?, Bool) = (nil, false)
+            if let actual = after?.state.machines[vm.name], after?.start(actual) == true {
+                node = state.nodes[actual.owner]?.name
+                isUnlinked = cluster.has(.uplink, actual.owner) && !actual.machine.definition.interfaces.isEmpty
+            }
+            let isCorrect = (vm.outcome == .restarts) == (node != nil) && vm.destination == node && (vm.cause == .network) == isUnlinked
+            if vm.outcome != .unknown, !isCorrect { errors.append("\(vm), but it runs on \(node?.rawValue ?? "no node")") }
+        }
+        return (forecast.machines, errors)
+    }
+
+    @Test("Every forecast comes true, and few are unknown")
+    func matches() async throws {
+        var counts: [VMForecast.Cause?: Int] = [:]
+        for seed in Self.seeds {
+            let result = try await compare(seed: seed)
+            #expect(result.errors == [], "seed \(seed)")
+            for vm in result.forecasts { counts[vm.cause, default: 0] += 1 }
+        }
+        let total = counts.values.reduce(0, +)
+        #expect(VMForecast.Cause.allCases.filter { counts[$0] == nil } == [])
+        #expect(counts[nil, default: 0] > total / 4 && counts[.unknown, default: 0] < total / 4, "\(counts)")
+    }
+
+    @Test("The comparison detects a defect", arguments: Defect.allCases)
+    func detects(_ defect: Defect) async throws {
+        for seed in Self.seeds where try await !compare(seed: seed, defect: defect).errors.isEmpty { return }
+        Issue.record("No seed detected the defect.")
+    }
+}
