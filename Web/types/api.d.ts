@@ -162,6 +162,7 @@ interface ClusterStatusReport {
 interface ClusterTask {
   bytesPerSecond?: number
   canCancel?: boolean
+  cancelRefusal?: string
   completedBytes?: number
   endedAt?: string  // Absent while the task is in progress.
   fraction?: number  // Progress, from 0 to 1.

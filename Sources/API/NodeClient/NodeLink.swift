@@ -104,15 +104,20 @@ final class NodeLink: Sendable {
     }
 
     /// Returns a successful response, and throws any other.
+    ///
+    /// - Parameter onDisconnect: Called if the connection closes before the response, so that the node might have received the request.
     func send(
         _ endpoint: EndpointDescription, _ parameters: [String], body: Data? = nil, headers: [String: String] = [:],
-        deadline: Duration? = nil, revision: Revision? = nil
+        deadline: Duration? = nil, revision: Revision? = nil, onDisconnect: () -> Void = {}
     ) async throws(APIError) -> Response {
         var request = request(endpoint, parameters, body: body, revision: revision)
         for (name, value) in headers { request.headers.replaceOrAdd(name: name, value: value) }
         let deadline = deadline ?? endpoint.deadline
         let response = try await translating(deadline) { [request] in
-            try await self.exchange(request, isRepeatable: endpoint.isRepeatable, deadline)
+            do { return try await self.exchange(request, isRepeatable: endpoint.isRepeatable, deadline) } catch {
+                if Self.isClosedConnection(error) || error as? NIOSSLError == .uncleanShutdown { onDisconnect() }
+                throw error
+            }
         }
         guard response.status < 300 else { throw error(response.status, response.body) }
         return response

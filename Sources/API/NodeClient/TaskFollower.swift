@@ -55,16 +55,33 @@ public struct TaskFollower: Sendable {
     )
         async throws(APIError) -> Reply
     {
-        var headers = ["Prefer": TaskReport.preference]
+        // The automatic requests of the cluster are not tasks.
+        var id = Requester.name == Requester.nobody ? nil : UUID()
         if let job, job.category == .request, job.summary.operation == endpoint.description {
-            headers[TaskReport.idHeader] = job.id.uuidString
+            id = job.id
             job.isForwarded = true
         }
-        let response = try await link.send(endpoint, parameters, body: body, headers: headers, deadline: stallTimeout, revision: revision)
+        var headers = ["Prefer": TaskReport.preference]
+        headers[TaskReport.idHeader] = id?.uuidString
+        var isDisconnected = false
+        let response: NodeLink.Response
+        do throws(APIError) {
+            response = try await link.send(endpoint, parameters, body: body, headers: headers, deadline: stallTimeout, revision: revision) {
+                isDisconnected = true
+            }
+        } catch let failure {
+            guard isDisconnected, let id else { throw failure }
+            let report: TaskReport
+            do throws(APIError) { report = try await wait(for: id) } catch { throw error.code == .notFound ? failure : error }
+            return try reply(in: report)
+        }
         guard response.status == 202 else { return try link.decode(response, of: endpoint) }
         let task: ClusterTask = try link.decode(response, of: endpoint)
         show(task)
-        let report = try await wait(for: task.id)
+        return try reply(in: await wait(for: task.id))
+    }
+
+    private func reply<Reply: Decodable>(in report: TaskReport) throws(APIError) -> Reply {
         if report.task.outcome == .cancelled { job?.markCanceled() }
         return try report.reply()
     }
@@ -112,6 +129,10 @@ public struct TaskFollower: Sendable {
     private func show(_ task: ClusterTask) {
         Self.observer?(task)
         job?.report(JobProgress(task))
-        if task.id == job?.id { job?.update { $0.node = task.node } }
+        guard let job, task.id == job.id else { return }
+        job.update { status in
+            status.node = task.node
+            if task.canCancel == false { (status.canCancel, status.cancelRefusal) = (false, task.cancelRefusal) }
+        }
     }
 }

@@ -94,6 +94,7 @@ extension ClusterMember {
 extension ClusterCommand {
     /// What it is, in words: "set quorum options".
     var phrase: String {
+        if case .transaction(let commands, _) = self, commands.count == 2, case .recordTask = commands[1] { return commands[0].phrase }
         if case .transaction(let commands, _) = self { return commands.map(\.phrase).joined(separator: " and ") }
         // A case with values is reflected as one child that bears the name of the case.
         let name = Mirror(reflecting: self).children.first?.label ?? "\(self)"

@@ -27,7 +27,9 @@ extension ClusterComponent {
             let reason =
                 context.folder.isStopped
                 ? "The node was stopped. Start it with: apus node start \(node)" : await context.memberState().note ?? ""
-            throw error(.refused, "\(node) is a cluster member but is not active in the cluster. \(reason)")
+            // Clients retry while a restarted node service is starting.
+            let isStarting = !context.folder.isStopped && context.startProblem == nil
+            throw error(isStarting ? .unreachable : .refused, "\(node) is a cluster member but is not active in the cluster. \(reason)")
         }
         return view
     }
@@ -66,7 +68,7 @@ extension ClusterComponent {
         let feed = StatusFeed(first)
         let job = Job(
             .clusterChange, id: first.id, kind: kind == .drainNode ? .drain : .change, subject: subject,
-            title: title ?? kind.title(of: subject), operation: kind.cancelableOperation,
+            title: title ?? kind.title(of: subject), operation: kind.operation,
             isCancelable: cancel != nil, detail: feed)
         if let cancel { job.onCancel { () async throws(APIError) in try await cancel(job) } }
         let isStarted = jobs.start(job, isExclusive: !isUrgent) {

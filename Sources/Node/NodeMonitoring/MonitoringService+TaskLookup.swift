@@ -12,7 +12,7 @@ extension MonitoringService {
         Route(Endpoints.waitForTask) { try await paced($0.locate($1.uuid("id")).report) },
         Route(Endpoints.cancelTask) { try await $0.cancel($1.uuid("id")) },
         Route(Endpoints.ownTask) { try await $0.ownReport($1.uuid("id")) },
-        Route(Endpoints.waitForOwnTask) { try await paced($0.ownReport($1.uuid("id"))) },
+        Route(Endpoints.waitForOwnTask) { try await paced($0.ownOutcome($1.uuid("id"))) },
         Route(Endpoints.cancelOwnTask) { try await $0.ownReport($1.uuid("id")).task.requireCancelable() },
     ]
 
@@ -31,6 +31,20 @@ extension MonitoringService {
         return report
     }
 
+    /// Like ``ownReport(_:)``, but also finds a task that committed its change before it was stored.
+    private func ownOutcome(_ id: UUID) async throws(APIError) -> TaskReport {
+        do throws(APIError) { return try await ownReport(id) } catch {
+            try requireReceipts(for: id, isCurrent: await currentState != nil)
+            guard let report = try await reportFromReceipt(id) else { throw error }
+            return report
+        }
+    }
+
+    private func requireReceipts(for id: UUID, isCurrent: Bool) throws(APIError) {
+        guard context?.member != nil, !isCurrent else { return }
+        throw error(.unreachable, "The state of task \(id) is unknown until \(node) has quorum. See: apus cluster status")
+    }
+
     /// Returns the report of the node that did the work. A node that only forwarded the request might not know the outcome.
     private func locate(_ id: UUID) async throws(APIError) -> (node: NodeName, report: TaskReport) {
         let own = await Result { () async throws(APIError) in try await ownReport(id) }
@@ -45,6 +59,12 @@ extension MonitoringService {
             }
         }
         if let worker = found.first(where: { $0.report.task.canCancel != nil }) { return worker }
+        let isCurrent = await currentState != nil
+        if found.allSatisfy({ $0.report.task.outcome == .failed }),
+            let report = try await reportFromReceipt(id, known: found.first?.report.task)
+        {
+            return (node, report)
+        }
         if let forwarder = found.first(where: { unreachable.isEmpty || $0.report.error != nil || $0.report.task.outcome == .done }) {
             return forwarder
         }
@@ -54,6 +74,7 @@ extension MonitoringService {
             throw error(
                 .unreachable, "The state of task \(id) is unknown. These nodes do not respond: \(unreachable.joined(separator: ", ")).")
         }
+        try requireReceipts(for: id, isCurrent: isCurrent)
         throw error(.notFound, "There is no task \(id). See: apus tasks")
     }
 

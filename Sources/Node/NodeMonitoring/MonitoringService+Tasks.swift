@@ -11,6 +11,7 @@ import VMRuntime
 
 extension MonitoringService {
     public func ownTasks() async throws(APIError) -> [ClusterTask] {
+        await followNewUpdate()
         let (now, live) = (Date(), await liveTasks())
         return TaskList.recent(TaskList.updated(TaskList.recent(taskLog.tasks, now: now), with: live), now: now)
     }
@@ -20,7 +21,11 @@ extension MonitoringService {
         let theirs = await peerTasks.completing(responses).flatMap { TaskList.recent($0, now: Date()) }
         let tasks = TaskList.merged(try await ownTasks() + theirs)
         guard let state = await context?.engine.view?.state else { return tasks }
-        return Self.withDrains(tasks, of: state)
+        return Self.withDrains(tasks, of: state).map { task in
+            // A node that forwarded a request has lost contact with the node that did the work.
+            guard task.outcome == .failed, task.canCancel == nil else { return task }
+            return InterruptedTask.completed(task.id, known: task, in: state) ?? task
+        }
     }
 
     /// Returns the running and stored tasks of this node, newest first.
@@ -48,6 +53,7 @@ extension MonitoringService {
             for await _ in changes {
                 // Batches the writes. A task is normally stored before its client receives the ID.
                 await pause(for: .milliseconds(300))
+                await followNewUpdate()
                 if !Task.isCancelled { await record(liveTasks()) }
             }
         }
@@ -62,6 +68,13 @@ extension MonitoringService {
             do { results[job.id] = try await TaskReport(of: job).result } catch {
                 logger.warning("failed to store the result of a task", metadata: ["reason": "\(error)"])
             }
+        }
+        // The next node service determines the outcome of an interrupted job.
+        let interrupted = Set(jobs.all.filter(\.isInterrupted).map(\.id))
+        let tasks = tasks.map { task in
+            var task = task
+            if task.outcome == .failed, interrupted.contains(task.id) { (task.outcome, task.problem, task.endedAt) = (nil, nil, nil) }
+            return task
         }
         await taskLog.record(tasks, results: results, at: Date())
     }

@@ -38,6 +38,7 @@ package struct MonitoringService: NodeComponent {
         sampler = ClusterLoads(environment: environment, machines: machines, storage: storage)
         let configuration = environment.configuration
         taskLog = TaskLog(path: configuration.directories.state + "/tasks.json", node: configuration.node, logger: environment.logger)
+        recoverTasks()
     }
 
     /// Measures the load and records tasks until it is canceled.
@@ -49,6 +50,7 @@ package struct MonitoringService: NodeComponent {
 
     /// Cancels queries that are still running.
     package func close() async {
+        for category in [Job.Category.recovery, .background] { await jobs.stop(category) }
         await disksSeen.close()
         await sampler.close()
     }

@@ -26,6 +26,8 @@ actor TaskLog {
     private let logger: Logger
     /// Outside the actor, so that readers do not wait for a slow disk.
     private nonisolated let stored: Mutex<[ClusterTask]>
+    /// The tasks that were running when the previous node service stopped.
+    nonisolated let unfinished: [ClusterTask]
     private var savedAt = Date.distantPast
     private var results: [UUID: TaskResult]
     private var hasFailed = false
@@ -40,6 +42,7 @@ actor TaskLog {
             logger.warning("failed to read the task history, starting a new one", metadata: ["file": "\(location)", "reason": "\(error)"])
         }
         stored = Mutex(contents.map { TaskList.interrupted($0.tasks, on: node, lastSeen: $0.savedAt) } ?? [])
+        unfinished = contents?.tasks.filter { $0.outcome == nil } ?? []
         results = contents?.results ?? [:]
     }
 

@@ -277,8 +277,8 @@ extension MachineService: MachineOperations {
         let command = ClusterCommand.restoreMachine(
             id: id, name: name, owner: own, macAddresses: replacementMACAddresses(for: definition, among: others))
         do {
-            try await registry.settle(command, requestedBy: requester) {
-                $0.machines[name]?.machine.definition.id == id
+            try await Job.completing(Endpoints.restoreMachine.description, subject: name) {
+                try await registry.settle(command, requestedBy: requester) { $0.machines[name]?.machine.definition.id == id }
             }
         } catch { throw translate(error, while: "Restoring \(name)") }
         if name != definition.name {
@@ -291,7 +291,7 @@ extension MachineService: MachineOperations {
         return try await machine(name)
     }
 
-    public func discardMachine(_ id: UUID) async throws(APIError) { try await allocator.change(.discard(machine: id)) }
+    public func discardMachine(_ id: UUID) async throws(APIError) { try await allocator.purge(id) }
 
     // MARK: Where machines run
 

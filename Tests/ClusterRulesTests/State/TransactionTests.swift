@@ -1,5 +1,6 @@
 import ClusterModel
 import ClusterRules
+import Foundation
 import SeededRandom
 import Testing
 
@@ -35,6 +36,22 @@ struct TransactionTests {
         }
         try run([Self.addAnna, .setMemoryPromise(percent: 150)], on: &state)
         #expect(state.users?[Self.anna] != nil && state.memoryPercent == 150)
+    }
+
+    @Test("The log keeps the receipts of the last applied changes, and none for older nodes", arguments: [16, 17])
+    func receipts(level: Int) throws {
+        var state = try cluster()
+        state.level = level
+        let receipts = (0...TaskReceipt.limit).map {
+            TaskReceipt(id: UUID(), operation: "POST /", title: "\($0)", subject: "web", user: nil, time: WallTime(milliseconds: 1))
+        }
+        let invalid = state.attaching(receipts[0], to: .setMemoryPromise(percent: -1))
+        #expect(throws: CommandRejection.self) { try run([invalid], on: &state) }
+        #expect(state.taskReceipts == nil)
+        for (index, receipt) in receipts.enumerated() {
+            try run([state.attaching(receipt, to: .setMemoryPromise(percent: 101 + index))], on: &state)
+        }
+        #expect(state.taskReceipts == (level == 17 ? Array(receipts.dropFirst()) : nil))
     }
 
     @Test("A change invalidates the revision of its own settings, and no other", arguments: [15, 16])

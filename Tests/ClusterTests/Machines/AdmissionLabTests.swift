@@ -69,11 +69,14 @@ struct AdmissionLabTests {
         try await shell.run("apus vm snapshot create db empty; apus vm backup db $PWD/before; apus vm start db")
         for _ in 0..<3 { try await guest.nextLine() }
         let hold = try node.hold("disk-reverted")
-        async let revert = shell.run("apus vm stop db; apus vm snapshot revert db empty --yes", succeeds: false)
+        async let revert = shell.run("apus vm stop db; apus vm snapshot revert db empty --yes")
         let marker = node.runtimeFolder + "/hold/disk-reverted"
         try #require(try await eventually(within: 60) { try String(contentsOfFile: marker, encoding: .utf8) == "reached" })
+        let task = try #require(try await shell.client.tasks().first { $0.title == "Reverting db" })
+        try await shell.refuse("apus task cancel \(task.id)", with: "The revert has begun")
         try #require(node.signal(SIGKILL, processesNamed: "apusd") == 1)
         try hold.release()
+        // The log has the revert, so the command succeeds.
         _ = try await revert
         // The request fails until the service has restarted.
         try #require(try await eventually(within: 90) { (try? await shell.client.machine(name))?.state == .stopped })

@@ -24,6 +24,55 @@ struct TaskTests {
         }
     }
 
+    @Test("clients learn the outcome of work that continues after a restart or a power failure", .timeLimit(.minutes(12)))
+    func outcomes() async throws {
+        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
+        defer { try? FileManager.default.removeItem(atPath: folder) }
+        try await ShellLab.with(in: folder) { shell in
+            try await shell.createMachine("web", mebibytes: 8)
+            try await backupRun(shell)
+
+            // n2 reports the result while n1 is off.
+            let converted = try hold("disk-converted", shell)
+            async let conversion = shell.run("apus vm convert-disks web thin", on: 1)
+            try await reach(converted)
+            try await shell.lab.nodes[0].powerOff()
+            #expect(try await conversion.contains("are now thin"))
+            try await powerOn(shell)
+
+            try await shell.run("apus vm start web", on: 1)
+            if try await shell.client.machines().first?.owner?.rawValue == "n2" { try await shell.run("apus vm migrate web --to n1") }
+            let switchover = try hold("pre-switchover", shell)
+            async let drain = shell.run("apus node pause n1 --drain")
+            try await restart(0, at: switchover, shell)
+            _ = try await drain
+            #expect(try await shell.client.machines().first?.owner?.rawValue == "n2")
+            try await shell.run("apus node resume n1; apus vm migrate web --to n1")
+
+            let handover = try hold("resuming", shell)
+            let migration = try await detach("vm migrate web --to n2", shell)
+            try await reach(handover)
+            try await shell.lab.nodes[0].powerOff()
+            try await powerOn(shell)
+            try await shell.run("apus task follow \(migration)", on: 1)
+        }
+    }
+
+    private func backupRun(_ shell: ShellLab) async throws {
+        try await shell.run("apus backup add nightly --to nas --no-verify")
+        async let run = shell.run("apus backup run nightly", on: 1)
+        let hasBegun = try await eventually(within: 60) { try await shell.client.tasks().contains { $0.title.hasPrefix("Backing up") } }
+        try #require(hasBegun)
+        try #require(shell.lab.nodes[1].signal(SIGKILL, processesNamed: "apusd") == 1)
+        _ = try await run
+        try await awaitQuorum(shell.lab.nodes[1])
+    }
+
+    private func powerOn(_ shell: ShellLab) async throws {
+        try await shell.lab.nodes[0].powerOn()
+        try await awaitQuorum(shell.lab.nodes[0])
+    }
+
     /// n1 owns the VM, and n2 receives the commands.
     private func cancellations(_ shell: ShellLab) async throws {
         try await shell.lab.throttleStorage(megabitsPerSecond: 80)
@@ -54,6 +103,12 @@ struct TaskTests {
         async let interrupted = shell.run("apus vm convert-disks web thick", on: 1, succeeds: false)
         try await restart(0, at: hold, shell)
         #expect(try await interrupted.contains("The node service on n1 stopped during this task"))
+
+        let committed = try self.hold("disk-converted", shell)
+        async let completed = shell.run("apus vm convert-disks web thick", on: 1)
+        try await restart(0, at: committed, shell)
+        #expect(try await completed.contains("are now thick"))
+        #expect(try await shell.client.tasks().first?.outcome == .done)
     }
 
     private func migrations(_ shell: ShellLab) async throws {
@@ -86,12 +141,20 @@ struct TaskTests {
 
     /// Kills a node service when n1 has paused and the client knows its task, and waits until the node has quorum again.
     private func restart(_ node: Int, at hold: String, _ shell: ShellLab) async throws {
-        let isHeld = try await eventually(within: 120) { try String(contentsOfFile: hold, encoding: .utf8) == "reached" }
-        try #require(isHeld)
-        try await Task.sleep(for: .seconds(2))
+        try await reach(hold)
         let node = shell.lab.nodes[node]
         try #require(node.signal(SIGKILL, processesNamed: "apusd") == 1)
         try FileManager.default.removeItem(atPath: hold)
+        try await awaitQuorum(node)
+    }
+
+    private func reach(_ hold: String) async throws {
+        let isHeld = try await eventually(within: 120) { try String(contentsOfFile: hold, encoding: .utf8) == "reached" }
+        try #require(isHeld)
+        try await Task.sleep(for: .seconds(2))
+    }
+
+    private func awaitQuorum(_ node: LabNode) async throws {
         let client = NodeClient(socketPath: node.apiSocket)
         let hasQuorum = try await eventually(within: 90) { (try? await client.clusterStatus().isOpen) == true }
         try #require(hasQuorum)

@@ -39,6 +39,8 @@ public struct ClusterTask: Hashable, Sendable, Codable, Identifiable {
     public var requestedBy: String?
     /// nil in the entry of a node that has forwarded the request to another node.
     public var canCancel: Bool?
+    /// Why the task cannot be canceled.
+    public var cancelRefusal: String?
     /// The endpoint that starts such a task, for example `POST /v1/images`.
     public var operation: String?
     /// The data that the current step has processed.
@@ -81,7 +83,7 @@ extension ClusterTask {
     public func requireCancelable() throws(APIError) {
         guard outcome == nil else { throw APIError(.refused, "The task \"\(title)\" has already finished.", node: node) }
         guard canCancel != false else {
-            throw APIError(.refused, "The task \"\(title)\" cannot be canceled. Wait for it to finish.", node: node)
+            throw APIError(.refused, "The task \"\(title)\" cannot be canceled. \(cancelRefusal ?? "Wait for it to finish.")", node: node)
         }
     }
 }

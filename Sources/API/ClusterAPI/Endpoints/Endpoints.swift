@@ -49,7 +49,7 @@ public enum Endpoints {
     public static let revertMachine = Endpoint<NoContent, VMStatus>(
         .post, "/v1/machines/{name}/snapshots/{snapshot}/revert",
         "Revert a VM to a snapshot and discard all later changes to its disks", for: .operators, allowsTagLimitedUsers: true,
-        deadline: .seconds(36_000), task: { "Reverting \($1)" })
+        deadline: .seconds(36_000), isCancelable: true, task: { "Reverting \($1)" })
     public static let deletedMachines = Endpoint<NoContent, [DeletedMachineStatus]>(
         .get, "/v1/deleted-machines", "List the deleted VMs that you can undelete, newest first", for: .operators,
         allowsTagLimitedUsers: true, deadline: .seconds(5))

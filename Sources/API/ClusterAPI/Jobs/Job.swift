@@ -10,6 +10,10 @@ public final class Job: Sendable {
     /// The component that a job belongs to.
     public enum Category: Hashable, Sendable, CaseIterable {
         case request, migration, siteMove, creation, backup, image, repositoryCheck, validation, clusterChange
+        /// Work that the cluster runs without a waiting request.
+        case background
+        /// A request of the previous node service, whose outcome is being determined.
+        case recovery
     }
 
     private struct State {
@@ -38,6 +42,9 @@ public final class Job: Sendable {
     public let category: Category
     /// False for a step whose parent job represents it in the task list.
     let isListed: Bool
+    private let parentRequest: Job?
+    /// The request that this job is, or is a step of.
+    var request: Job? { category == .request ? self : parentRequest }
     private let began = ContinuousClock.now
     private let state: Mutex<State>
 
@@ -52,6 +59,7 @@ public final class Job: Sendable {
     ) {
         self.id = id
         self.category = category
+        parentRequest = Self.current?.request
         isListed = Self.current == nil || ![.backup, .image, .repositoryCheck].contains(category)
         var status = ClusterTask(
             id: id, kind: kind, subject: subject, node: nil, title: title, startedAt: Date(), requestedBy: Requester.name ?? Requester.root,
@@ -122,9 +130,23 @@ public final class Job: Sendable {
 
     /// Handles the request of a user to cancel the job. It does not wait for the cleanup.
     public func requestCancellation(by user: String) async throws(APIError) {
-        try summary.requireCancelable()
-        guard let handler = state.withLock({ $0.cancelHandler }) else { return cancel(by: user) }
-        try await handler()
+        // One step, so that it cannot overlap with `refuseCancellation`.
+        let handler = try state.withLock { state throws(APIError) in
+            try state.status.requireCancelable()
+            if state.cancelHandler == nil { state.canceledBy = state.canceledBy ?? user }
+            return state.cancelHandler
+        }
+        if let handler { try await handler() } else { cancel(by: user) }
+    }
+
+    /// Marks the point of no return. Later requests to cancel the job fail with the reason.
+    ///
+    /// - Returns: False if a user has already canceled the job.
+    public func refuseCancellation(because reason: String) -> Bool {
+        state.withLock { state in
+            if state.canceledBy == nil { (state.status.canCancel, state.status.cancelRefusal) = (false, reason) }
+            return state.canceledBy == nil
+        }
     }
 
     /// Cancels the work. If it then throws, the job reports who canceled it.
@@ -233,7 +255,7 @@ public final class Job: Sendable {
                 state.status.outcome = state.status.problem == nil ? .done : isCanceled ? .cancelled : .failed
                 state.status.endedAt = Date()
             }
-            state.status.canCancel = false
+            (state.status.canCancel, state.status.cancelRefusal) = (false, nil)
             state.progress = nil
             state.cancelHandler = nil
             defer { state.observers = [:] }

@@ -39,7 +39,7 @@ public final class JobRegistry: Sendable {
             if isExclusive, related.contains(where: { !$0.isFinished }) { return false }
             // By the time of completion, so that the client of a long job still finds its result.
             let finished = related.filter(\.isFinished).map { (job: $0, endedAt: $0.summary.endedAt ?? .distantPast) }
-            let expired = finished.sorted { $0.endedAt > $1.endedAt }.dropFirst(job.category == .request ? 200 : 16)
+            let expired = finished.sorted { $0.endedAt > $1.endedAt }.dropFirst([.request, .recovery].contains(job.category) ? 200 : 16)
             jobs.removeAll { old in expired.contains { $0.job === old } }
             jobs.insert(job, at: 0)
             job.launch(on: node, work)

@@ -2,7 +2,7 @@ import ClusterModel
 
 /// A task with its result.
 public struct TaskReport: Hashable, Described {
-    /// The header with the task ID, in a forwarded request and in the response to a request that was a task.
+    /// The header with the task ID, in a request whose client chooses it, and in the response to a request that was a task.
     public static let idHeader = "Apus-Task"
     /// Like `Prefer: respond-async`, but nodes that cannot report the result later ignore it.
     public static let preference = "follow-task"
@@ -26,7 +26,7 @@ public struct TaskReport: Hashable, Described {
         self.init(task: await job.status())
         guard task.outcome != nil else { return }
         if case .failure(let failure)? = job.result { error = failure }
-        if job.category == .request, case .success(let value)? = job.result, let reply = value as? any Encodable {
+        if [.request, .recovery].contains(job.category), case .success(let value)? = job.result, let reply = value as? any Encodable {
             result = try TaskResult(reply)
         }
     }

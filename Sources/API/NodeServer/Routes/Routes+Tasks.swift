@@ -13,12 +13,12 @@ extension Routes {
     func respond<Reply: Described>(
         to request: Request, _ call: APICall<any Sendable>, from caller: Caller, _ handler: @escaping @Sendable () async throws -> Reply
     ) async throws -> Response {
-        // The event log covers the requests that the cluster sends by itself.
+        // The event log covers the automatic requests of the cluster.
         guard let task = call.endpoint.task?(call), Requester.name != Requester.nobody else {
             return try .reply(await handler(), to: caller)
         }
         let job = Job(
-            .request, id: forwardedID(of: request, from: caller) ?? UUID(), subject: task.subject, title: task.title,
+            .request, id: requestedID(of: request, from: caller) ?? UUID(), subject: task.subject, title: task.title,
             operation: call.endpoint, isCancelable: call.endpoint.isCancelable)
         jobs.start(job) { try await handler() }
         let mayDetach = Self.prefersTask(request)
@@ -101,8 +101,13 @@ extension Routes {
     // MARK: Headers
 
     /// A request keeps its ID when a node forwards it, unless it returns to a node that it has already passed.
-    private func forwardedID(of request: Request, from caller: Caller) -> UUID? {
-        guard case .node = caller, let text = HTTPField.Name(TaskReport.idHeader).flatMap({ request.headers[$0] }),
+    /// Root and administrators can also choose the ID, to find the task if the connection is lost before the response.
+    private func requestedID(of request: Request, from caller: Caller) -> UUID? {
+        switch caller {
+        case .node, .root, .administrator, .user(_, .administrator, nil): break
+        default: return nil
+        }
+        guard let text = HTTPField.Name(TaskReport.idHeader).flatMap({ request.headers[$0] }),
             let id = UUID(uuidString: text), jobs[id] == nil
         else { return nil }
         return id

@@ -123,7 +123,7 @@ extension MembershipService {
 
     public func cancelUpdate() async throws(APIError) -> ClusterUpdateStatus {
         let by = requester
-        try await context.engine.propose(.endUpdate(problem: "\(by) canceled the update."), requestedBy: nil)
+        try await context.engine.propose(.endUpdate(problem: ClusterUpdate.cancellation(by: by)), requestedBy: nil)
         return Self.status(try await openState())
     }
 

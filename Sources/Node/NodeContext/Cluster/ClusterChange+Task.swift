@@ -2,9 +2,14 @@ import ClusterAPI
 import ClusterModel
 
 extension ClusterChange.Kind {
-    /// The endpoint that a user must be allowed to call to cancel the operation.
-    var cancelableOperation: EndpointDescription? {
-        self == .drainNode ? Endpoints.pauseNode.description : self == .restoreCluster ? Endpoints.recoverCluster.description : nil
+    /// The endpoint of an operation that a user can cancel, or that continues after a restart of the node service.
+    var operation: EndpointDescription? {
+        switch self {
+        case .drainNode: Endpoints.pauseNode.description
+        case .restoreCluster: Endpoints.recoverCluster.description
+        case .shutDownCluster: Endpoints.shutDownCluster.description
+        default: nil
+        }
     }
 
     /// Returns the title in the task list.

@@ -136,8 +136,10 @@ package actor ImageLibrary: NodeComponent {
             image.maker = nil
             let whole = image
             try await toItsEnd { () async throws in
-                try await self.registry.settle(.setImage(name: name, image: whole), requestedBy: self.requester) {
-                    $0.images?[name] == whole
+                try await Job.completing(Endpoints.addImage.description, subject: name) {
+                    try await self.registry.settle(.setImage(name: name, image: whole), requestedBy: self.requester) {
+                        $0.images?[name] == whole
+                    }
                 }
             }
         } catch {
@@ -178,7 +180,10 @@ package actor ImageLibrary: NodeComponent {
         if let maker = image.maker.flatMap({ state.nodes[$0] }), maker.name == node ? additions[name] != nil : !maker.presence.isHarmless {
             throw error(.refused, "\(name) is still being added by \(maker.name). Wait for the task, or cancel it. See: apus tasks")
         }
-        try await allocator.change(.removeImage(name: name))
+        try await allocator.remove(.removeImage(name: name)) { state in
+            guard let current = state.images?[name], current.addedAt == image.addedAt else { return .complete }
+            return current.digest == nil ? .committed : .notStarted
+        }
     }
 
     /// Removes the images that this node did not finish. The coordinator also removes incomplete images that no node is responsible for.

@@ -281,8 +281,12 @@ package struct ReplicatedOwnership: MachineRegistry {
     package func complete(_ machine: VirtualMachine, requestedBy: String) async throws {
         var machine = machine
         machine.isIncomplete = nil
-        try await settle(.changeMachine(machine: machine), requestedBy: requestedBy) { [machine] in
-            $0.machines[machine.name]?.machine == machine
+        // A live restore must also start the VM.
+        let restore = machine.origin == nil ? Endpoints.restoreBackup.description : nil
+        try await Job.completing(Endpoints.createMachine.description, restore, subject: machine.name) {
+            try await settle(.changeMachine(machine: machine), requestedBy: requestedBy) { [machine] in
+                $0.machines[machine.name]?.machine == machine
+            }
         }
     }
 
@@ -346,6 +350,7 @@ package struct ReplicatedOwnership: MachineRegistry {
 
     package func settle(_ command: ClusterCommand, requestedBy: String?, isDone: @Sendable (ClusterState) -> Bool) async throws {
         if let obstacle = await engine.view?.state.obstacle(to: command) { throw APIError(.refused, obstacle, node: node) }
+        let command = await engine.view?.state.attaching(Job.receipt, to: command) ?? command
         let end = ContinuousClock.now + Self.patience
         var uncertain: String?
         while true {

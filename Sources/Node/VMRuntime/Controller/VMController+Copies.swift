@@ -55,12 +55,4 @@ extension VMController {
         queue.lock.revokeCopy()
         wakeWaiters()
     }
-
-    /// Runs `body` to its end, even if the calling task is canceled.
-    func uninterrupted(_ body: nonisolated(nonsending) @escaping () async throws -> Void) async throws {
-        try await Task {
-            self.assertIsolated()
-            try await body()
-        }.value
-    }
 }

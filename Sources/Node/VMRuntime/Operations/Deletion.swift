@@ -44,8 +44,10 @@ package enum Deletion {
             try await vm.allocator.change(.discard(machine: oldest.machine.definition.id))
         }
         if inLog.desired == .running { try await vm.registry.want(.stopped, of: name, requestedBy: vm.requester) }
-        try await vm.registry.settle(.shelveMachine(machine: name, epoch: inLog.epoch), requestedBy: vm.requester) {
-            $0.machines[name]?.machine.definition.id != id
+        try await Job.completing(Endpoints.deleteMachine.description, subject: name) {
+            try await vm.registry.settle(.shelveMachine(machine: name, epoch: inLog.epoch), requestedBy: vm.requester) {
+                $0.machines[name]?.machine.definition.id != id
+            }
         }
         try await vm.forget()
         return true

@@ -21,11 +21,12 @@ enum DiskConversion {
             // A thick disk is read twice, and a thin one is written over zeros.
             progress.begin(total: disks.reduce(0) { $0 + 2 * $1.byteCount })
             for disk in disks {
-                do { try await convert(vm, disk, progress) } catch {
+                do { try await convert(vm, disk, isLast: disk == disks.last, progress) } catch {
                     await DiskMove.clearAwayMoves(vm)
                     throw vm.translate(error, while: "Converting disk \(disk.name) of \(vm.name)")
                 }
-                try await DiskMove.endMoves(vm)
+                // After the last disk, the conversion has succeeded even if the cleanup must be repeated.
+                if disk == disks.last { await DiskMove.clearAwayMoves(vm) } else { try await DiskMove.endMoves(vm) }
             }
         }
     }
@@ -49,7 +50,7 @@ enum DiskConversion {
         return disks
     }
 
-    private static func convert(_ vm: isolated some VMHandle, _ disk: VMDisk, _ progress: DiskProgress) async throws {
+    private static func convert(_ vm: isolated some VMHandle, _ disk: VMDisk, isLast: Bool, _ progress: DiskProgress) async throws {
         let (extents, wasThin) = (vm.stored.machine.extents(of: disk.name), disk.isThin == true)
         guard let id = extents.first?.disk, case .clusterSharedVolume(_, let volume)? = await vm.registry.state?.disks[id]?.use else {
             throw vm.error(.failed, "The volume of disk \(disk.name) is not part of the cluster. See: apus disk list")
@@ -82,7 +83,7 @@ enum DiskConversion {
         }
         await vm.tools.departures.pausePoint.wait(at: "disk-copied")
         try Task.checkCancellation()
-        try await vm.commit(converted)
+        try await vm.commit(converted, completing: isLast ? Endpoints.convertDisks.description : nil)
         await vm.tools.departures.pausePoint.wait(at: "disk-converted")
     }
 }

@@ -105,7 +105,7 @@ enum DiskMove {
                 }
                 vm.copies.detachedDisks = detached
                 // Before yielding, so that no cleanup can run while QEMU switches to the mirror.
-                try await vm.uninterrupted { try await open(vm, attached, of: machine, local, areCopied: true) }
+                try await toItsEnd { try await open(vm, attached, of: machine, local, areCopied: true) }
                 let isCopied: Void? = try await vm.yielding { () async throws in
                     try await vm.storage.awaitCopies(of: attached, machine) { progress.advance(to: $0) }
                     try await withTaskCancellationHandler {
@@ -123,7 +123,7 @@ enum DiskMove {
                 try await copyStopped(vm, disks, of: machine, compacting: Set(sizes.keys), progress)
             }
             try Task.checkCancellation()
-            try await vm.commit(machine.completing(disks))
+            try await vm.commit(machine.completing(disks), completing: Endpoints.moveDisks.description)
         } catch {
             if !isOvertaken { await clearAwayMoves(vm) }
             throw error
@@ -187,7 +187,7 @@ enum DiskMove {
     }
 
     /// Ends what is under way, or was: nothing is copied from then on, and the room that a disk does not lie in goes back. Safe to repeat.
-    static func endMoves(_ vm: isolated some VMHandle) async throws { try await vm.uninterrupted { try await removeMoves(vm) } }
+    static func endMoves(_ vm: isolated some VMHandle) async throws { try await toItsEnd { try await removeMoves(vm) } }
 
     private static func removeMoves(_ vm: isolated some VMHandle) async throws {
         guard let moves = vm.stored.machine.moves else { return }

@@ -49,8 +49,8 @@ enum MemoryImages {
             }
         } catch {
             do {
-                try await vm.uninterrupted {
-                    guard vm.local === local else { return }
+                try await toItsEnd {
+                    guard await vm.local === local else { return }
                     _ = try await outcome(of: local)
                     try await GuestControl.continueGuest(vm, local)
                 }

@@ -38,7 +38,7 @@ extension VMHandle {
     /// - Parameter isRequested: False if the node acts on its own, so that the event names no user.
     package func commit(_ change: PowerChange, basedOn entry: ClusterMachine, isRequested: Bool = true) async throws {
         let command = ClusterCommand.changePower(machine: name, epoch: entry.epoch, change: change)
-        try await settle(command, requestedBy: isRequested ? requester : nil) { state in
+        let isDone: @Sendable (ClusterState) -> Bool = { state in
             guard let now = state.machines[entry.name], now.epoch == entry.epoch else { return false }
             return switch change {
             case .save(let image, _): now.savedState == image
@@ -49,6 +49,9 @@ extension VMHandle {
             // The log accepts these twice.
             case .pause, .resume, .boot, .restart, .reset: false
             }
+        }
+        try await Job.completing(change.completedOperation, subject: name, snapshot: change.addedSnapshot) {
+            try await settle(command, requestedBy: isRequested ? requester : nil, isDone: isDone)
         }
         try await refreshStored()
     }

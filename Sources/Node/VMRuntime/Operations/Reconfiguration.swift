@@ -69,8 +69,11 @@ package enum Reconfiguration {
             // Unplug first: the destination of a migration creates the devices that the configuration lists.
             if let local = vm.local { try await unplug(vm, missingIn: new, of: machine.definition, from: local) }
             try await enrollKeys(vm, for: new, of: machine)
-            try await vm.registry.settle(
-                transaction.commands(for: machine), if: transaction.preconditions, requestedBy: vm.requester, isDone: transaction.isApplied)
+            try await Job.completing(Endpoints.changeMachine.description, subject: transaction.name) {
+                try await vm.registry.settle(
+                    transaction.commands(for: machine), if: transaction.preconditions, requestedBy: vm.requester,
+                    isDone: transaction.isApplied)
+            }
             isCommitted = true
             if transaction.redefines {
                 try vm.update { $0.machine = machine.redefined(as: new) }

@@ -21,7 +21,7 @@ enum SavedState {
                 try await vm.commit(.save(image: image, staysStopped: !isForDrain), basedOn: entry, isRequested: !isForDrain)
                 await vm.tools.departures.pausePoint.wait(at: "state-saved")
                 if !isForDrain { try vm.update { $0.shouldRun = false } }
-                try await vm.uninterrupted { try await vm.endQEMU() }
+                try await toItsEnd { try await vm.endQEMU() }
             } catch { throw vm.translate(error, while: "Saving \(vm.name)") }
         }
     }

@@ -51,7 +51,7 @@ package enum Snapshots {
                     if request.includesMemory == true {
                         details.memory = try await takeWithMemory(vm, request.name)
                     } else {
-                        try await vm.uninterrupted { try await take(vm, request.name) }
+                        try await toItsEnd { try await take(vm, request.name) }
                     }
                 } catch {
                     // The lock may be lost to a power-off, or the disks inactive. ``finishInterrupted(_:)`` cleans up.
@@ -89,12 +89,12 @@ package enum Snapshots {
     /// Captures the disks and the memory while the guest is stopped. The snapshot of a saved VM shares its image.
     private static func takeWithMemory(_ vm: isolated some PowerHandle, _ snapshot: SnapshotName) async throws -> MemoryImage {
         if let saved = await vm.logEntry?.savedState {
-            try await vm.uninterrupted { try await take(vm, snapshot) }
+            try await toItsEnd { try await take(vm, snapshot) }
             return saved
         }
         let local = try await vm.requireGuest()
-        let image = try await MemoryImages.capture(vm, local) { try await vm.uninterrupted { try await take(vm, snapshot) } }
-        try await vm.uninterrupted { try await GuestControl.continueGuest(vm, local) }
+        let image = try await MemoryImages.capture(vm, local) { try await toItsEnd { try await take(vm, snapshot) } }
+        try await toItsEnd { try await GuestControl.continueGuest(vm, local) }
         return image
     }
 
@@ -123,7 +123,7 @@ package enum Snapshots {
                 }
                 if try await !record(vm, .removeSnapshot(name: snapshot)) { try await mark(vm, snapshot) }
                 try await remove(vm, snapshot)
-                try await mark(vm, nil)
+                do { try await mark(vm, nil) } catch { vm.log("failed to record the deletion of a snapshot, will retry later", error) }
                 await MemoryImages.freeUnused(vm)
             } catch { throw vm.translate(error, while: "Deleting a snapshot of \(vm.name)") }
         }
@@ -142,6 +142,8 @@ package enum Snapshots {
                             + "size: apus vm set \(vm.name) disk.\(kept.disks?.first ?? "root")=SIZE,thin")
                 }
                 try vm.registry.requireReplication(or: vm.error(.refused, "A VM cannot be reverted with a fixed list of nodes."))
+                let refusal = "The revert has begun, and stopping it would leave the disks at different points in time."
+                if Job.current?.refuseCancellation(because: refusal) == false { throw CancellationError() }
                 let wasRunning = vm.local != nil
                 try await vm.endQEMU()
                 // The configuration has it first: with some disks reverted and some not, no node may start the machine.

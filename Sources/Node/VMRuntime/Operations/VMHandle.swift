@@ -44,8 +44,6 @@ package protocol VMHandle: Actor, MachinePart {
     func copying<Value: Sendable>(
         as activity: VMActivity, _ body: nonisolated(nonsending) @escaping () async throws(APIError) -> Value
     ) async throws(APIError) -> Value
-    /// Runs a commit or a cleanup to its end, even if the calling task is canceled.
-    func uninterrupted(_ body: nonisolated(nonsending) @escaping () async throws -> Void) async throws
     /// Changes the state that this node stores for the VM.
     func update(_ change: (inout StoredMachine) -> Void) throws
     /// Reads the ownership record, and fails unless this node is the owner. `isStuck` is for a VM that waits for its disk.
@@ -80,8 +78,10 @@ extension VMHandle {
     }
 
     /// Writes the VM to the cluster configuration, and then to the stored state.
-    package func commit(_ machine: VirtualMachine) async throws {
-        try await settle(.changeMachine(machine: machine), requestedBy: requester) { $0.machines[machine.name]?.machine == machine }
+    package func commit(_ machine: VirtualMachine, completing operation: EndpointDescription? = nil) async throws {
+        try await Job.completing(operation, subject: name) {
+            try await settle(.changeMachine(machine: machine), requestedBy: requester) { $0.machines[machine.name]?.machine == machine }
+        }
         try update { $0.machine = machine }
     }
 

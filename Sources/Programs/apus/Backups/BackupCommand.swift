@@ -86,10 +86,12 @@ struct RunPlan: RemoteCommand {
             guard let status = plans.first(where: { $0.plan.name == name }) else { throw AddPlan.unknown(name) }
             return try show(status) { "The backup plan \(name) is running. To see its progress, run: apus backup show \(name)" }
         }
+        // A restarted node can report the previous run until it has caught up.
+        let beganAt = plans.first { $0.plan.name == name }?.run?.beganAt ?? .distantPast
         var silentSince: ContinuousClock.Instant?
         while true {
             guard let status = plans.first(where: { $0.plan.name == name }) else { throw AddPlan.unknown(name) }
-            if let run = status.run, run.endedAt != nil { return try end(status) }
+            if let run = status.run, run.endedAt != nil, run.beganAt >= beganAt { return try end(status) }
             if Console.isWatched, let run = status.run {
                 Console.progress("\rBackups: \(run.doneCount) completed, \(run.leftCount) remaining.\u{1B}[K")
             }

@@ -151,6 +151,8 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
     case changeSites(change: SiteChange)
     /// Applies all commands or none, and only if the preconditions hold. From level 16 on.
     case transaction(commands: [ClusterCommand], preconditions: [Precondition])
+    /// Records that the other command of its transaction completes a task.
+    case recordTask(receipt: TaskReceipt)
     /// Every member understands commands up to this level.
     case raiseLevel(level: Int)
 
@@ -186,6 +188,7 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
         case .changeReplication, .changeReplicas, .changeSites: ClusterState.siteLevel
         case .changeBackups(let change): change.level
         case .nodeLate, .setIsolated, .requestFence, .setResilience: ClusterState.isolationLevel
+        case .recordTask: ClusterState.protectionLevel
         case .transaction(let commands, _): commands.reduce(ClusterState.concurrencyLevel) { max($0, $1.level) }
         default: 1
         }

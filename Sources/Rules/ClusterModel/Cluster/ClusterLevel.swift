@@ -21,7 +21,7 @@
 /// - 14: paused and saved VMs, snapshots with memory, disk and network limits, start dependencies, automatic balancing
 /// - 15: paired sites and replicated VMs
 /// - 16: extent leases, transactions
-/// - 17: protection events, the heartbeat timeout, quarantine that ends automatically
+/// - 17: task receipts, protection events, the heartbeat timeout, quarantine that ends automatically
 extension ClusterState {
     /// From here on what is written to the witness is encrypted.
     public static let sealingLevel = 7

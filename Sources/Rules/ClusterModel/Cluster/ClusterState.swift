@@ -54,6 +54,8 @@ public struct ClusterState: Hashable, Sendable, Codable {
     public var transfers: [ExtentTransfer]?
     /// Space on which nodes may have I/O, besides the extents of their own VMs; nil for none. From level 16 on.
     public var leases: [ExtentLease]?
+    /// The last tasks that committed their change, oldest first; nil for none. From level 17 on.
+    public var taskReceipts: [TaskReceipt]?
 
     public var witness = WitnessStatus(witness: .none, condition: .present, since: WallTime(milliseconds: 0))
     public var quorum = QuorumSettings(model: .nodeMajority)

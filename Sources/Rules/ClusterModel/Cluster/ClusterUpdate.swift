@@ -19,6 +19,10 @@ public struct ClusterUpdate: Hashable, Sendable, Codable {
 
     /// Whether it goes on.
     public var isUnderWay: Bool { problem == nil && !nodes.isEmpty }
+    /// Whether a user ended it.
+    public var isCanceled: Bool { problem?.hasSuffix(Self.cancellation(by: "")) == true }
+    /// The ``problem`` of a canceled update. Older nodes write the same text, so do not reword it.
+    public static func cancellation(by user: String) -> String { "\(user) canceled the update." }
     /// Of the command that begins it.
     var level: Int { release == nil && isForSome == nil ? 5 : 7 }
 

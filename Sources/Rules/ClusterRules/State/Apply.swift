@@ -116,6 +116,7 @@ public func apply(
     case .changeSites(let change): try state.changeSites(change, at: place)
     case .changeBackups(let change): try state.changeBackups(change, at: place)
     case .transaction(let commands, let preconditions): try state.applyTransaction(commands, if: preconditions, at: place)
+    case .recordTask(let receipt): state.recordTask(receipt)
     case .raiseLevel(let level): try state.raiseLevel(to: level, at: place)
     case .noteEvent(let note):
         state.recordEvent(.note, note.severity, node: note.node, with: ["text": note.sentence], reason: note.cause, at: place)

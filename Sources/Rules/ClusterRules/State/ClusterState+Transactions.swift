@@ -14,6 +14,10 @@ extension ClusterState {
         self = changed
     }
 
+    mutating func recordTask(_ receipt: TaskReceipt) {
+        taskReceipts = (taskReceipts ?? []).filter { $0.id != receipt.id }.suffix(TaskReceipt.limit - 1) + [receipt]
+    }
+
     /// Throws if this configuration would reject a transaction. Call it before work that the log cannot undo.
     public func dryRun(_ commands: [ClusterCommand], if preconditions: [Precondition]) throws(CommandRejection) {
         for command in commands { if let obstacle = obstacle(to: command) { throw .invalidSetting(obstacle) } }
