@@ -65,10 +65,10 @@ extension VMController {
             if [.running, .paused, .ioError].contains(life.qemu) {
                 recordEvent(name, "\(name) was powered off on \(node). \(reason)", .warning)
             }
-            recordInterruptedMigration()
+            await recordInterruptedMigration()
             try await forget()
         case .forget:
-            recordInterruptedMigration()
+            await recordInterruptedMigration()
             try await forget()
         case .claim: try await claim()
         case .cancelTransfer: if let local { try await cancelOrphan(local) }

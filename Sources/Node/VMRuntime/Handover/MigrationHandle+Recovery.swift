@@ -44,9 +44,17 @@ extension MigrationHandle {
         }
     }
 
-    /// Records a migration whose source has failed, before that node forgets the VM. The node cannot know whether the guest survived.
-    func recordInterruptedMigration() {
+    /// Records a migration whose source has failed, before that node forgets the VM. Only the destination knows whether the guest survived.
+    func recordInterruptedMigration() async {
         guard let migration = stored.outgoing, tools.departures[migration] == nil else { return }
+        // The outcome stays unknown if the destination does not respond, or if the guest might have rebooted after a failed post-copy.
+        if stored.order?.postCopy == false, let destination = stored.destination,
+            let peer = peers.client(of: destination, waiting: .seconds(5)),
+            (try? await peer.incomingState(migration))?.phase == .running
+        {
+            return remember(
+                .completed, owner: destination, isRunning: true, "\(node) failed after the switchover. \(name) runs on \(destination).")
+        }
         remember(
             .failed, owner: record?.owner ?? stored.destination ?? node, isRunning: false,
             "\(node) failed during the migration and no longer owns \(name). Check the VM with: apus vm show \(name)")
