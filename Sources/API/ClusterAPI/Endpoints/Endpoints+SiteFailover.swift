@@ -8,13 +8,13 @@ extension Endpoints {
     /// `apus replica failover`.
     public static let failOverReplicas = Endpoint<SiteFailoverRequest, [SiteFailoverResult]>(
         .post, "/v1/site-failover/start", "Take over replicated VMs from their primary site and start them", for: .operators,
-        role: .administrator, deadline: .seconds(36_000), task: { request, _ in "Failing over \(request.vms)" },
+        role: .administrator, deadline: .seconds(36_000), isCancelable: true, task: { request, _ in "Failing over \(request.vms)" },
         taskSubject: { $0.vms.description })
     /// `apus replica failback`.
     public static let failBackReplicas = Endpoint<SiteFailoverRequest, [SiteFailoverResult]>(
         .post, "/v1/site-failover/failback", "Make superseded VMs replicas, and keep their disks as pinned recovery points",
         for: .operators,
-        role: .administrator, deadline: .seconds(36_000), task: { request, _ in "Failing back \(request.vms)" },
+        role: .administrator, deadline: .seconds(36_000), isCancelable: true, task: { request, _ in "Failing back \(request.vms)" },
         taskSubject: { $0.vms.description })
     /// `apus replica confirm`.
     public static let confirmReplicas = Endpoint<SiteFailoverRequest, [SiteFailoverResult]>(
@@ -24,7 +24,8 @@ extension Endpoints {
     /// `apus replica test`.
     public static let startTestFailover = Endpoint<SiteFailoverRequest, [SiteFailoverResult]>(
         .post, "/v1/site-failover/test", "Start copies of replicas in an isolated network", for: .operators,
-        deadline: .seconds(36_000), task: { request, _ in "Testing failover of \(request.vms)" }, taskSubject: { $0.vms.description })
+        deadline: .seconds(36_000), isCancelable: true, task: { request, _ in "Testing failover of \(request.vms)" },
+        taskSubject: { $0.vms.description })
     /// `apus replica test --stop`.
     public static let stopTestFailover = Endpoint<SiteFailoverRequest, [SiteFailoverResult]>(
         .post, "/v1/site-failover/test/stop", "Power off and delete the test copies of replicas", for: .operators,

@@ -16,7 +16,7 @@ extension SiteFailover {
             throw error(.refused, "No node accepts VMs. See: apus node list")
         }
         try await createNetwork(in: state)
-        var results = await perform(.createCopy, on: entries, point: request.point)
+        var results = await performUnlessCanceled(.createCopy, on: entries, point: request.point)
         state = try await currentState(with: results, in: .test)
         for (index, entry) in entries.enumerated() where results[index].problem == nil {
             do throws(APIError) {

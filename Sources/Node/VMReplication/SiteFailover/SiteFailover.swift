@@ -15,11 +15,13 @@ struct SiteFailover: SitePart {
     /// The number of VMs that one request works on at a time.
     static let concurrency = 8
 
-    /// A failover or test continues if its client disconnects, so that no VM is left promoted but not started.
+    /// A failover or test checks for cancellation only between VMs, so that no VM is left promoted but not started.
     static let routes: [Route<SiteFailover>] = [
         Route(Endpoints.planSiteFailover) { try await $0.plan($0.select($1.body, role: .replica), $1.body) },
         Route(Endpoints.failOverReplicas) { site, call in try await toItsEnd { try await site.failOver(call.body) } },
-        Route(Endpoints.failBackReplicas) { try await $0.perform(.failBack, on: $0.select($1.body, role: .superseded)) },
+        Route(Endpoints.failBackReplicas) { site, call in
+            try await toItsEnd { try await site.performUnlessCanceled(.failBack, on: site.select(call.body, role: .superseded)) }
+        },
         Route(Endpoints.confirmReplicas) { try await $0.perform(.confirm, on: $0.select($1.body, role: .primary)) },
         Route(Endpoints.startTestFailover) { site, call in try await toItsEnd { try await site.startTest(call.body) } },
         Route(Endpoints.stopTestFailover) { try await $0.stopTest($1.body) },
@@ -66,7 +68,7 @@ struct SiteFailover: SitePart {
         // A site that runs one of the VMs has had no disaster, so none of them fails over.
         if request.force != true, let problem = plans.first(where: { $0.primary == .running })?.problem { throw error(.refused, problem) }
         let ready = zip(entries, plans).filter { $1.problem == nil }
-        let promoted = await perform(.promote, on: ready.map(\.0), point: request.point)
+        let promoted = await performUnlessCanceled(.promote, on: ready.map(\.0), point: request.point)
         let state = try await currentState(with: promoted, in: .primary)
         let reachable = ready.filter { [.running, .stopped].contains($1.primary) }.compactMap(\.0.replication?.site)
         // A site that misses the announcement learns of the failover from its next poll.
@@ -106,6 +108,13 @@ struct SiteFailover: SitePart {
     }
 
     // MARK: Steps
+
+    /// Performs the irreversible step of a request. A cancellation skips the VMs whose step has not begun.
+    func performUnlessCanceled(
+        _ action: SiteFailoverStep.Action, on entries: [ClusterMachine], point: String? = nil
+    ) async -> [SiteFailoverResult] {
+        await CancelableBatches.run(entries, size: Self.concurrency, name: \.name) { await perform(action, on: $0, point: point) }
+    }
 
     /// Performs a step for several VMs, and returns their results in the same order.
     func perform(_ action: SiteFailoverStep.Action, on entries: [ClusterMachine], point: String? = nil) async -> [SiteFailoverResult] {
