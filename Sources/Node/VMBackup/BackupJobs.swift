@@ -41,7 +41,12 @@ struct RepositoryJobs: BackupJobs, NodeComponent {
         else {
             throw APIError(.notFound, "\(repository.location) has no backup of this VM.")
         }
-        _ = try await verifier.verify(backup, VerifyBackupRequest(machine: turn.machine))
+        let job = Job(
+            .background, subject: turn.machine.rawValue, title: "Verifying a backup of \(turn.machine)",
+            operation: Endpoints.verifyBackup.description)
+        // The coordinator tries again later, so a busy verifier is not a failed task.
+        try await verifier.requireIdle()
+        _ = try await jobs.run(job) { try await verifier.verify(backup, VerifyBackupRequest(machine: turn.machine)) }
     }
 
     func backUpConfiguration(by plan: BackupPlan, _ state: ClusterState) async throws {

@@ -135,6 +135,9 @@ extension BackupService {
         guard request.start == true else {
             return try await machines.create(name, from: found, volume: request.volume, isLazy: false)
         }
+        if Job.current?.refuseCancellation(because: "The VM is starting. To discard it, power it off and delete it.") == false {
+            throw translate(CancellationError(), while: "Restoring \(name)")
+        }
         return try await toItsEnd { [machines] () async throws(APIError) in
             _ = try await machines.create(name, from: found, volume: request.volume, isLazy: true)
             return try await machines.startMachine(name)

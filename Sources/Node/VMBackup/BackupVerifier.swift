@@ -39,7 +39,8 @@ actor BackupVerifier: NodeComponent {
     ///
     /// - Throws: When it could not be tried; ``APIError/Code/busy`` while another one is.
     func verify(_ found: FoundBackup, _ request: VerifyBackupRequest) async throws(APIError) -> BackupVerification {
-        if let inHand { throw error(.busy, "\(node) is already verifying a backup of \(inHand). Try again later, or use another node.") }
+        try requireIdle()
+        Job.current?.report(JobProgress(step: "Opening the backup"))
         inHand = request.machine
         defer { inHand = nil }
         let (repository, backup) = (found.repository, found.backup)
@@ -54,8 +55,13 @@ actor BackupVerifier: NodeComponent {
                 let change = BackupChange.recordVerification(plan: backup.plan, machine: request.machine, problem: verification.problem)
                 try await registry.settle(.changeBackups(change: change), requestedBy: Requester.name) { _ in true }
             }
+            Job.current?.update { $0.problem = verification.problem }
             return verification
         } catch { throw translate(error, while: "Verifying the backup of \(request.machine)") }
+    }
+
+    func requireIdle() throws(APIError) {
+        if let inHand { throw error(.busy, "\(node) is already verifying a backup of \(inHand). Try again later, or use another node.") }
     }
 
     /// Ends the guest, also one that a service before this one has left.
@@ -145,7 +151,9 @@ actor BackupVerifier: NodeComponent {
     ) async throws -> (answeredBy: String?, problem: String?) {
         let seconds = request.seconds ?? VerifyBackupRequest.usualSeconds
         let end = ContinuousClock.now + .seconds(seconds)
+        Job.current?.report(JobProgress(step: "Waiting for the guest"))
         repeat {
+            try Task.checkCancellation()
             if let port = try await network.knock(at: doors, monitor) { return ("port \(port)", nil) }
             if request.port == nil, try await monitor.isAgentThere, await GuestAgent.answers(at: folder.agentSocket, within: .seconds(2)) {
                 return ("the guest agent", nil)

@@ -23,7 +23,7 @@ final class ReplicationMeter: Sendable {
     /// The current step, for a job that waits for the cycle.
     var jobProgress: JobProgress {
         state.withLock { state in
-            guard state.totalBytes > 0 else { return JobProgress(step: state.progress.activity) }
+            guard state.totalBytes > 0 else { return JobProgress(step: state.progress.activity ?? state.progress.problem) }
             return JobProgress(step: state.progress.activity, completedBytes: state.doneBytes, totalBytes: state.totalBytes)
         }
     }

@@ -19,6 +19,9 @@ actor ReplicationSender {
         /// Whether a planned move runs the cycles.
         var isExclusive = false
         var requests: [UUID: Request] = [:]
+        var cycleStartedAt = Duration.zero
+        /// The entry of a long cycle in the task list. It also covers the retries of that cycle.
+        var listed: BackgroundJob?
     }
 
     /// A caller of ``replicateNow(_:)``.
@@ -41,6 +44,7 @@ actor ReplicationSender {
         repeat {
             await refresh()
             startDueCycles()
+            listLongCycles(in: tools.environment.jobs)
         } while await pause(about: .milliseconds(jobs.isEmpty ? 1_000 : 300))
         self.tools = nil
         let tasks = jobs.values.compactMap(\.task) + cleanups.values
@@ -110,6 +114,7 @@ actor ReplicationSender {
         await refresh()
         let job = try availableJob(vm)
         jobs[vm]?.isExclusive = true
+        jobs[vm]?.listed.take()?.abandon("The move of \(job.name) to the other site continues the transfer.")
         for task in [job.task, cleanups[vm]] {
             task?.cancel()
             await task?.value
@@ -140,6 +145,7 @@ actor ReplicationSender {
             job.task?.cancel()
             guard job.task == nil, !job.isExclusive else { continue }
             jobs[id] = nil
+            job.listed?.abandon(Self.notReplicated.message)
             for request in job.requests.values { request.reply.put(.failure(Self.notReplicated)) }
             guard let controller = tools.handle(of: job.name), state.machines[job.name]?.replication == nil, cleanups[id] == nil else {
                 continue
@@ -161,7 +167,21 @@ actor ReplicationSender {
         for id in ReplicationSchedule.due(among: schedules, at: now) {
             guard let job = jobs[id], let controller = tools.handle(of: job.name) else { continue }
             jobs[id]?.schedule.start(at: now)
+            jobs[id]?.cycleStartedAt = now
             jobs[id]?.task = Task { await runCycle(id, of: controller, job) }
+        }
+    }
+
+    /// Adds long transfers to the task list. Routine cycles would displace all other tasks, and a request has its own task.
+    private func listLongCycles(in registry: JobRegistry) {
+        for (id, job) in jobs where job.task != nil && job.listed == nil && job.requests.isEmpty && !job.isExclusive {
+            let progress = job.meter.progress
+            guard progress.fraction != nil, now - job.cycleStartedAt >= .seconds(progress.cycles == 0 ? 5 : 300) else { continue }
+            let listed = BackgroundJob(
+                subject: job.name.rawValue, title: "Replicating \(job.name)",
+                cancelRefusal: "Scheduled replication would start again. To end it, run: apus replica remove \(job.name)", in: registry)
+            listed.job.observe { [meter = job.meter] in meter.jobProgress }
+            jobs[id]?.listed = listed
         }
     }
 
@@ -175,6 +195,7 @@ actor ReplicationSender {
                 try await cycles.run(isGuestStopped: false) { await self.takeBulkSlot(id) }
             }
             reply(.success(cycle), for: id, toRequestsBefore: cycle.instant)
+            jobs[id]?.listed.take()?.complete()
             outcome = .completed
         } catch let interruption as CycleInterruption {
             job.meter.begin(interruption.activity)

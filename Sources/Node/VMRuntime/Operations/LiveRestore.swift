@@ -20,6 +20,7 @@ struct Restoring {
     /// Why it does not go on now.
     var problem: String?
     var nextTry = ContinuousClock.now
+    var task: BackgroundJob?
 }
 
 /// Restores the disks of a VM while it runs. QEMU reads missing blocks from the backup and copies the rest in the background.
@@ -85,6 +86,7 @@ enum LiveRestore {
     }
 
     static func endShowing(_ vm: isolated some VMHandle) async {
+        vm.copies.restoring.task.take()?.abandon("The restore has stopped on \(vm.node). It continues as a new task wherever the VM runs.")
         guard let showing = vm.copies.restoring.showing else { return }
         showing.cancel()
         await showing.value
@@ -104,10 +106,18 @@ enum LiveRestore {
     /// While it runs: has QEMU bring the disks over, and tells the cluster when they are whole.
     static func bringOverOrigin(_ vm: isolated some VMHandle, _ local: LocalMachine) async {
         guard let origin = vm.stored.machine.origin, vm.copies.restoring.nextTry <= .now else { return }
+        let task =
+            vm.copies.restoring.task
+            ?? BackgroundJob(
+                subject: vm.name.rawValue, title: "Restoring the disks of \(vm.name)",
+                cancelRefusal: "The guest needs this data. To suspend the restore, run: apus vm stop \(vm.name)", in: vm.environment.jobs)
+        vm.copies.restoring.task = task
         do {
-            if let fraction = try await local.streamOrigins() {
+            if let (done, total) = try await local.streamOrigins() {
+                let fraction = Double(done) / Double(total)
                 if fraction > vm.copies.restoring.fraction ?? 0 { vm.copies.restoring.problem = nil }
                 vm.copies.restoring.fraction = fraction
+                task.job.report(JobProgress(step: vm.copies.restoring.problem, completedBytes: done, totalBytes: total))
                 return
             }
             // What says that they have it must be on the volume before nobody reads the backup any more.
@@ -122,7 +132,8 @@ enum LiveRestore {
 
     /// When the cluster knows that its disks are whole, whoever has told it.
     static func endRestoring(_ vm: isolated some VMHandle) async {
-        guard vm.stored.machine.origin == nil, vm.copies.restoring.showing != nil else { return }
+        guard vm.stored.machine.origin == nil else { return }
+        vm.copies.restoring.task?.complete()
         await endShowing(vm)
         vm.copies.restoring = Restoring()
     }
@@ -131,9 +142,9 @@ enum LiveRestore {
 extension LocalMachine {
     /// Has QEMU copy into its thin disks what they still read from a backup. Safe to repeat.
     ///
-    /// - Returns: How far that is, from 0 to 1; nil when they read nothing there any more.
+    /// - Returns: The copied and total bytes; nil when they read nothing there any more.
     /// - Throws: When it had broken off. It goes on there.
-    fileprivate func streamOrigins() async throws -> Double? {
+    fileprivate func streamOrigins() async throws -> (done: UInt64, total: UInt64)? {
         let nodes = Set(try await monitor.execute(.queryNamedBlockNodes).compactMap(\.nodeName))
         let jobs = try await monitor.execute(.queryJobs)
         var left: UInt64?
@@ -157,6 +168,7 @@ extension LocalMachine {
         if hasFailed {
             throw APIError(.failed, "Failed to read the backup or to write to the volume. The restore is retried automatically.")
         }
-        return left.map { 1 - Double($0) / Double(thinDisks.reduce(0) { $0 + $1.disk.byteCount }) }
+        let total = thinDisks.reduce(0) { $0 + $1.disk.byteCount }
+        return left.map { (total - $0, total) }
     }
 }
