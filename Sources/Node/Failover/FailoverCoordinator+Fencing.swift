@@ -135,8 +135,9 @@ extension FailoverCoordinator {
     func removeRegistration(of node: NodeID, from disks: Set<DiskID>?, _ state: ClusterState) async throws -> String {
         let victim = state.nodes[node]
         let order = FenceOrder(node: node, isUp: victim?.presence == .up, loss: victim?.lossIndex, disks: disks?.sorted())
-        do { return try await devices.removeRegistration(order) } catch let own as NoWayToVolumes {
-            var problems = [own.description]
+        do { return try await devices.removeRegistration(order) } catch {
+            if !(error is NoWayToVolumes), await failedVolumes().isEmpty { throw error }
+            var problems = ["\(error)"]
             let others = state.nodes.values.filter { $0.presence == .up && $0.id != node && $0.name != self.node }
             for other in others.sorted(by: { $0.id < $1.id }) {
                 do throws(APIError) { return try await nodes.fence(order, through: other.name) } catch {
@@ -144,6 +145,14 @@ extension FailoverCoordinator {
                 }
             }
             throw FenceFailure(problems.joined(separator: " "))
+        }
+    }
+
+    /// The volumes that this node cannot use. A kernel disk stays connected after it has lost all paths.
+    func failedVolumes() async -> Set<DiskID> {
+        do { return Set(try await nodes.facts(of: node).condition?.volumes.filter { $0.access == .failed }.map(\.disk) ?? []) } catch {
+            logger.warning("cannot read the condition of this node", metadata: ["reason": "\(error)"])
+            return []
         }
     }
 

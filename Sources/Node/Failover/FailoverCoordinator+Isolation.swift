@@ -30,6 +30,10 @@ extension FailoverCoordinator {
                 for disk in unread where survivors.contains(where: { $0.disks.contains(disk) }) {
                     if await !devices.isConnected(to: disk) { facts.isLeaderBlind = true }
                 }
+                let readable = survivors.flatMap { $0.condition?.volumes ?? [] }.filter { $0.access != .failed && unread.contains($0.disk) }
+                if !facts.isLeaderBlind, !readable.isEmpty {
+                    facts.isLeaderBlind = await !failedVolumes().isDisjoint(with: readable.map(\.disk))
+                }
             }
             var assessment = fences[id]?.assessment
             let next = LostNodeAssessment.advance(&assessment, of: node, facts, in: state, at: now, wallTime: clock.wallTime)

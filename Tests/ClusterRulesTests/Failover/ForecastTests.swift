@@ -98,6 +98,16 @@ struct ForecastTests {
         }
     }
 
+    @Test("A volume that does not respond on one of two remaining nodes does not prevent fencing")
+    func hangingVolume() throws {
+        var (three, hanging) = (try StateFixture.cluster(nodes: 3), facts)
+        (three.machines, three.level) = (state.machines, state.level)
+        hanging.node = NodeName(unchecked: "node3")
+        hanging.condition?.volumes[0].access = .failed
+        let forecast = three.failoverForecast(facts: [standby: facts, StateFixture.id(3): hanging], at: now)
+        #expect(forecast.machines[web]?.destination == facts.node)
+    }
+
     @Test("An unknown fact makes the forecast unknown, but does not block the failover")
     func unknownFacts() {
         let gaps: [(inout NodeCondition?) -> Void] = [

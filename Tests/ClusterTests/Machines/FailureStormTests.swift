@@ -173,11 +173,12 @@ final class BadArray: Sendable {
     private static let socket = "/run/relay.sock"
     private let lab = Mutex<Lab?>(nil)
 
-    func stand(before lab: Lab) async throws {
+    /// - Parameter only: The only node that uses the relay; nil for all.
+    func stand(before lab: Lab, only: NodeName? = nil) async throws {
         self.lab.withLock { $0 = lab }
         let begin = #"exec "$0" relay --to 10.72.0.254 --order-socket "$1" >/dev/null 2>&1 </dev/null"#
         try #require(try await lab.san.exec(["setsid", "--fork", "sh", "-c", begin, lab.tools.client, Self.socket]).isSuccess)
-        for node in lab.nodes {
+        for node in lab.nodes where only == nil || node.name == only {
             node.signal(SIGKILL, processesNamed: "apus-diskd")
             try await node.reconfigure { $0.replacing("10.72.0.254:3260", with: "10.72.0.254:3261") }
         }

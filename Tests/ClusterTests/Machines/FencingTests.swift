@@ -41,6 +41,8 @@ struct FencingTests {
         let refused = try await client.call(Endpoints.testFenceDevice, Self.n2)
         #expect(refused.map(\.node) == [Self.n1, Self.n3])
         #expect(refused.allSatisfy { $0.isOn == nil && $0.problem?.contains("mistaken") == false }, "\(refused)")
+        let forecast = try await client.call(Endpoints.whatIf, body: WhatIfRequest(nodes: [Self.n2]))
+        #expect(forecast.machines.map(\.cause) == [.fencing], "\(forecast)")
 
         try await victim.cut(.cluster)
         try await stage.wait(untilIsolated: Self.n2, seenFrom: Self.n1)

@@ -12,7 +12,7 @@ import Testing
 @Suite("The forecast of a degraded cluster", .serialized)
 struct ForecastLabTests {
     enum Degradation: CaseIterable {
-        case kernelFile, storage, bridge, uplink, systemDisk, paused, witness, isolation
+        case kernelFile, storage, volume, bridge, uplink, systemDisk, paused, witness, isolation
 
         var nodeCount: Int {
             switch self {
@@ -27,7 +27,7 @@ struct ForecastLabTests {
         var cause: VMForecast.Cause {
             switch self {
             case .kernelFile, .bridge: .incompatible
-            case .storage: .storage
+            case .storage, .volume: .storage
             case .uplink: .network
             case .systemDisk: .systemDisk
             case .paused: .possibleOwners
@@ -91,6 +91,13 @@ struct ForecastLabTests {
         switch degradation {
         case .kernelFile: try await run("rm kernel", on: name, in: stage)
         case .storage: try await node.cut(.storage, isSilent: true)
+        case .volume:
+            // The session stays up, as with a kernel disk that has lost all paths.
+            let array = BadArray()
+            try await array.stand(before: stage.lab, only: name)
+            try await stage.settle()
+            _ = try await forecast(of: other(name), in: stage) { $0.allSatisfy { $0.destination == name } }
+            try await array.order("refuse lun=2")
         case .witness: try await node.cut(.storage)
         case .bridge: try await run("ip link delete br0", on: name, in: stage)
         case .uplink: try await node.cut(.machine)

@@ -39,8 +39,11 @@ struct FencingForecast {
     /// ``LostNodeAssessment`` needs a stopped heartbeat, or a leader that has lost a volume that another node still reaches.
     private func detectsFailure(_ leader: NodeID, on heartbeat: Set<DiskID>) -> Certainty {
         let detects = heartbeat.map { disk -> Certainty in
-            guard facts[leader]?.disks.contains(disk) == false else { return reaches(leader, disk) }
-            return survivors.filter { state.acceptsVMs($0.id) }.map { Certainty(facts[$0.id]?.disks.contains(disk)) }.max() ?? .no
+            let (own, others) = (reaches(leader, disk), survivors.map(\.id).filter(state.acceptsVMs))
+            if facts[leader]?.disks.contains(disk) == false {
+                return others.map { Certainty(facts[$0]?.disks.contains(disk)) }.max() ?? .no
+            }
+            return own == .no ? others.map { reaches($0, disk) }.max() ?? .no : own
         }
         // An isolation limit ends the wait, possibly much later.
         return max(detects.max() ?? .yes, state.isolationLimitSeconds == nil ? .no : .unknown)
@@ -49,8 +52,8 @@ struct FencingForecast {
     private func succeeds(_ level: FencingLevel, against victim: ClusterNode, leader: NodeID) -> Certainty {
         switch level {
         case .reservations:
-            // The leader asks the other nodes only if it is disconnected from a volume.
-            let delegates = facts[leader].map { !volumes.allSatisfy($0.disks.contains) } ?? false
+            // The leader asks the other nodes only if it has lost a volume.
+            let delegates = volumes.contains { facts[leader]?.disks.contains($0) == false || reaches(leader, $0) == .no }
             return (delegates ? preempts.values.max() : preempts[leader]) ?? .no
         case .agent: return Certainty(facts[leader]?.condition?.fenceDevices[victim.name.rawValue])
         case .watchdog:
