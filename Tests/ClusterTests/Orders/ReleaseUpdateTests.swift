@@ -67,6 +67,12 @@ struct ReleaseUpdateTests {
             try Data(needed.utf8).write(to: URL(filePath: node.runtimeFolder + "/needed"))
             var status = try await client.call(Endpoints.updateCluster, body: request)
             #expect(status.isUnderWay && status.nodes == [ClusterStage.n2])
+            let task = try #require(try await client.tasks().first { $0.title == "Updating the hosts" && $0.outcome == nil })
+            // An update restarts the node service that the client uses.
+            if problem == nil {
+                try stage.signal(ClusterStage.n1, SIGTERM, "apusd")
+            }
+            #expect(try await client.wait(for: task.id).task.outcome == (problem == nil ? .done : .failed))
             let hasEnded = try await eventually(within: 90, every: 200) {
                 status = try await client.call(Endpoints.updateStatus)
                 return !status.isUnderWay
@@ -79,5 +85,9 @@ struct ReleaseUpdateTests {
         #expect(
             sentences.contains("Installing Debian 13 on n2.") && sentences.contains("n2 was resumed and accepts VMs again."), "\(sentences)"
         )
+        _ = try await client.call(Endpoints.updateCluster, body: request)
+        let task = try #require(try await client.tasks().first { $0.title == "Updating the hosts" && $0.outcome == nil })
+        try await client.call(Endpoints.cancelTask, task.id)
+        #expect(try await client.wait(for: task.id).task.outcome == .cancelled)
     }
 }

@@ -74,6 +74,10 @@ struct SiteReplicationTests {
             try await hq.apus("vm start web1")
             #expect(try await guest.points(at: dr).isEmpty)
 
+            let isListed = try await eventually(within: 60) {
+                try await hq.client().tasks().contains { $0.title == "Replicating web1" && $0.cancelRefusal != nil }
+            }
+            #expect(isListed)
             try await hq.apus("replica add web1 --to dr --every 1h --bandwidth 1Gbit")
             for _ in 0..<5 {
                 let written = try await guest.waitForWrites(at: hq)
