@@ -26,7 +26,7 @@ waiting=(
   'SharedDisksTests\.'
   'ClusterTests\.Fencing'
   'ClusterTests\.Eviction'
-  'ClusterTests\.IsolationTests'
+  'ClusterTests\.(Isolation|StorageStall)Tests'
   'ClusterTests\.FirstCluster'
 )
 # These compute, or run guests, restic or a browser.

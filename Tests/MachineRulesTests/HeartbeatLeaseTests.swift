@@ -46,6 +46,25 @@ struct HeartbeatLeaseTests {
         #expect(Self.phases([Self.facts(.expired, isQuorate: true)]) == [.undecided(since: .seconds(1))])
     }
 
+    @Test("A peer lease bridges an uncertain ring, but not a loss of quorum")
+    func peerLease() {
+        var (uncertain, minority) = (Self.facts(.expired, isRingDecided: false), Self.facts(.expired))
+        (uncertain.hasPeerLease, minority.hasPeerLease) = (true, true)
+        #expect(Self.phases(Array(repeating: uncertain, count: 10)).last == .undecided(since: .seconds(1)))
+        #expect(Self.phases([uncertain, minority]).last == .lost(since: .seconds(2)))
+        #expect(Self.phases([uncertain, Self.facts(.expired, isRingDecided: false)]).last == .lost(since: .seconds(2)))
+    }
+
+    @Test("A delayed heartbeat does not shorten the lease, but a lower timeout does")
+    func timeout() {
+        let disk = DiskID("a")
+        var lease = HeartbeatLease()
+        for second in [9, 1] { lease.renew(on: disk, sentAt: .seconds(second), timeout: .seconds(22)) }
+        #expect(lease.end(on: [disk]) == .seconds(29))
+        lease.limit(toTimeout: HeartbeatTiming.timeout, at: .seconds(10))
+        #expect(lease.end(on: [disk]) == .seconds(12))
+    }
+
     @Test("Without a limit, paused guests are never stopped")
     func noLimit() { #expect(Self.phases(Array(repeating: Self.facts(.expired), count: 500)).last == .lost(since: .seconds(1))) }
 

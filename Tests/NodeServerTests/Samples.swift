@@ -387,6 +387,7 @@ enum Samples {
             [endedMigration], plan, createRequest, initializeRequest, volume, drainVolume, volumeStep, StopMachineRequest(force: true),
             allocation, machine, offer, ready,
             resume, resumed, delivery, delivered, DiscardRequest(reason: "cancelled"), incoming,
+            PeerLeaseRequest(node: fenceOrder.node, votesVersion: 3),
             linkTest, fenceOrder, fenceReply, check, error, changeRequest, deletedMachine, [deletedMachine], restoreRequest, backup,
             backupRequest,
             [backupPlan], setBackupPlan, BackupKey(key: Secret("fir-tree")), [keptBackup], restoreBackup, restoreFiles, restoredFiles,

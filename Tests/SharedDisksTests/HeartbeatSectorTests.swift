@@ -18,7 +18,8 @@ struct HeartbeatSectorTests {
         #expect(try await sectors.heartbeats(of: nodes).isEmpty)
         var written: [NodeID: StorageHeartbeat] = [:]
         for (node, condition) in zip(nodes, StorageHeartbeat.Condition.allCases) {
-            let heartbeat = StorageHeartbeat(incarnation: .max, counter: UInt64(node.rawValue), condition: condition)
+            let heartbeat = StorageHeartbeat(
+                incarnation: .max, counter: UInt64(node.rawValue), condition: condition, timeout: .milliseconds(2_199 + Int(node.rawValue)))
             try await sectors.write(heartbeat, of: node)
             #expect(try await sectors.resetRequest(of: node) == nil)
             try await sectors.requestReset(of: node, loss: 7)

@@ -25,6 +25,20 @@ public struct DataPathFolder: Hashable, Sendable {
         }
     }
 
+    private var sessionTimeoutFile: String { path + "/session-timeout" }
+
+    /// The minimum time for which `apus-diskd` keeps a session to an unreachable target.
+    ///
+    /// It follows the heartbeat timeout, because a node without quorum cannot register a new session.
+    public var sessionTimeout: Duration {
+        .milliseconds(FileManager.default.contents(atPath: sessionTimeoutFile).flatMap { Int(String(decoding: $0, as: UTF8.self)) } ?? 0)
+    }
+
+    /// Changes ``sessionTimeout``, also for the current session.
+    public func setSessionTimeout(_ timeout: Duration) throws {
+        try DurableFile.replace(sessionTimeoutFile, with: Array("\(Int(timeout / .milliseconds(1)))".utf8))
+    }
+
     // MARK: Exports: one file a machine, so that a data path that starts anew serves what the one before it did
 
     /// What a machine's disk is called by its QEMU.

@@ -10,6 +10,8 @@ public final class SessionConnection {
     public let target: ISCSITarget
     private let silenceLimit: Duration
     private let answerLimit: Duration
+    /// A lower bound for both limits that can change. It is evaluated only after a limit has passed.
+    public var minimumTimeout: () -> Duration = { .zero }
     /// nil until the login has succeeded.
     private var wire: SessionWire?
     private var lastHeard = ContinuousClock.now
@@ -138,7 +140,7 @@ public final class SessionConnection {
             return
         }
         let silence = now - asked.first + .seconds(1)
-        if silence >= answerLimit || silence >= silenceLimit && !isHostThere {
+        if silence >= answerLimit || silence >= silenceLimit && !isHostThere, silence >= minimumTimeout() {
             loss = loss ?? "the target has not responded for \(Int(silence / .seconds(1))) s"
         } else if now - asked.last >= .seconds(1) {
             // Only what is sent is acknowledged.

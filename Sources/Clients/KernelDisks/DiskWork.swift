@@ -26,6 +26,9 @@ struct DiskWork: Sendable {
         }
     }
 
+    /// Sends the command through the paths, even if it transfers data. The kernel does not repeat it.
+    func passThrough() throws(SCSITransportError) -> SCSIReply { try anyPath(send(_:to:)) }
+
     // MARK: Data, through the block device
 
     private func data(_ descriptor: Int32) -> SCSIReply {

@@ -21,6 +21,8 @@ public final class KernelTransport: SCSITransport {
         var changes: [LogicalUnitNumber: Set<UInt64>] = [:]
         var changeCount: UInt64 = 0
         var registrations: [LogicalUnitNumber: PathRegistration] = [:]
+        /// The redundant paths that have a pending command.
+        var busyPaths: Set<String> = []
 
         mutating func beginChange(of lun: LogicalUnitNumber) -> UInt64 {
             changeCount += 1
@@ -152,9 +154,19 @@ public final class KernelTransport: SCSITransport {
     /// A transport that sends every command through one path.
     public func through(_ path: String) -> any SCSITransport { SinglePath(name: path, whole: self) }
 
+    /// The paths of a SCSI disk below multipath. The NVMe driver has no devices for its paths.
+    ///
+    /// Each takes one command at a time, so that a dead path blocks only one thread.
+    public func redundantPaths(to lun: LogicalUnitNumber) -> [any SCSITransport] {
+        guard let disk = disk(lun), disk.paths.count > 1, !disk.speaksNVMe else { return [] }
+        return disk.paths.map { SinglePath(name: $0, whole: self, carriesData: true) }
+    }
+
     private struct SinglePath: SCSITransport {
         let name: String
         let whole: KernelTransport
+        /// Whether reads and writes also bypass multipath.
+        var carriesData = false
 
         func execute(
             _ command: SCSICommand, on lun: LogicalUnitNumber, within limit: Duration
@@ -164,7 +176,15 @@ public final class KernelTransport: SCSITransport {
             }
             disk.paths = [name]
             let work = DiskWork(disk: disk, command: command, limit: limit, devices: whole.devices)
-            return try await Blocking.run("\(command.name) on \(name)", within: limit) { () throws(SCSITransportError) in try work.reply() }
+            return try await Blocking.run("\(command.name) on \(name)", within: limit) { () throws(SCSITransportError) in
+                guard carriesData else { return try work.reply() }
+                guard whole.known.withLock({ $0.busyPaths.insert(name).inserted }) else {
+                    throw SCSITransportError(
+                        cause: .refused, outcome: .notSent, description: "\(name) has not completed an earlier command.")
+                }
+                defer { whole.known.withLock { _ = $0.busyPaths.remove(name) } }
+                return try work.passThrough()
+            }
         }
 
         func resetLogicalUnit(_ lun: LogicalUnitNumber, within limit: Duration) async throws(SCSITransportError) {

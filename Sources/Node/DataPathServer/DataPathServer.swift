@@ -30,7 +30,10 @@ public final class DataPathServer {
         folder: DataPathFolder, target: ISCSITarget, identity: ISCSISessionIdentity, machineUser: uid_t, machineIDs: UserIDRange
     ) throws {
         let link = SessionLink(to: target) { () throws(ISCSIError) -> any TargetConnection in
-            try SessionConnection(to: target, as: identity, silenceLimit: .seconds(3), answerLimit: SessionLink.answerLimit)
+            let connection = try SessionConnection(
+                to: target, as: identity, silenceLimit: .seconds(3), answerLimit: SessionLink.answerLimit)
+            connection.minimumTimeout = { folder.sessionTimeout }
+            return connection
         }
         try self.init(folder: folder, link: link, machineUser: machineUser, machineIDs: machineIDs)
     }

@@ -17,7 +17,9 @@ extension FailoverCoordinator {
         self.init(
             node: environment.configuration.node, log: context, changes: context.delegate.placementChanges,
             nodes: APINodes(environment: environment, local: machines), devices: HostDevices(storage: storage, volumes: volumes),
-            heartbeats: HeartbeatMonitor(context: context, storage: storage, logger: environment.logger), clock: SystemClock(),
+            heartbeats: HeartbeatMonitor(
+                context: context, storage: storage, peerLease: PeerLeaseRenewal(environment: environment, engine: context.engine),
+                logger: environment.logger), clock: SystemClock(),
             logger: environment.logger, polledFacts: environment.polledFacts)
     }
 }

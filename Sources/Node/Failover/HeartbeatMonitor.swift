@@ -19,6 +19,7 @@ actor HeartbeatMonitor: StorageHeartbeats {
 
     private let context: ClusterContext
     private let storage: StorageAccess
+    private let peerLease: PeerLeaseRenewal
     private let logger: Logger
     private var plan = HeartbeatPlan()
     /// The nodes whose heartbeats are being read on each volume.
@@ -27,7 +28,8 @@ actor HeartbeatMonitor: StorageHeartbeats {
     /// The volumes that have a task.
     private var active: Set<DiskID> = []
 
-    init(context: ClusterContext, storage: StorageAccess, logger: Logger) {
+    init(context: ClusterContext, storage: StorageAccess, peerLease: PeerLeaseRenewal, logger: Logger) {
+        self.peerLease = peerLease
         self.context = context
         self.storage = storage
         self.logger = logger
@@ -37,17 +39,19 @@ actor HeartbeatMonitor: StorageHeartbeats {
     func run() async {
         await withDiscardingTaskGroup { group in
             repeat {
-                watched = await nodesToWatch()
+                let view = await context.engine.view
+                if let view, view.isRingInDoubt { group.addTask { await self.peerLease.renewIfNeeded(in: view.state) } }
+                watched = nodesToWatch(in: view)
                 observations = observations.filter { watched[$0.key] != nil }
                 for disk in watched.keys where active.insert(disk).inserted { group.addTask { await self.watch(disk) } }
             } while await pause(about: .milliseconds(200))
         }
     }
 
-    private func nodesToWatch() async -> [DiskID: [NodeID]] {
-        guard let own = context.member?.nodeID, let view = await context.engine.view else { return [:] }
+    private func nodesToWatch(in view: ClusterMember.View?) -> [DiskID: [NodeID]] {
+        guard let own = context.member?.nodeID, let view else { return [:] }
         let nodes = view.state.nodes
-        let isSuspicious = view.isCorosyncLate || !view.standing.isCurrent
+        let isSuspicious = view.isRingInDoubt
         var result: [DiskID: [NodeID]] = [:]
         for (node, disks) in plan.volumes(in: view.state) where node != own && nodes[node]?.presence.isHarmless == false {
             let isMissing = nodes[node]?.presence == .lost || !view.standing.ring.contains(node)
@@ -70,9 +74,21 @@ actor HeartbeatMonitor: StorageHeartbeats {
     }
 
     private func read(_ disk: DiskID, timeout: Duration) async {
+        guard storage.usesKernelDisks, let device = await storage.connectedDisk(disk) else {
+            return await read(disk, through: nil, timeout: timeout)
+        }
+        await device.transport.withPathFallback(to: device.lun, every: HeartbeatTiming.interval) {
+            await self.read(disk, through: nil, timeout: timeout)
+        } fallback: { path in
+            await self.read(disk, through: path, timeout: timeout)
+        }
+    }
+
+    /// - Parameter path: nil for the path that the guests use.
+    private func read(_ disk: DiskID, through path: (any SCSITransport)?, timeout: Duration) async {
         guard let nodes = watched[disk] else { return }
         do {
-            let sectors = try await sectors(on: disk, timeout: timeout)
+            let sectors = try await sectors(on: disk, through: path, timeout: timeout)
             let readAt = BootClock.now
             let heartbeats = try await sectors.heartbeats(of: nodes)
             let completedAt = BootClock.now
@@ -89,10 +105,11 @@ actor HeartbeatMonitor: StorageHeartbeats {
         }
     }
 
-    private func sectors(on id: DiskID, timeout: Duration) async throws -> HeartbeatSectors {
-        guard let cluster = context.member?.clusterID, let disk = await storage.connectedDisk(id) else {
+    private func sectors(on id: DiskID, through path: (any SCSITransport)? = nil, timeout: Duration) async throws -> HeartbeatSectors {
+        guard let cluster = context.member?.clusterID, var disk = await storage.connectedDisk(id) else {
             throw NoWayToVolumes("This node cannot access the disk \(id).")
         }
+        disk.transport = path ?? disk.transport
         return HeartbeatSectors(on: disk, cluster: cluster, timeout: timeout)
     }
 
@@ -108,7 +125,7 @@ actor HeartbeatMonitor: StorageHeartbeats {
     func awaitLeaseEnd(of node: NodeID, in state: ClusterState) async throws {
         let (fencedAt, disks) = (BootClock.now, volumes(of: node, in: state))
         _ = await disks.mapAtOnce { await self.read($0, timeout: .seconds(1)) }
-        let remaining = HeartbeatObservation.leaseEnd(fencedAt: fencedAt, observations(of: node, on: disks)) - BootClock.now
+        let remaining = HeartbeatObservation.leaseEnd(fencedAt: fencedAt, observations(of: node, on: disks), in: state) - BootClock.now
         if remaining > .zero { try await Task.sleep(for: remaining) }
     }
 
@@ -125,4 +142,8 @@ actor HeartbeatMonitor: StorageHeartbeats {
         }
         return wasThere
     }
+}
+
+extension ClusterMember.View {
+    fileprivate var isRingInDoubt: Bool { isCorosyncLate || !standing.isCurrent }
 }

@@ -16,8 +16,11 @@ public actor HeartbeatAgent {
     private let usesKernelDisks: Bool
     private let incarnation = UInt64.random(in: 1 ... .max)
     private var assignment: HeartbeatAssignment
+    /// The timeout that new heartbeats announce. The published lease never exceeds it.
+    private var appliedTimeout: Duration?
     private var counter: UInt64 = 0
     private var guestLease = HeartbeatLease()
+    /// Always has the default length, which the time until a watchdog reset allows for.
     private var watchdogLease = HeartbeatLease()
     private var published: [LeaseFile: Duration] = [:]
     /// The volumes that have a task.
@@ -47,6 +50,7 @@ public actor HeartbeatAgent {
         await withDiscardingTaskGroup { group in
             group.addTask { await self.watchQuorum() }
             while readAssignment() {
+                applyTimeout()
                 for volume in assignment.volumes where active.insert(volume.disk).inserted {
                     group.addTask { await self.writeHeartbeats(to: volume.disk) }
                 }
@@ -71,6 +75,21 @@ public actor HeartbeatAgent {
         return true
     }
 
+    /// Adopts a changed heartbeat timeout.
+    private func applyTimeout() {
+        let timeout = assignment.timeout
+        guard timeout != appliedTimeout else { return }
+        do {
+            guestLease.limit(toTimeout: timeout, at: BootClock.now)
+            // The file can also hold the lease of an earlier process.
+            let limit = BootClock.now + HeartbeatTiming.lease(for: timeout)
+            if let end = directory.guestLease.end, end > limit { try directory.guestLease.renew(until: limit) }
+            if !usesKernelDisks { try DataPathFolder(runtime: directory.runtime).setSessionTimeout(timeout) }
+            appliedTimeout = timeout
+            report(nil, about: "timeout")
+        } catch { report(error, about: "timeout") }
+    }
+
     // MARK: Heartbeats
 
     private func writeHeartbeats(to disk: DiskID) async {
@@ -92,6 +111,28 @@ public actor HeartbeatAgent {
 
     private func writeHeartbeat(to volume: HeartbeatAssignment.Volume, timeout: Duration) async throws {
         let disk = try await disks.disk(of: volume)
+        guard usesKernelDisks else { return try await writeHeartbeat(to: volume, on: disk, timeout: timeout) }
+        try await disk.transport.withPathFallback(to: disk.lun, every: HeartbeatTiming.interval) {
+            try await self.writeHeartbeat(to: volume, on: disk, timeout: timeout)
+        } fallback: { path in
+            await self.writeHeartbeat(to: disk, through: path, timeout: timeout)
+        }
+    }
+
+    /// Bypasses multipath. Each path writes its own counter values, so a delayed write never looks like an unchanged heartbeat.
+    private func writeHeartbeat(to disk: SharedDisk, through path: any SCSITransport, timeout: Duration) async {
+        guard let volume = assignment.volumes.first(where: { $0.disk == disk.id }) else { return }
+        var disk = disk
+        disk.transport = path
+        do {
+            try await writeHeartbeat(to: volume, on: disk, timeout: timeout)
+            report(HeartbeatError("multipath is slow, writing through single paths"), about: "volume \(disk.id)")
+            report(nil, about: "path \(path.name)")
+        } catch { if !Task.isCancelled { report(error, about: "path \(path.name)") } }
+        publishLeases()
+    }
+
+    private func writeHeartbeat(to volume: HeartbeatAssignment.Volume, on disk: SharedDisk, timeout: Duration) async throws {
         let sectors = HeartbeatSectors(on: disk, cluster: assignment.cluster, timeout: timeout)
         if !volume.isInUse || !hasGuests, try await !sectors.belong(toVolume: volume.id) {
             throw HeartbeatError("the disk no longer holds the volume")
@@ -112,16 +153,18 @@ public actor HeartbeatAgent {
         }
         counter += 1
         let condition: StorageHeartbeat.Condition = isServiceActive ? assignment.condition : hasGuests ? .running : .idle
+        let announced = appliedTimeout ?? assignment.timeout
+        let heartbeat = StorageHeartbeat(incarnation: incarnation, counter: counter, condition: condition, timeout: announced)
         let sentAt = BootClock.now
         do {
-            try await sectors.write(StorageHeartbeat(incarnation: incarnation, counter: counter, condition: condition), of: assignment.node)
+            try await sectors.write(heartbeat, of: assignment.node)
         } catch {
             // Finds out whether the node was fenced.
             if !error.isTimeout { try await requireRegistration(access, on: disk, timeout: timeout) }
             throw error
         }
         try await requireRegistration(access, on: disk, timeout: timeout)
-        guestLease.renew(on: disk.id, sentAt: sentAt)
+        guestLease.renew(on: disk.id, sentAt: sentAt, timeout: min(announced, assignment.timeout))
     }
 
     private func requireRegistration(_ access: HeartbeatAssignment.Access, on disk: SharedDisk, timeout: Duration) async throws {

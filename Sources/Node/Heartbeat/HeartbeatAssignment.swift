@@ -50,14 +50,23 @@ public struct HeartbeatAssignment: Hashable, Sendable, Codable {
     public var hasQuorum = true
     /// The state of the node's VMs, as the node service saw it last.
     public var condition = StorageHeartbeat.Condition.running
+    /// The cluster's heartbeat timeout; nil for the default.
+    public var timeoutMilliseconds: Int?
+
+    /// The heartbeat timeout that applies.
+    public var timeout: Duration { timeoutMilliseconds.map { .milliseconds($0) } ?? HeartbeatTiming.timeout }
 
     /// Creates an assignment for a node whose VMs are running.
-    public init(cluster: UUID, node: NodeID, volumes: [Volume], lastLoss: UInt64, allowsIsolation: Bool, hasWatchdog: Bool) {
+    public init(
+        cluster: UUID, node: NodeID, volumes: [Volume], lastLoss: UInt64, allowsIsolation: Bool, hasWatchdog: Bool,
+        timeoutMilliseconds: Int? = nil
+    ) {
         self.cluster = cluster
         self.node = node
         self.volumes = volumes
         self.lastLoss = lastLoss
         self.allowsIsolation = allowsIsolation
         self.hasWatchdog = hasWatchdog
+        self.timeoutMilliseconds = timeoutMilliseconds
     }
 }

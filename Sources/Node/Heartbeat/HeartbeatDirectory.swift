@@ -1,3 +1,4 @@
+import ClusterModel
 import Foundation
 import QEMU
 import Watchdog
@@ -22,13 +23,21 @@ public struct HeartbeatDirectory: Hashable, Sendable {
     /// Until when `apusd` can be relied on to pause guests itself. Written by `apusd`.
     public var serviceLease: LeaseFile { LeaseFile(path: path + "/service-lease") }
 
+    /// Whether a volume has accepted no heartbeat for a second.
+    public func isStalled(_ assignment: HeartbeatAssignment) -> Bool {
+        guestLease.end.map { $0 - BootClock.now < HeartbeatTiming.lease(for: assignment.timeout) - .seconds(1) } ?? false
+    }
+
     // MARK: Assignment
 
     private var assignmentFile: String { path + "/assignment.json" }
 
+    /// Whether the node writes a heartbeat. The lease files outlive the assignment.
+    public var hasAssignment: Bool { FileManager.default.fileExists(atPath: assignmentFile) }
+
     /// The current assignment; nil if the node writes no heartbeat.
     public func assignment() throws -> HeartbeatAssignment? {
-        guard FileManager.default.fileExists(atPath: assignmentFile) else { return nil }
+        guard hasAssignment else { return nil }
         return try JSONDecoder().decode(HeartbeatAssignment.self, from: Data(contentsOf: URL(filePath: assignmentFile)))
     }
 

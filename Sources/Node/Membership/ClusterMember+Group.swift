@@ -34,7 +34,7 @@ extension ClusterMember {
 
     private func takePart(in group: ProcessGroup) async {
         self.group = group
-        group.hold(!standing.isRingDecided)
+        updateMessageHold()
         // A message goes from Corosync's thread to this actor's, not over a task.
         let (ended, end) = AsyncStream<Void>.makeStream()
         group.events.forward(on: executor) { [weak self] event in

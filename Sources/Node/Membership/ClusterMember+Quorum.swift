@@ -56,7 +56,7 @@ extension ClusterMember {
     private func newRing(_ ring: RingID, _ nodes: [CorosyncNodeID]) {
         standing.ring = nodes.compactMap(NodeID.init).sorted()
         standing.isRingDecided = false
-        group?.hold(true)
+        updateMessageHold()
         currentRing = ring
         if let arbitrationRing { witnessPort?.newRing(arbitrationRing) }
         wakeVoter.put(())
@@ -74,7 +74,7 @@ extension ClusterMember {
         let hadQuorum = standing.hasQuorum
         standing.isQuorate = isQuorate
         standing.isRingDecided = true
-        group?.hold(false)
+        updateMessageHold()
         echo.decidedAt = .now
         publish()
         if standing.hasQuorum != hadQuorum {

@@ -54,6 +54,8 @@ public actor ClusterMember {
         public var standing = MembershipStanding()
         /// Until when Corosync's last sign of life counts.
         fileprivate var provenUntil = ContinuousClock.now
+        /// The end of this node's ``PeerLease``, on ``MonotonicClock``.
+        fileprivate var peerLeaseEnd: Duration?
 
         /// Whether Corosync is late with its sign of life. That is the first hint of a failed node, well before a new ring forms.
         public var isCorosyncLate: Bool { provenUntil - .now < state.ringToken * 5 / 4 }
@@ -78,6 +80,8 @@ public actor ClusterMember {
     var votequorum: Votequorum?
     var witnessPort: WitnessPort?
     var echo = Echo()
+    var peerLease: PeerLease
+    var holdsMessages = false
     var corosyncVersions = CorosyncVersions()
     /// Which commands each member understands; see ``ClusterCommand/level``.
     var levels: [NodeID: Int] = [:]
@@ -105,7 +109,9 @@ public actor ClusterMember {
         self.delegate = delegate
         self.logger = logger
         view = Mutex(View())
-        isNewcomer = settings.bootMark.map { !FileManager.default.fileExists(atPath: $0) } ?? false
+        let hasBooted = settings.bootMark.map { !FileManager.default.fileExists(atPath: $0) } ?? false
+        isNewcomer = hasBooted
+        peerLease = PeerLease(restartedAt: hasBooted ? nil : MonotonicClock.now)
         let opened = try await Self.open(settings, seed: seed, logger)
         store = opened.store
         notes = opened.notes
@@ -184,8 +190,11 @@ public actor ClusterMember {
         // Also when this service was stopped itself, and is read before it noticed.
         let standing = now.standing
         if standing.isRingDecided, !standing.members.isEmpty, ContinuousClock.now > now.provenUntil { now.standing.isCorosyncSilent = true }
+        now.standing.hasPeerLease = now.peerLeaseEnd.map { MonotonicClock.now < $0 } ?? false
         return now
     }
+
+    func publishPeerLease(until end: Duration?) { view.withLock { $0.peerLeaseEnd = end } }
 
     /// Corosync was alive at a time, and counts as such for a while after.
     func provenAlive(until end: ContinuousClock.Instant) { view.withLock { $0.provenUntil = end } }
@@ -393,6 +402,7 @@ public actor ClusterMember {
     var ownMember: ClusterRules.GroupMember { log.settings.member }
     var committedVotes: VoteTable { log.votes }
     var position: ReplicaPosition { log.position }
+    var voteTables: [VoteTable] { log.tables }
     var votersPresent: VotersPresent { log.votersPresent }
 
     private func beatUntilCancelled() async {
@@ -405,7 +415,8 @@ public actor ClusterMember {
     /// The one clock of this member: all that looks at the time, or at what may have changed, does it in step, and the processor wakes once.
     private func beat() {
         guard !hasEnded else { return }
-        if !standing.isRingDecided { feed(.heldUp) }
+        if holdsMessages { updateMessageHold() }
+        if holdsMessages || !standing.isRingDecided { feed(.heldUp) }
         feed(.tick)
         giveUpTheLate()
         listenToCorosync()

@@ -62,6 +62,20 @@ public actor MemberRunner {
     /// What the engine knows; nil while it does not run.
     public var view: ClusterMember.View? { member?.now }
 
+    /// Grants a ``PeerLease`` to another node.
+    public func grantLease(_ request: PeerLeaseRequest) async throws(APIError) {
+        guard await member?.grantLease(request) == true else {
+            throw APIError(.refused, "Node \(request.node) is not a current member of this partition. Check: apus cluster status")
+        }
+    }
+
+    /// Renews this node's ``PeerLease`` with one node.
+    ///
+    /// - Parameter send: Delivers the request to another node, and throws unless that node has granted the lease.
+    public func renewLease(by node: NodeID, _ send: @Sendable (PeerLeaseRequest) async throws -> Void) async throws {
+        try await member?.renewLease(by: node, send)
+    }
+
     /// Goes on with the nodes that are present, without a majority, as an operator orders.
     public func force(reason: String, requestedBy: String) async throws(APIError) {
         guard let member else { throw APIError(.refused, "The cluster engine is not running on this node.") }

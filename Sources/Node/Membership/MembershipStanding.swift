@@ -23,6 +23,8 @@ public struct MembershipStanding: Hashable, Sendable {
     public var corosyncProblem: String?
     /// Corosync has delivered nothing on this node for so long that the others may be a ring without it.
     public var isCorosyncSilent = false
+    /// Whether a majority has promised not to continue without this node; see ``PeerLease``.
+    public var hasPeerLease = false
     /// Links of Corosync that are down, to nodes that are in the ring all the same: by the other link.
     public var brokenLinks: [BrokenLink] = []
     /// Members whose Corosync has run with an older configuration than the others' for long, and counts by that.

@@ -56,5 +56,6 @@ package final class QuorumGate: Sendable {
 extension PartitionFacts {
     package init(_ standing: MembershipStanding) {
         self.init(isQuorate: standing.hasQuorum, isRingDecided: standing.isRingCertain, isEpochOpen: standing.isCurrent)
+        hasPeerLease = standing.hasPeerLease
     }
 }

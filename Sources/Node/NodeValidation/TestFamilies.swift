@@ -24,7 +24,7 @@ enum TestFamilies {
         FencedWriteTests.self,
         PlatformTests.self, KernelTests.self, ServiceTests.self, AccessTests.self,
         HypervisorTests.self, GuestTests.self,
-        MemberTests.self, MachineTests.self,
+        MemberTests.self, HeartbeatTests.self, MachineTests.self,
     ]
 
     static let tests = Dictionary(uniqueKeysWithValues: all.flatMap { $0.tests }.map { ($0.id, $0) })

@@ -10,18 +10,26 @@ public struct HeartbeatLease: Hashable, Sendable {
         case expired
     }
 
-    /// When the last successful heartbeat on each volume was sent.
-    private var sentAt: [DiskID: Duration] = [:]
+    /// When the lease ends on each volume.
+    private var ends: [DiskID: Duration] = [:]
 
     /// Creates a lease that has expired.
     public init() {}
 
     /// Records a heartbeat whose write succeeded, and after which the node's reservation key was still registered.
-    public mutating func renew(on volume: DiskID, sentAt time: Duration) { sentAt[volume] = time }
+    /// Heartbeats on different paths can complete in any order.
+    public mutating func renew(on volume: DiskID, sentAt time: Duration, timeout: Duration = HeartbeatTiming.timeout) {
+        ends[volume] = max(ends[volume] ?? .zero, time + HeartbeatTiming.lease(for: timeout))
+    }
+
+    /// Shortens the lease to fit a new timeout. Call this before a heartbeat announces that timeout.
+    public mutating func limit(toTimeout timeout: Duration, at now: Duration) {
+        ends = ends.mapValues { min($0, now + HeartbeatTiming.lease(for: timeout)) }
+    }
 
     /// The end of the lease, which needs a heartbeat on each of these volumes; nil if one has none.
     public func end(on volumes: some Collection<DiskID>) -> Duration? {
-        let times = volumes.compactMap { sentAt[$0] }
-        return times.count == volumes.count ? times.min().map { $0 + HeartbeatTiming.lease } : nil
+        let times = volumes.compactMap { ends[$0] }
+        return times.count == volumes.count ? times.min() : nil
     }
 }

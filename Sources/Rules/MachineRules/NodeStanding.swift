@@ -12,6 +12,8 @@ public struct PartitionFacts: Hashable, Sendable {
     public var isFenced = false
     /// Whether the storage heartbeat lets VMs run without quorum.
     public var lease = HeartbeatLease.State.unused
+    /// Whether a majority of the nodes has promised not to continue without this node.
+    public var hasPeerLease = false
     public init(isQuorate: Bool, isRingDecided: Bool, isEpochOpen: Bool) {
         self.isQuorate = isQuorate
         self.isRingDecided = isRingDecided
@@ -35,6 +37,8 @@ public struct NodeStanding: Hashable, Sendable {
     public static let undecidedLimit = Duration.seconds(4)
     /// The same for a service that has just started, which on a busy host takes longer to find its cluster.
     public static let startLimit = Duration.seconds(20)
+    /// The same for a node with a peer lease. Several rings can follow one another, and each can wait for a stalled witness.
+    public static let peerLeaseLimit = Duration.seconds(15)
 
     public enum Phase: Hashable, Sendable {
         case open
@@ -78,6 +82,7 @@ public struct NodeStanding: Hashable, Sendable {
     private func patience(_ facts: PartitionFacts) -> Duration {
         if facts.isLost { return .zero }
         guard hasBeenOpen else { return Self.startLimit }
+        if facts.lease == .expired, facts.hasPeerLease { return Self.peerLeaseLimit }
         // A majority that this node is not part of starts its VMs as soon as the lease has expired.
         return facts.lease == .expired && !facts.isRingDecided ? .zero : Self.undecidedLimit
     }

@@ -140,6 +140,48 @@ struct IsolationTests {
         #expect(state.nodes[Self.three]?.state == (isIsolated ? .up : .quarantined))
     }
 
+    @Test("After the heartbeat timeout was lowered, failover waits for the value that the node may still use")
+    func loweredTimeout() throws {
+        var state = try Self.cluster(level: ClusterState.protectionLevel)
+        var settings = ResilienceSettings()
+        for milliseconds in [30_000, 20_000, 5_000] {
+            settings.heartbeatTimeoutMilliseconds = milliseconds
+            try apply(.setResilience(settings: settings), at: StateFixture.place(4), to: &state)
+        }
+        func leaseEnd(announcing seconds: Int) -> Duration {
+            let heartbeat = StorageHeartbeat(incarnation: 1, counter: 1, condition: .running, timeout: .seconds(seconds))
+            return HeartbeatObservation.leaseEnd(fencedAt: .zero, [.init(heartbeat, readAt: .zero, completedAt: .zero)], in: state)
+        }
+        #expect(leaseEnd(announcing: 20) == .seconds(20))
+        #expect(leaseEnd(announcing: 3) == .seconds(5))
+        #expect(HeartbeatObservation.leaseEnd(fencedAt: .zero, [nil], in: state) == .seconds(30))
+        #expect(try Self.cluster(level: ClusterState.protectionLevel - 1).obstacle(to: .setResilience(settings: settings)) != nil)
+        settings.heartbeatTimeoutMilliseconds = 2_199
+        #expect(throws: CommandRejection.self) { try apply(.setResilience(settings: settings), at: StateFixture.place(5), to: &state) }
+    }
+
+    @Test("While a peer lease is valid, a grantor blocks every quorum without its holder", arguments: UInt64(0)..<50)
+    func peerLease(seed: UInt64) throws {
+        var random = SeededGenerator(seed: seed)
+        let state = try StateFixture.cluster(nodes: 5)
+        let ids = state.nodes.keys.sorted()
+        let table = VoteTable(
+            nodes: Dictionary(uniqueKeysWithValues: ids.map { ($0, random.chance(800) ? 1 : 0) }), witness: random.below(2))
+        var leases = ids.map { _ in PeerLease() }
+        var now = Duration.zero
+        for _ in 0..<100 {
+            let (peer, requestedAt) = (random.below(ids.count), now)
+            now += .milliseconds(random.below(300))
+            if leases[peer].grant(to: ids[0], ring: ids, in: state, at: now) { leases[0].renew(by: ids[peer], requestedAt: requestedAt) }
+            if random.chance(100) { leases[peer] = PeerLease(restartedAt: now) }
+            now += .milliseconds(random.below(500))
+            let others = Array(ids.dropFirst())
+            let free = ids.indices.dropFirst().filter { !leases[$0].blocks(ring: others, in: state, at: now) }.map { ids[$0] }
+            let isValid = leases[0].end(tables: [table]).map { now < $0 } ?? false
+            #expect(!isValid || !table.isMajority(free, withWitness: true))
+        }
+    }
+
     @Test("Paused VMs are stopped only if an administrator has set a limit, or below the level")
     func pauseLimit() throws {
         #expect(try Self.cluster(level: 9).pauseLimitSeconds == 60)
@@ -198,6 +240,6 @@ struct IsolationTests {
             observation?.update(heartbeat, readAt: now, completedAt: completedAt)
             now = completedAt + delay(upTo: 1_500)
         }
-        #expect(HeartbeatObservation.leaseEnd(fencedAt: fencedAt, [observation]) > lastSent + HeartbeatTiming.lease)
+        #expect(HeartbeatObservation.leaseEnd(fencedAt: fencedAt, [observation], in: ClusterState()) > lastSent + HeartbeatTiming.lease)
     }
 }

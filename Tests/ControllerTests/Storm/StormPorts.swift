@@ -173,7 +173,7 @@ extension StormPorts: StorageHeartbeats {
 
     func awaitLeaseEnd(of node: NodeID, in state: ClusterState) async throws {
         let clock = site.current.clock
-        let remaining = HeartbeatObservation.leaseEnd(fencedAt: clock.now, observations(of: node, on: [volume])) - clock.now
+        let remaining = HeartbeatObservation.leaseEnd(fencedAt: clock.now, observations(of: node, on: [volume]), in: state) - clock.now
         guard remaining > .zero, site.current.defect != .noWaitAfterFence else { return }
         guard await clock.sleep(for: remaining) else { throw CancellationError() }
     }

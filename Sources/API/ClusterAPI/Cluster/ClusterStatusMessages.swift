@@ -23,6 +23,8 @@ public struct ClusterStatusReport: Hashable, Sendable, Codable {
     public var isolationLimitSeconds: Int?
     /// Corosync's token timeout for two nodes; nil from an older version.
     public var tokenMilliseconds: Int?
+    /// The storage heartbeat timeout; nil until all nodes support the setting.
+    public var heartbeatTimeoutMilliseconds: Int?
     /// Whether the cluster may fall back to the migration network; nil from an older version.
     public var usesMigrationNetwork: Bool?
     public var votesPresent: Int
@@ -132,6 +134,8 @@ public struct SetQuorumRequest: Hashable, Sendable, Codable {
     public var hasIsolationLimit: Bool?
     /// Sets Corosync's token timeout.
     public var tokenMilliseconds: Int?
+    /// Sets the storage heartbeat timeout.
+    public var heartbeatTimeoutMilliseconds: Int?
     /// Enables or disables the fallback to the migration network.
     public var usesMigrationNetwork: Bool?
     public init(
@@ -164,6 +168,7 @@ public struct SetQuorumRequest: Hashable, Sendable, Codable {
         settings.stopsPausedVMs = stopsPausedVMs ?? (setsPauseLimit ? true : nil)
         settings.isolationLimitSeconds = isolationLimitSeconds
         settings.tokenMilliseconds = tokenMilliseconds
+        settings.heartbeatTimeoutMilliseconds = heartbeatTimeoutMilliseconds
         settings.usesMigrationNetwork = usesMigrationNetwork
         return settings
     }

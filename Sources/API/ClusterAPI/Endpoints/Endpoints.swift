@@ -163,6 +163,9 @@ public enum Endpoints {
     public static let fence = Endpoint<FenceOrder, FenceReply>(
         .post, "/v1/peer/fence", "Revoke a node's write access to volumes that the leader cannot access", for: .peers,
         deadline: .seconds(10))
+    public static let grantPeerLease = Endpoint<PeerLeaseRequest, NoContent>(
+        .post, "/v1/peer/membership-lease", "Grant a peer lease to a node whose storage heartbeat is late", for: .peers,
+        deadline: .seconds(5))
     public static let openLinkTest = Endpoint<NoContent, LinkTestReady>(
         .post, "/v1/peer/link-test", "Open a port on the migration address that discards test data", for: .peers,
         deadline: .seconds(5))

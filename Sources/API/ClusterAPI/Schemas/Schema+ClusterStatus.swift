@@ -49,6 +49,7 @@ extension SetQuorumRequest: Described {
             "isolationLimitSeconds": "0 to 604800. With 0, a node without quorum pauses its VMs immediately.",
             "hasIsolationLimit": "If false, remove the isolation limit.",
             "tokenMilliseconds": "1000 to 5000.",
+            "heartbeatTimeoutMilliseconds": "2200 to 60000. Failover after a power cut waits this long.",
             "isWitnessInMaintenance": "Exclude the witness vote, for maintenance of the storage array.",
         ]
     }

@@ -24,11 +24,46 @@ public protocol SCSITransport: Sendable {
     ///
     /// A kernel block device keeps its old size after the LUN has grown.
     func accessibleByteCount(of lun: LogicalUnitNumber) -> UInt64?
+
+    /// One transport for each redundant path to a logical unit; empty if there is only one, or if paths cannot be selected.
+    func redundantPaths(to lun: LogicalUnitNumber) -> [any SCSITransport]
 }
 
 extension SCSITransport {
     /// A transport that sends commands directly to the target has no size limit of its own.
     public func accessibleByteCount(of lun: LogicalUnitNumber) -> UInt64? { nil }
+
+    /// A single session has no redundant paths.
+    public func redundantPaths(to lun: LogicalUnitNumber) -> [any SCSITransport] { [] }
+
+    /// Runs `body`. While it is late, repeats `fallback` on each redundant path independently.
+    ///
+    /// Multipath waits many seconds for a path that has failed silently. Use this only for commands that may arrive late and out of order.
+    ///
+    /// - Parameter interval: When `body` is late, and the time between two starts of `fallback` on one path.
+    public func withPathFallback(
+        to lun: LogicalUnitNumber, every interval: Duration, _ body: @Sendable () async throws -> Void,
+        fallback: @escaping @Sendable (any SCSITransport) async -> Void
+    ) async rethrows {
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            defer { group.cancelAll() }
+            group.addTask {
+                try await Task.sleep(for: interval)
+                try await withThrowingDiscardingTaskGroup { paths in
+                    for path in redundantPaths(to: lun) {
+                        paths.addTask {
+                            while !Task.isCancelled {
+                                let next = ContinuousClock.now + interval
+                                await fallback(path)
+                                try await Task.sleep(until: next)
+                            }
+                        }
+                    }
+                }
+            }
+            try await body()
+        }
+    }
 }
 
 /// No answer to a command.

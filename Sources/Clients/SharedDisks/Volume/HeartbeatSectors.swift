@@ -28,7 +28,8 @@ public struct HeartbeatSectors: Sendable {
 
     /// Writes a node's heartbeat. It need not survive a power cut, so the array's cache is not flushed.
     public func write(_ heartbeat: StorageHeartbeat, of node: NodeID) async throws(SharedDiskError) {
-        let sector = sector(Self.heartbeatMagic, node, [heartbeat.incarnation, heartbeat.counter, UInt64(heartbeat.condition.rawValue)])
+        let (condition, timeout) = (UInt64(heartbeat.condition.rawValue), UInt64((heartbeat.timeout / .milliseconds(1)).rounded()))
+        let sector = sector(Self.heartbeatMagic, node, [heartbeat.incarnation, heartbeat.counter, condition, timeout])
         try await disk.write(byteOffset: VolumeLayout.heartbeatOffset(slot: node.heartbeatSlot), bytes: sector, durable: false)
     }
 
@@ -39,11 +40,13 @@ public struct HeartbeatSectors: Sendable {
         let stride = Int(VolumeLayout.stride)
         let bytes = try await disk.read(byteOffset: VolumeLayout.heartbeatOffset(slot: first), count: (last - first + 1) * stride)
         return nodes.reduce(into: [:]) { found, node in
-            guard let values = values(in: bytes[((node.heartbeatSlot - first) * stride)...], Self.heartbeatMagic, node, count: 3) else {
+            guard let values = values(in: bytes[((node.heartbeatSlot - first) * stride)...], Self.heartbeatMagic, node, count: 4) else {
                 return
             }
             let condition = StorageHeartbeat.Condition(rawValue: UInt32(clamping: values[2])) ?? .running
-            found[node] = StorageHeartbeat(incarnation: values[0], counter: values[1], condition: condition)
+            // Earlier versions leave the timeout zero, and use the default.
+            let timeout = max(.milliseconds(UInt32(clamping: values[3])), HeartbeatTiming.timeout)
+            found[node] = StorageHeartbeat(incarnation: values[0], counter: values[1], condition: condition, timeout: timeout)
         }
     }
 

@@ -1,5 +1,7 @@
 import ClusterAPI
 import ClusterModel
+import Membership
+import NodeContext
 
 extension MembershipService {
     /// The endpoints that this component handles.
@@ -38,6 +40,7 @@ extension MembershipService {
         Route(Endpoints.testFenceDevice) { try await $0.testFenceDevice(of: $1.name()) },
         Route(Endpoints.fenceAgent) { try await $0.fenceAgent($1.text("agent")) },
         Route(Endpoints.askFenceDevice) { try await $0.askFenceDevice(of: $1.name()) },
+        Route(Endpoints.grantPeerLease) { try await $0.context.engine.grantLease($1.body) },
         Route(Endpoints.prepareJoin) { try await $0.prepareJoin($1.body) },
         Route(Endpoints.deliverMembership) { try await $0.deliverMembership($1.body) },
         Route(Endpoints.activateMembership) { try await $0.activateMembership($1.body) },

@@ -58,6 +58,9 @@ extension MembershipService {
         report.stopsPausedVMs = state.pauseLimitSeconds != nil
         report.isolationLimitSeconds = state.isolationLimitSeconds
         report.tokenMilliseconds = Int(state.tokenTimeout / .milliseconds(1))
+        if state.hasLevel(ClusterState.protectionLevel) {
+            report.heartbeatTimeoutMilliseconds = Int(state.heartbeatTimeout / .milliseconds(1))
+        }
         report.usesMigrationNetwork = state.quorum.resilience?.usesMigrationNetwork ?? state.hasLevel(ClusterState.isolationLevel)
         return report
     }

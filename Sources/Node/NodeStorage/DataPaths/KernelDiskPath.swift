@@ -201,6 +201,7 @@ final class KernelDiskSession: ServingSession {
     func close() async {}
     func disk(_ lun: LogicalUnitNumber) -> KernelDisk? { transport.disk(lun) }
     func accessibleByteCount(of lun: LogicalUnitNumber) -> UInt64? { transport.accessibleByteCount(of: lun) }
+    func redundantPaths(to lun: LogicalUnitNumber) -> [any SCSITransport] { transport.redundantPaths(to: lun) }
     func rescan(_ lun: LogicalUnitNumber) async throws { try await transport.rescan(lun) }
 
     fileprivate func release(_ disk: DiskID, at lun: LogicalUnitNumber) {

@@ -13,6 +13,8 @@ struct MemberEvidence: Hashable, Sendable, Codable {
     var standing = ""
     var quorum = Quorum()
     var witness: WitnessLine?
+    /// Absent from an older version.
+    var heartbeat: HeartbeatEvidence?
     var nodes: [NodeLine] = []
     /// Every machine of the configuration.
     var machines: [MachineLine] = []

@@ -36,6 +36,7 @@ enum MemberProbe {
         evidence.standing = standing.sentence { state.name(of: $0) }
         evidence.quorum = quorum(state, standing.quorum(of: state, on: context.node))
         evidence.witness = witness(state, standing)
+        evidence.heartbeat = await HeartbeatEvidence.collect(state, context)
         evidence.nodes = state.nodes.values.sorted { $0.id < $1.id }.map { node in
             .init(
                 name: node.name, presence: node.presence, service: node.service, votes: state.votes.nodes[node.id, default: 0],

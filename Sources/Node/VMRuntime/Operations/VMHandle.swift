@@ -122,7 +122,10 @@ extension VMHandle {
     }
 
     package func silence(of process: MachineProcess) -> String {
-        "The QEMU process of \(name) (PID \(process.processID)) does not respond. Power it off with: " + "apus vm stop \(name) --force"
+        "The QEMU process of \(name) (PID \(process.processID)) does not respond. "
+            + (tools.heartbeat.isStalled
+                ? "This node is waiting for a volume. Check the SAN and leave the VM on: it continues when storage responds."
+                : "If this persists while storage is healthy, power it off with: apus vm stop \(name) --force")
     }
 }
 

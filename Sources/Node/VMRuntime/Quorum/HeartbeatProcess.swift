@@ -35,6 +35,9 @@ final class HeartbeatProcess: Sendable {
         return assignment.allowsIsolation ? .valid : .unused
     }
 
+    /// Whether QEMU may be unresponsive only because it waits for a volume or was suspended.
+    var isStalled: Bool { assignment.map(directory.isStalled) == true || directory.areGuestsSuspended }
+
     func assign(_ new: HeartbeatAssignment?) throws {
         guard new != assignment else { return }
         try directory.assign(new)

@@ -92,7 +92,8 @@ actor HeartbeatSupervisor: MachinePart {
         }
         return HeartbeatAssignment(
             cluster: member.clusterID, node: own.id, volumes: entries, lastLoss: own.lossIndex ?? 0,
-            allowsIsolation: state.isolationLimitSeconds != 0, hasWatchdog: context.settings.watchdog != nil)
+            allowsIsolation: state.isolationLimitSeconds != 0, hasWatchdog: context.settings.watchdog != nil,
+            timeoutMilliseconds: state.quorum.resilience?.heartbeatTimeoutMilliseconds)
     }
 
     /// Finds out whether the VMs of a node without quorum would be better off on another node.

@@ -56,6 +56,7 @@ struct ClusterQuorum: AsyncParsableCommand {
                   apus cluster quorum set --witness-maintenance on
                   apus cluster quorum set --dynamic off --stop-after 120
                   apus cluster quorum set --isolation-limit 4min --token-timeout 3s
+                  apus cluster quorum set --heartbeat-timeout 20s
                 """)
         @Option(
             help: ArgumentHelp("Set the quorum model: auto, or one of the models above.", valueName: "model"),
@@ -84,17 +85,25 @@ struct ClusterQuorum: AsyncParsableCommand {
                 "Set Corosync's token timeout, 1s to 5s. Detecting a failure takes about twice as long. (default: 1s)", valueName: "time"),
             transform: Units.parseMilliseconds)
         var tokenTimeout: Int?
+        @Option(
+            help: ArgumentHelp(
+                "Set the storage heartbeat timeout, 2.2s to 60s. Failover after a power cut waits this long. (default: 2.2s)",
+                valueName: "time"),
+            transform: Units.parseMilliseconds)
+        var heartbeatTimeout: Int?
         @Option(help: ArgumentHelp("Use the migration network while the cluster network is down. (default: on)", valueName: "on|off"))
         var migrationFallback: String?
         @Flag(help: "Do not ask for confirmation.") var yes = false
         @OptionGroup var connection: ConnectionOptions
 
         func validate() throws {
-            let settings: [Any?] = [model, dynamic, stopAfter, witnessMaintenance, isolationLimit, tokenTimeout, migrationFallback]
+            let settings: [Any?] = [
+                model, dynamic, stopAfter, witnessMaintenance, isolationLimit, tokenTimeout, heartbeatTimeout, migrationFallback,
+            ]
             guard witness != nil || settings.contains(where: { $0 != nil }) else {
                 throw ValidationError(
                     "Specify a setting to change: --model, --witness, --witness-maintenance, --dynamic, --stop-after, --isolation-limit, "
-                        + "--token-timeout or --migration-fallback.")
+                        + "--token-timeout, --heartbeat-timeout or --migration-fallback.")
             }
             if witness != nil, settings.contains(where: { $0 != nil }) {
                 throw ValidationError("--witness cannot be combined with other settings. Replace the witness first, then change the rest.")
@@ -129,6 +138,7 @@ struct ClusterQuorum: AsyncParsableCommand {
             if isolationLimit == .unlimited { request.hasIsolationLimit = false }
             request.isolationLimitSeconds = isolationLimit?.seconds
             request.tokenMilliseconds = tokenTimeout
+            request.heartbeatTimeoutMilliseconds = heartbeatTimeout
             request.usesMigrationNetwork = migrationFallback.map { $0 == "on" }
             let report = try await client.call(Endpoints.setQuorum, body: request)
             try show(report) { ClusterText.quorum(report) }
@@ -244,6 +254,7 @@ enum ClusterText {
             pairs.append(("Isolation", report.isolationLimitSeconds.map { "a node is fenced after \($0) s" } ?? "no time limit"))
         }
         pairs.append(("Token timeout", report.tokenMilliseconds.map { "\($0) ms" }))
+        pairs.append(("Heartbeat", report.heartbeatTimeoutMilliseconds.map { "times out after \($0) ms" }))
         pairs.append(("Fallback", report.usesMigrationNetwork.map { $0 ? "migration network" : "off" }))
         return Table.list(pairs) + "\n\n" + nodes(report) + warnings(report)
     }

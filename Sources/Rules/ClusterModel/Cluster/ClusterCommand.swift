@@ -187,7 +187,8 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
         case .changeLeases: ClusterState.concurrencyLevel
         case .changeReplication, .changeReplicas, .changeSites: ClusterState.siteLevel
         case .changeBackups(let change): change.level
-        case .nodeLate, .setIsolated, .requestFence, .setResilience: ClusterState.isolationLevel
+        case .nodeLate, .setIsolated, .requestFence: ClusterState.isolationLevel
+        case .setResilience(let settings, _): settings.level
         case .recordTask: ClusterState.protectionLevel
         case .transaction(let commands, _): commands.reduce(ClusterState.concurrencyLevel) { max($0, $1.level) }
         default: 1

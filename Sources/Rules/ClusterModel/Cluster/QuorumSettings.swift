@@ -27,6 +27,8 @@ public struct QuorumSettings: Hashable, Sendable, Codable {
     public var secondsUntilStop: Int
     /// nil until an administrator changes one of these settings.
     public var resilience: ResilienceSettings?
+    /// The highest heartbeat timeout that was ever set; nil if none was set.
+    public var longestHeartbeatTimeoutMilliseconds: Int?
 
     public static let defaultSecondsUntilStop = 60
     /// What ``secondsUntilStop`` may be. At most a day: a guest paused for longer has lost every connection anyway.

@@ -8,6 +8,8 @@ public struct ResilienceSettings: Hashable, Sendable, Codable {
     public var tokenMilliseconds: Int?
     /// Whether Corosync and the node-to-node API fall back to the migration network. Default: true.
     public var usesMigrationNetwork: Bool?
+    /// A lost node is fenced when its storage heartbeat has stopped for this time. Default: ``HeartbeatTiming/timeout``.
+    public var heartbeatTimeoutMilliseconds: Int?
 
     /// The token timeout of a new cluster.
     public static let defaultTokenMilliseconds = 1_000
@@ -15,6 +17,8 @@ public struct ResilienceSettings: Hashable, Sendable, Codable {
     public static let allowedTokenMilliseconds = 1_000...5_000
     /// Up to a week.
     public static let allowedIsolationLimitSeconds = 0...604_800
+    /// From the default to one minute.
+    public static let allowedHeartbeatTimeoutMilliseconds = 2_200...60_000
 
     /// Creates the default settings.
     public init() {}
@@ -28,8 +32,15 @@ public struct ResilienceSettings: Hashable, Sendable, Codable {
         if let token = tokenMilliseconds, !tokens.contains(token) {
             return "The token timeout must be between \(tokens.lowerBound) and \(tokens.upperBound) ms, not \(token) ms."
         }
+        let timeouts = Self.allowedHeartbeatTimeoutMilliseconds
+        if let timeout = heartbeatTimeoutMilliseconds, !timeouts.contains(timeout) {
+            return "The heartbeat timeout must be between \(timeouts.lowerBound) and \(timeouts.upperBound) ms, not \(timeout) ms."
+        }
         return nil
     }
+
+    /// The configuration level that these settings need.
+    var level: Int { heartbeatTimeoutMilliseconds == nil ? ClusterState.isolationLevel : ClusterState.protectionLevel }
 }
 
 extension ClusterState {
@@ -46,6 +57,16 @@ extension ClusterState {
     /// Corosync's token timeout for two nodes.
     public var tokenTimeout: Duration {
         .milliseconds(quorum.resilience?.tokenMilliseconds ?? ResilienceSettings.defaultTokenMilliseconds)
+    }
+
+    /// How long the storage heartbeat of a lost node must have stopped before its VMs start on other nodes.
+    public var heartbeatTimeout: Duration {
+        quorum.resilience?.heartbeatTimeoutMilliseconds.map { .milliseconds($0) } ?? HeartbeatTiming.timeout
+    }
+
+    /// An upper bound for the heartbeat timeout of any node, even one that has missed changes to the setting.
+    public var longestHeartbeatTimeout: Duration {
+        max(heartbeatTimeout, .milliseconds(quorum.longestHeartbeatTimeoutMilliseconds ?? 0))
     }
 
     /// Whether the migration network is a Corosync link. Each node needs a separate address on it, all of one IP version.

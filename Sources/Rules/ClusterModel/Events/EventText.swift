@@ -192,7 +192,7 @@ struct EventText {
         """
         Isolation limit: \(f["isolationLimitSeconds"].map { "\($0) s" } ?? "none"). Token timeout: \(f.tokenMilliseconds) ms. \
         Fallback to the migration network: \(onOff("migrationNetwork")). \(pauseLimit)
-        """
+        """ + (f["heartbeatTimeoutMilliseconds"].map { " Heartbeat timeout: \($0) ms." } ?? "")
     }
     private var network: String {
         guard let uplink = f["uplink"] else { return "no uplink" }

@@ -16,15 +16,18 @@ public struct StorageHeartbeat: Hashable, Sendable {
     public var counter: UInt64
     /// The node reports it only while it has no quorum.
     public var condition: Condition
+    /// The heartbeat timeout from which the writer derives its lease. An isolated node does not learn of a change to the setting.
+    public var timeout: Duration
 
     /// The number of nodes whose heartbeats fit on a volume.
     public static let slotCount = 896
 
     /// Creates a heartbeat.
-    public init(incarnation: UInt64, counter: UInt64, condition: Condition) {
+    public init(incarnation: UInt64, counter: UInt64, condition: Condition, timeout: Duration = HeartbeatTiming.timeout) {
         self.incarnation = incarnation
         self.counter = counter
         self.condition = condition
+        self.timeout = timeout
     }
 }
 
@@ -32,12 +35,15 @@ public struct StorageHeartbeat: Hashable, Sendable {
 public enum HeartbeatTiming {
     /// Between two writes, and between two reads.
     public static let interval = Duration.milliseconds(250)
-    /// How long a node without quorum may run its VMs after it sent a heartbeat that succeeded.
+    /// How long a node without quorum may run its VMs after it sent a heartbeat that succeeded, with the default timeout.
     public static let lease = Duration.seconds(2)
-    /// After this long without a new heartbeat, the lease has expired. A tenth is left for clocks of different speed.
+    /// The default of ``ClusterState/heartbeatTimeout``. It exceeds the lease by a tenth, for clocks of different speed.
     public static let timeout = lease * 11 / 10
-    /// The timeout for a node that is known to be isolated. Its VMs are paused meanwhile, which is better than a reboot.
+    /// The minimum timeout for a node that is known to be isolated. Its VMs are paused meanwhile, which is better than a reboot.
     public static let isolatedTimeout = Duration.seconds(10)
     /// How long a failover must promise to help before a live node is fenced. Ports of a switch do not return together.
     public static let failoverDelay = Duration.seconds(15)
+
+    /// The lease that belongs to a heartbeat timeout.
+    public static func lease(for timeout: Duration) -> Duration { timeout * 10 / 11 }
 }

@@ -30,16 +30,19 @@ public struct HeartbeatObservation: Hashable, Sendable {
         }
     }
 
+    /// The timeout of this heartbeat. The writer may still use an earlier, higher setting.
+    func timeout(in state: ClusterState) -> Duration { max(state.heartbeatTimeout, heartbeat?.timeout ?? .zero) }
+
     /// When the guests of a fenced node have certainly stopped.
     ///
     /// - Parameters:
     ///   - fencedAt: When the fence was complete. No later heartbeat renews the lease.
     ///   - observations: One for each volume of the node; nil where nothing was read.
-    public static func leaseEnd(fencedAt: Duration, _ observations: [HeartbeatObservation?]) -> Duration {
-        let lastSent = observations.map { observation in
-            guard let observation, observation.readAt >= fencedAt else { return fencedAt }
-            return min(observation.sentBefore, fencedAt)
+    public static func leaseEnd(fencedAt: Duration, _ observations: [HeartbeatObservation?], in state: ClusterState) -> Duration {
+        let ends = observations.map { observation -> Duration in
+            guard let observation, observation.readAt >= fencedAt else { return fencedAt + state.longestHeartbeatTimeout }
+            return min(observation.sentBefore, fencedAt) + observation.timeout(in: state)
         }
-        return lastSent.max().map { $0 + HeartbeatTiming.timeout } ?? fencedAt
+        return ends.max() ?? fencedAt
     }
 }

@@ -70,8 +70,8 @@ public struct LostNodeAssessment: Hashable, Sendable {
     public mutating func verdict(
         on node: ClusterNode, _ facts: Facts, in state: ClusterState, at now: Duration, wallTime: WallTime
     ) -> Verdict {
-        let timeout = node.isIsolated == true ? HeartbeatTiming.isolatedTimeout : HeartbeatTiming.timeout
-        let hasStopped = facts.observations.contains { $0.map { $0.unchangedFor >= timeout } ?? false }
+        let minimum = node.isIsolated == true ? HeartbeatTiming.isolatedTimeout : .zero
+        let hasStopped = facts.observations.contains { $0.map { $0.unchangedFor >= max($0.timeout(in: state), minimum) } ?? false }
         let isAlive =
             !hasStopped && !facts.observations.isEmpty && facts.observations.allSatisfy { ($0?.writtenAfter).map { $0 >= lostAt } ?? false }
         let isIsolated: Bool? = hasStopped || facts.observations.isEmpty ? false : isAlive ? true : nil
@@ -85,7 +85,9 @@ public struct LostNodeAssessment: Hashable, Sendable {
             if facts.observations.isEmpty { return .noHeartbeat }
             if hasStopped { return .heartbeatStopped }
             if let limit = state.isolationLimitSeconds, now - lostAt >= .seconds(limit) { return .limitReached }
-            return pending.flatMap { now - $0.since >= HeartbeatTiming.failoverDelay ? $0.reason : nil }
+            // A path failover can blind the leader for as long as it can stop a heartbeat.
+            let delay = max(HeartbeatTiming.failoverDelay, facts.isLeaderBlind ? state.heartbeatTimeout : .zero)
+            return pending.flatMap { now - $0.since >= delay ? $0.reason : nil }
         }
         return Verdict(isIsolated: isIsolated, fence: fence())
     }

@@ -41,12 +41,17 @@ extension ClusterState {
         settings.stopsPausedVMs = change.stopsPausedVMs ?? before.stopsPausedVMs
         settings.tokenMilliseconds = change.tokenMilliseconds ?? before.tokenMilliseconds
         settings.usesMigrationNetwork = change.usesMigrationNetwork ?? before.usesMigrationNetwork
+        settings.heartbeatTimeoutMilliseconds = change.heartbeatTimeoutMilliseconds ?? before.heartbeatTimeoutMilliseconds
         guard settings != before else { return }
+        if let timeout = settings.heartbeatTimeoutMilliseconds {
+            quorum.longestHeartbeatTimeoutMilliseconds = max(timeout, quorum.longestHeartbeatTimeoutMilliseconds ?? 0)
+        }
         quorum.resilience = settings == ResilienceSettings() ? nil : settings
         let fields = [
             "isolationLimitSeconds": isolationLimitSeconds?.description,
             "tokenMilliseconds": String(settings.tokenMilliseconds ?? ResilienceSettings.defaultTokenMilliseconds),
             "migrationNetwork": String(settings.usesMigrationNetwork != false), "pauseLimitSeconds": pauseLimitSeconds?.description,
+            "heartbeatTimeoutMilliseconds": settings.heartbeatTimeoutMilliseconds?.description,
         ]
         recordEvent(.resilienceSet, with: fields, at: place)
     }

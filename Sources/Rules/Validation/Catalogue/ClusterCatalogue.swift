@@ -1,7 +1,7 @@
 /// Whether a running cluster is whole, and what it could not survive.
 public enum ClusterCatalogue {
     public static let tests = [
-        quorum, witness, nodes, roles, resources, volumes, overlaps, configuration, certificates, fences, policies, capacity,
+        quorum, witness, nodes, roles, resources, volumes, overlaps, configuration, certificates, fences, heartbeat, policies, capacity,
     ]
 
     public static let quorum = test(
@@ -35,6 +35,9 @@ public enum ClusterCatalogue {
     public static let fences = test(
         "fences", "Pending fencing", proves: "No fencing operation is pending or waiting for confirmation.",
         cure: "Make sure that the node is off, then confirm this as described in the report.")
+    public static let heartbeat = test(
+        "heartbeat", "Storage heartbeat", proves: "The heartbeat timeout suits the storage paths and the watchdog of each node.",
+        cure: "Add a storage path, or raise the timeout with apus cluster quorum set --heartbeat-timeout.")
     public static let policies = test(
         "policies", "High availability policies", proves: "Every VM can fail over to another node if its node fails.",
         cure: "Provide the missing resources on another node, or add a node.")

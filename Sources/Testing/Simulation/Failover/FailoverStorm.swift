@@ -18,6 +18,12 @@ public enum FailoverStorm {
         case noGuardWithoutService
         /// A deliberate defect: a node renews its lease although it was fenced.
         case leaseWithoutRegistration
+        /// A deliberate defect: nodes request no peer lease.
+        case withoutPeerLease
+        /// A deliberate defect: a ring opens although its nodes have granted a peer lease to a node outside it.
+        case peerLeaseIgnored
+        /// A deliberate defect: heartbeats do not announce the timeout that their writer uses.
+        case timeoutNotAnnounced
     }
 
     /// - Parameter steps: Of trouble, a fiftieth of a second each; healing takes some more.
@@ -48,6 +54,7 @@ public enum FailoverStorm {
 
 extension FailoverWorld {
     mutating func disturb() {
+        if hasHeartbeats, random.chance(150) { return disturbLeases() }
         if hasHeartbeats, random.chance(350) { return disturbIsolation() }
         // Without a majority nothing fails over, so that is not for long.
         let missing = nodes.indices.filter { !nodes[$0].isHeard }
@@ -92,6 +99,7 @@ extension FailoverWorld {
         if !nodes[node].isOn { powerOn(node) }
         if nodes[node].isFrozen { thaw(node) }
         nodes[node].isCut = false
+        nodes[node].heartbeat.isCorosyncHung = false
         if !isRough || random.chance(500) { nodes[node].reachSAN() }
     }
     private mutating func cutFromSAN(_ node: Int) {
@@ -134,6 +142,7 @@ extension FailoverWorld {
         tell("-- all is repaired")
         for node in nodes.indices {
             (nodes[node].isOn, nodes[node].isFrozen, nodes[node].isCut) = (true, false, false)
+            nodes[node].heartbeat.isCorosyncHung = false
             nodes[node].isServiceHung = false
             if hasHeartbeats { guardGuests(node) }
             nodes[node].reachSAN()

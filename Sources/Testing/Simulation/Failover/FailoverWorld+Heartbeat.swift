@@ -7,7 +7,11 @@ struct SimulatedHeartbeat: Sendable {
     /// The volumes to write to, each with the key that the log has confirmed.
     var assignment: [Int: UInt64?] = [:]
     var allowsIsolation = true
+    var timeout = HeartbeatTiming.timeout
     var lease = HeartbeatLease()
+    var peerLease = PeerLease()
+    /// Whether the node is cut off only because its Corosync hangs. Its API works, and it does not learn of new rings.
+    var isCorosyncHung = false
     var guestGuard = GuestGuard()
     /// The volumes that listed no key of the node when they were read last.
     var fencedOn: Set<Int> = []
@@ -29,6 +33,7 @@ extension FailoverWorld {
             if now.rawValue.isMultiple(of: 200) {
                 writeHeartbeats(node)
                 readHeartbeats(node)
+                renewPeerLease(node)
             }
             guardGuests(node)
         }
@@ -57,11 +62,15 @@ extension FailoverWorld {
         }
         nodes[node].heartbeat.assignment = Dictionary(uniqueKeysWithValues: entries)
         nodes[node].heartbeat.allowsIsolation = nodes[node].view.isolationLimitSeconds != 0
+        let timeout = nodes[node].view.heartbeatTimeout
+        nodes[node].heartbeat.timeout = timeout
+        nodes[node].heartbeat.lease.limit(toTimeout: timeout, at: clock)
     }
 
     private mutating func writeHeartbeats(_ node: Int) {
-        guard !nodes[node].isOffSAN else { return }
-        let id = nodes[node].id
+        guard !nodes[node].isOffSAN, clock >= stallEnd else { return }
+        let (id, timeout) = (nodes[node].id, nodes[node].heartbeat.timeout)
+        let announced = variant == .timeoutNotAnnounced ? HeartbeatTiming.timeout : timeout
         for case (let place, let key?) in nodes[node].heartbeat.assignment {
             let link = nodes[node].links[place]
             if volumes[place].keys(of: id).isEmpty {
@@ -72,21 +81,32 @@ extension FailoverWorld {
             let isWritten =
                 volumes[place].keys.values.contains(key) && volumes[place].admits(link.nexus)
                 && (nodes[node].hasKernelDisks || link.gate == .served)
-            if isWritten { heartbeats[place][id] = StorageHeartbeat(incarnation: 1, counter: UInt64(now.rawValue), condition: .running) }
-            if isWritten || variant == .leaseWithoutRegistration { nodes[node].heartbeat.lease.renew(on: Self.disks[place], sentAt: clock) }
+            if isWritten {
+                heartbeats[place][id] = StorageHeartbeat(
+                    incarnation: 1, counter: UInt64(now.rawValue), condition: .running, timeout: announced)
+            }
+            if isWritten || variant == .leaseWithoutRegistration {
+                nodes[node].heartbeat.lease.renew(on: Self.disks[place], sentAt: clock, timeout: timeout)
+            }
         }
+    }
+
+    func storageLeaseEnd(_ node: Int) -> Duration? {
+        nodes[node].heartbeat.lease.end(on: nodes[node].heartbeat.assignment.keys.map { Self.disks[$0] })
     }
 
     /// The service pauses guests while it runs, and the heartbeat process suspends them while it does not.
     mutating func guardGuests(_ node: Int) {
         let heartbeat = nodes[node].heartbeat
-        let hasLease = heartbeat.lease.end(on: heartbeat.assignment.keys.map { Self.disks[$0] }).map { clock < $0 } ?? false
+        let hasLease = storageLeaseEnd(node).map { clock < $0 } ?? false
         let isInRing = ring.contains(nodes[node].id)
-        let isOpen = isInRing && !nodes[node].isDoubtful && nodes[node].epoch != 0
+        let isOpen = isInRing && isRingIntact && !nodes[node].isDoubtful && nodes[node].epoch != 0
         if !nodes[node].isServiceHung {
             if heartbeat.isServiceNew { nodes[node].standing = NodeStanding(now: clock) }
             nodes[node].heartbeat.isServiceNew = false
-            var facts = PartitionFacts(isQuorate: isOpen, isRingDecided: isOpen || !isInRing && nodes[node].epoch == 0, isEpochOpen: isOpen)
+            let isMinority = !isInRing && nodes[node].epoch == 0 && !heartbeat.isCorosyncHung
+            var facts = PartitionFacts(isQuorate: isOpen, isRingDecided: isOpen || isMinority, isEpochOpen: isOpen)
+            facts.hasPeerLease = !isOpen && heartbeat.peerLease.end(tables: [state.votes]).map { clock < $0 } == true
             facts.lease = !hasLease ? .expired : heartbeat.allowsIsolation ? .valid : .unused
             nodes[node].standing.step(facts, now: clock, secondsUntilStop: nil)
             followStanding(node)
@@ -125,7 +145,7 @@ extension FailoverWorld {
     // MARK: The heartbeats of the others
 
     private mutating func readHeartbeats(_ node: Int) {
-        guard !nodes[node].isOffSAN, !nodes[node].isServiceHung else { return }
+        guard !nodes[node].isOffSAN, clock >= stallEnd, !nodes[node].isServiceHung else { return }
         for other in nodes.indices where other != node {
             let id = nodes[other].id
             for place in volumes.indices {
@@ -158,6 +178,6 @@ extension FailoverWorld {
     /// When the guests of a node that has just been fenced have stopped.
     mutating func leaseEnd(of victim: NodeID, seenBy node: Int) -> Duration {
         readHeartbeats(node)
-        return HeartbeatObservation.leaseEnd(fencedAt: clock, observations(of: victim, by: node))
+        return HeartbeatObservation.leaseEnd(fencedAt: clock, observations(of: victim, by: node), in: nodes[node].view)
     }
 }

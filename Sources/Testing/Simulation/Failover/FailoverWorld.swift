@@ -19,6 +19,12 @@ struct FailoverWorld: Sendable {
     var heartbeats: [[NodeID: StorageHeartbeat]]
     /// The open partition; empty without a majority.
     var ring: [NodeID] = []
+    /// The nodes of Corosync's last ring. A peer lease can delay the opening of that ring.
+    var corosyncRing: [NodeID] = []
+    /// Corosync forms no new ring before this time.
+    var ringFormsAt = Duration.zero
+    /// The array completes no heartbeat command before this time.
+    var stallEnd = Duration.zero
     var epoch: UInt64 = 0
     var leader: NodeID?
     /// The ownership records on the shared disk.
@@ -105,7 +111,7 @@ struct FailoverWorld: Sendable {
     /// One thing happens somewhere.
     mutating func step() {
         now = WallTime(milliseconds: now.rawValue + 20)
-        if random.chance(40) { formRing() }
+        if random.chance(40), clock >= ringFormsAt { formRing() }
         if hasHeartbeats, now.rawValue.isMultiple(of: 100) { stepHeartbeats() }
         if random.chance(300) {
             let place = random.below(volumes.count)
@@ -127,6 +133,8 @@ struct FailoverWorld: Sendable {
     private mutating func formRing() {
         let heard = nodes.filter(\.isHeard).map(\.id)
         let next = heard.count * 2 > nodes.count ? heard : []
+        corosyncRing = heard
+        guard !isBlockedByPeerLease(next) else { return }
         guard next != ring else {
             if nodes.contains(where: { $0.id == leader && $0.isServiceHung }) { leader = random.pick(next) }
             return
