@@ -68,7 +68,15 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: 'If {{ $labels.node }} fails, {{ $value }} of its VMs cannot fail over.'
-          description: The other nodes do not have enough free memory. `apus cluster status` lists the affected VMs.
+          description: The other nodes cannot run these VMs. `apus cluster protection` shows the cause.
+
+      - alert: ApusProtection
+        expr: max by (job) (apus_cluster_protection) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: A protection or a redundant link does not work, or its state is unknown.
+          description: Run `apus cluster protection` to see the problems and their remedies.
 
       - alert: ApusWarnings
         expr: max by (job) (apus_cluster_warnings) > 0

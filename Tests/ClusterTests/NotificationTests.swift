@@ -47,7 +47,9 @@ extension ThreeNodeTests {
         try await receiver.wait(for: "Nobody hears.")
 
         let told = try await receiver.notifications.filter { $0.event.id > 0 }
-        let happened = try await next.events(after: 0).filter { $0.severity > .information && $0.id >= told.first?.event.id ?? 0 }
+        let happened = try await next.events(after: 0).filter {
+            ($0.severity > .information || $0.code == "protection-restored") && $0.id >= told.first?.event.id ?? 0
+        }
         #expect(told.map(\.event) == Array(happened.prefix(told.count)), "Once, and in order.")
         #expect(told.contains { $0.nodeName == leader.rawValue && $0.cluster == ClusterName(unchecked: "lab") })
         _ = try await next.waiting(.seconds(30)).call(Endpoints.removeReceiver, name)

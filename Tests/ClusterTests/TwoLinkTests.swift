@@ -43,8 +43,9 @@ struct TwoLinkTests {
                     try await stage.node(stage.nodes[1]).cut(network, isSilent: isSilent)
                     for node in stage.nodes { try await wait(stage, node, broken: [network]) }
                     try await stage.wait(open: stage.nodes, "one link is left")
-                    // Only what the story's own writer changes.
-                    let events = try await stage.client(of: stage.nodes[0]).events(after: before).filter { $0.kind != .quorumChanged }
+                    // Ignore the changes of the story's own writer, and the events about the link itself.
+                    let events = try await stage.client(of: stage.nodes[0]).events(after: before)
+                        .filter { $0.kind != .quorumChanged && $0.fields?["cluster-link-names"] == nil }
                     try await stage.node(stage.nodes[1]).restore(network)
                     for node in stage.nodes { try await wait(stage, node, broken: []) }
                     try await stage.wait(open: stage.nodes, "both links are back")

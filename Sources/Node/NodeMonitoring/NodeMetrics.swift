@@ -185,6 +185,7 @@ extension NodeMetrics.Cluster {
         if let report {
             addVotes(of: report, to: &text)
             addNodes(of: report, to: &text)
+            if let protection = report.protection { add(protection, of: report.cluster, to: &text) }
         }
         text.add(
             .gauge, "apus_machine_should_run", "Whether the desired state of a VM is running.",
@@ -194,6 +195,23 @@ extension NodeMetrics.Cluster {
             "Unix time of the newest backup of a VM in a backup plan, or 0 if the VM has no backup.",
             backups.sorted { $0.key < $1.key }.map { (["machine": $0.key.rawValue], Double($0.value.rawValue) / 1_000) })
         addDisks(to: &text)
+    }
+
+    private func add(_ protection: ProtectionReport, of cluster: String, to text: inout MetricsText) {
+        text.add(
+            .gauge, "apus_cluster_protection", "Protection verdict: 0 for OK, 1 for warning, 2 for critical, 3 for unknown.",
+            [(["cluster": cluster], Double(protection.verdict.exitCode))])
+        text.add(
+            .gauge, "apus_cluster_protection_problems", "Number of problems in `apus cluster protection`.",
+            ProtectionProblem.Kind.allCases.map { kind in (["kind": kind.rawValue], Double(protection.problems.count { $0.kind == kind })) }
+        )
+        var samples: [(MetricsText.Labels, Double)] = []
+        for vm in protection.machines {
+            for (kind, status) in [("failover", vm.failover), ("backup", vm.backup), ("replica", vm.replica)] where status.state != .off {
+                samples.append((["machine": vm.name.rawValue, "kind": kind], status.state == .protected ? 1 : 0))
+            }
+        }
+        text.add(.gauge, "apus_machine_protected", "Whether a configured protection of a VM is known to work.", samples)
     }
 
     private func addVotes(of report: ClusterStatusReport, to text: inout MetricsText) {

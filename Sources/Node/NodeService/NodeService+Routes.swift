@@ -24,6 +24,7 @@ extension NodeService {
         add(SupportService.routes) { $0.support }
         add(MembershipService.routes) { try $0.requireCluster().membership }
         add(PlacementService.routes) { try $0.requireCluster().placement }
+        add(ProtectionMonitor.routes) { try $0.requireCluster().protection }
         add(PairingService.routes) { try $0.requireCluster().sites }
         add(UserService.routes) { try $0.requireCluster().users }
         add(BackupService.routes) { try $0.requireCluster().backups }

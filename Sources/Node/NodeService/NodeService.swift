@@ -48,6 +48,8 @@ public struct NodeService: Service {
         let networks: NetworkService
         let notifications: NotificationService
         let placement: PlacementService
+        let protection: ProtectionMonitor
+        let condition: ConditionMonitor
         let failover: FailoverCoordinator
         let notifier: Notifier
     }
@@ -97,17 +99,21 @@ public struct NodeService: Service {
         if let context, let access {
             let backups = BackupService(
                 environment: environment, context: context, machines: machines, host: host, storage: storage, volumes: access)
+            let replication = ReplicationService(environment: environment, context: context, machines: machines, state: siteState)
+            let protection = ProtectionMonitor(environment: environment, context: context, machines: machines) {
+                await replication.statuses(in: $0)
+            }
             let membership = MembershipService(
                 environment: environment, context: context, machines: machines, storage: storage, backups: backups,
-                volumeMonitor: volumeMonitor, watchdog: watchdog, machineGroup: host.machineUser.groupID)
+                volumeMonitor: volumeMonitor, protection: protection, watchdog: watchdog, machineGroup: host.machineUser.groupID)
             let users = UserService(environment: environment, context: context)
-            let replication = ReplicationService(environment: environment, context: context, machines: machines, state: siteState)
             let sites = PairingService(environment: environment, context: context, handlers: replication.siteHandlers)
             cluster = ClusterComponents(
                 membership: membership, sites: sites, users: users, backups: backups, replication: replication,
                 networks: NetworkService(environment: environment, context: context, host: networks, storage: storage, machines: machines),
                 notifications: NotificationService(environment: environment, context: context),
-                placement: PlacementService(environment: environment, machines: machines),
+                placement: PlacementService(environment: environment, machines: machines), protection: protection,
+                condition: ConditionMonitor(environment: environment, context: context, storage: storage, volumes: access),
                 failover: FailoverCoordinator(
                     environment: environment, context: context, machines: machines, storage: storage, volumes: access),
                 notifier: Notifier(context: context, logger: logger))
@@ -156,8 +162,10 @@ public struct NodeService: Service {
                     group.addTask { await cluster.sites.run() }
                     group.addTask { await cluster.backups.run() }
                     group.addTask { await cluster.replication.run() }
+                    group.addTask { await cluster.condition.run() }
                     group.addTask { await cluster.failover.run() }
                     group.addTask { await cluster.notifier.run() }
+                    group.addTask { await cluster.protection.run() }
                 }
             }
         }

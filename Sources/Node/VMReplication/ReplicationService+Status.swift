@@ -40,7 +40,8 @@ extension ReplicationService {
         return measured.values.compactMap(\.self).sorted { $0.name < $1.name }
     }
 
-    private func statuses(in state: ClusterState) async -> [ReplicaStatus] {
+    /// The status of all replicated VMs, as their owners report it.
+    package func statuses(in state: ClusterState) async -> [ReplicaStatus] {
         let configured = state.machines.values.compactMap { ReplicaStatus($0, in: state) }.sorted { $0.name < $1.name }
         let replies = await Set(configured.compactMap(\.owner)).mapAtOnce { owner in
             await Result { () async throws(APIError) -> [UUID: ReplicaStatus] in

@@ -53,6 +53,7 @@ struct EventCodeTests {
     func everyCode() throws {
         let events =
             try finalState().history.dropFirst() + placementEvents() + PairingRulesTests.events() + TwoSiteStormTests.events()
+            + ProtectionEventTests.events()
             + QuarantineTests.events()
         // A cluster is created at level 1.
         #expect(

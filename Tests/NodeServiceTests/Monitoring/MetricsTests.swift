@@ -46,6 +46,8 @@ struct MetricsTests {
             isDynamic: true, secondsUntilStop: 60, votesPresent: 2, votesNeeded: 2, votesTotal: 3, tolerance: "", warnings: ["It is hot."],
             nodes: [.init(name: n1, id: id, state: .paused, votes: 1, isPresent: true, isCoordinator: true, machines: 1)], witness: nil,
             index: 1)
+        let vm = VMProtection(name: web, failover: .init(.unknown), backup: .init(.protected), replica: .init(.off))
+        report.protection = ProtectionReport(problems: [.init(.node, .unknown, "n2 does not respond.", remedy: "")], machines: [vm])
         report.shortages = [NodeShortage(node: n1, machines: [web], count: 1)]
         metrics.cluster = .init(
             report: report, machines: [web: .running],
@@ -82,6 +84,10 @@ struct MetricsTests {
         #expect(page["apus_migration_last_blackout_seconds", ["node": "n1"]] == 0.0415)
         #expect(page["apus_cluster_votes_present", ["cluster": "prod"]] == 2)
         #expect(page["apus_node_loss_stranded_machines", ["node": "n1"]] == 1)
+        let protected = ["failover", "backup", "replica"].map {
+            page["apus_machine_protected", ["machine": Self.web.rawValue, "kind": $0]]
+        }
+        #expect(protected == [0, 1, nil] && page["apus_cluster_protection_problems", ["kind": "node"]] == 1)
         #expect(page["apus_disk_free_bytes", ["disk": Self.disk.rawValue, "volume": "csv1"]] == Double(1 << 30))
         #expect(page["apus_disk_size_bytes", ["disk": "raw"]] == 512)
         #expect(page["apus_machine_last_backup_timestamp_seconds", ["machine": "web"]] == 90.5)

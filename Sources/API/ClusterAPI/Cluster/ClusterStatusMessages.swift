@@ -46,6 +46,10 @@ public struct ClusterStatusReport: Hashable, Sendable, Codable {
     /// The revision of the settings of automatic balancing.
     public var balancingRevision: Revision?
     public var warnings: [String]
+    /// The ``warnings`` that ``protection`` does not list as problems; nil from an older version.
+    public var otherWarnings: [String]?
+    /// Whether the VMs would survive the next failure; nil from an older version.
+    public var protection: ProtectionReport?
     public var nodes: [MemberLine]
     public var witness: WitnessLine?
     /// The last change of the configuration that this node knows.

@@ -13,6 +13,10 @@ extension Endpoints {
     public static let whatIf = Endpoint<WhatIfRequest, FailureForecast>(
         .post, "/v1/cluster/what-if", "Predict what happens to each VM if some nodes fail", for: .operators, role: .reader,
         allowsTagLimitedUsers: true, deadline: .seconds(15), maxRequestBytes: 64 << 10)
+    /// `apus cluster protection`.
+    public static let protection = Endpoint<NoContent, ProtectionReport>(
+        .get, "/v1/cluster/protection", "Check the protection of the cluster and of each VM", for: .operators,
+        allowsTagLimitedUsers: true, deadline: .seconds(8))
     /// `apus cluster auto-balance`.
     public static let balancing = Endpoint<NoContent, BalancingSettings>(
         .get, "/v1/cluster/balancing", "Get the settings of automatic balancing", for: .operators, deadline: .seconds(10))

@@ -127,6 +127,7 @@ extension NodeStatus: Narrowed {
         seen.facts?.machinesRunning = sight.counts[name] ?? 0
         seen.facts?.memoryPromisedMiB = nil
         seen.facts?.certificateWarning = nil
+        seen.facts?.condition = nil
         return seen
     }
 }
@@ -158,6 +159,8 @@ extension ClusterStatusReport: Narrowed {
         seen.configuration = sight.text(configuration)
         seen.tolerance = sight.text(tolerance)
         seen.shortages = nil
+        seen.protection = protection?.narrowed(to: sight)
+        seen.otherWarnings = nil
         seen.failoverObstacles = failoverObstacles?.filter { sight.sees($0.machine) }.map {
             FailoverObstacle(machine: $0.machine, cause: $0.cause, reason: sight.text($0.reason))
         }

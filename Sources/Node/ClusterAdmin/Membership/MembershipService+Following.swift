@@ -25,7 +25,6 @@ extension MembershipService {
         }
         follow(state)
         await lookAfterWatchdog(state)
-        await outlook.renew(in: state, after: .seconds(60))
         await endForgottenOperations(state)
         await lookAfterKeys(state)
         await tellEndings(state)

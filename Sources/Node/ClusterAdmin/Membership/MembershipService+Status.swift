@@ -12,13 +12,29 @@ extension MembershipService {
         let view = try await memberView()
         let quorum = view.standing.quorum(of: view.state, on: node)
         var report = report(of: view, quorum)
-        // Without quorum there is more to worry about.
-        guard report.isOpen else { return report }
-        await outlook.renew(in: view.state, after: .seconds(10))
-        report.warnings += await outlook.warnings(in: view.state) + volumeMonitor.warnings
-        report.failoverObstacles = await outlook.failoverObstacles(in: view.state)
-        // Where no node can be spared, nobody is left to take its machines.
-        if quorum.canSpareNode { report.shortages = await outlook.shortages(in: view.state) }
+        let (state, now) = (view.state, WallTime(Date()))
+        guard report.isOpen else {
+            report.protection = state.protectionWithoutQuorum(on: node, at: now)
+            return report
+        }
+        let (result, forecast, facts) = await protection.recent(in: state)
+        report.protection = result
+        for (_, facts) in facts.sorted(by: { $0.key < $1.key }) where state.nodes.count > 1 {
+            // This node reports its own certificate also without quorum.
+            report.warnings += [state.cpuWarning(about: facts), facts.node == node ? nil : facts.certificateWarning].compactMap(\.self)
+            report.warnings += state.networkWarnings(about: facts)
+        }
+        report.warnings += await volumeMonitor.warnings
+        let hasLinkProblem = result.problems.contains { $0.kind == .clusterLink }
+        let covered = state.replicationWarnings + (hasLinkProblem ? linkWarnings(of: view.standing, state) : [])
+        let backups = Set(state.backupWarnings(at: now)).subtracting(state.backupWarnings(at: now, includesVMResults: false))
+        report.otherWarnings = report.warnings.filter { warning in
+            !covered.contains(warning) && !backups.contains(warning) && !result.problems.contains { warning.hasPrefix($0.message) }
+        }
+        // In these two fields, an empty list promises a failover.
+        guard !forecast.machines.values.contains(where: { $0.outcome == .unknown }) else { return report }
+        report.failoverObstacles = forecast.obstacles
+        if quorum.canSpareNode { report.shortages = forecast.shortages }
         return report
     }
 

@@ -21,7 +21,7 @@ package actor MembershipService: ClusterComponent {
     nonisolated let volumeMonitor: VolumeMonitor
     /// The group that may read the certificates for migration streams.
     nonisolated let machineGroup: UInt32
-    nonisolated let outlook: LossOutlook
+    nonisolated let protection: ProtectionMonitor
     nonisolated let watchdog: WatchdogProcess
 
     /// Nothing starts the engine while something else stops it for good: Corosync takes a second to end, and answers meanwhile.
@@ -40,7 +40,7 @@ package actor MembershipService: ClusterComponent {
 
     package init(
         environment: NodeEnvironment, context: ClusterContext, machines: MachineService, storage: StorageAccess, backups: BackupService,
-        volumeMonitor: VolumeMonitor, watchdog: WatchdogProcess, machineGroup: UInt32
+        volumeMonitor: VolumeMonitor, protection: ProtectionMonitor, watchdog: WatchdogProcess, machineGroup: UInt32
     ) {
         self.environment = environment
         self.context = context
@@ -50,7 +50,7 @@ package actor MembershipService: ClusterComponent {
         self.volumeMonitor = volumeMonitor
         self.watchdog = watchdog
         self.machineGroup = machineGroup
-        outlook = LossOutlook(machines: machines)
+        self.protection = protection
         archive = EventArchive(folder: context.folder.path)
     }
 }

@@ -11,6 +11,7 @@ struct ClusterCommand: AsyncParsableCommand {
             EXAMPLES
               apus cluster create prod --nodes n1,n2 --token $(ssh n2 apus node token)
               apus cluster status
+              apus cluster protection
               apus cluster quorum
               apus cluster balance
               apus cluster what-if n2
@@ -21,7 +22,7 @@ struct ClusterCommand: AsyncParsableCommand {
             """,
         subcommands: [
             CreateCluster.self, ClusterStatus.self, ClusterQuorum.self, ClusterFencing.self, ClusterMemory.self, BalanceCluster.self,
-            AutoBalanceCommand.self, WhatIfCommand.self, UpdateCluster.self,
+            AutoBalanceCommand.self, WhatIfCommand.self, ProtectionCommand.self, UpdateCluster.self,
             ShutDownCluster.self, StartCluster.self, BackUpCluster.self, RestoreCluster.self, DestroyCluster.self,
         ])
 }

@@ -218,7 +218,7 @@ enum ClusterText {
         return
             [
                 Table.list([
-                    ("Cluster", report.cluster), ("Quorum", state(report)),
+                    ("Cluster", report.cluster), ("Quorum", state(report)), ("Protection", report.protection.map(ProtectionText.verdict)),
                     ("Votes", votes(report)), ("Tolerance", report.tolerance), ("Capacity", report.shortages.map(room)),
                     ("Configuration", report.configuration),
                     ("CPU", processor.map { "\($0.level.name)\(features), on every node" }),
@@ -289,6 +289,9 @@ enum ClusterText {
     }
 
     private static func warnings(_ report: ClusterStatusReport) -> String {
-        report.warnings.isEmpty ? "" : "\n\n" + report.warnings.map { "Warning: \($0)" }.joined(separator: "\n")
+        let lines =
+            (report.protection?.problems ?? []).map(ProtectionText.line)
+            + (report.otherWarnings ?? report.warnings).map { "Warning: \($0)" }
+        return lines.isEmpty ? "" : "\n\n" + lines.joined(separator: "\n")
     }
 }

@@ -98,10 +98,21 @@ struct VMCommand: AsyncParsableCommand {
             let status = try await client.machine(name)
             let hasCheck = status.state == .running && status.policy?.readiness != nil && !connection.json
             let readiness = hasCheck ? try await client.call(Endpoints.readiness, name) : nil
-            try show(status) { Self.text(status, readiness: readiness) }
+            let protection = connection.json ? [] : await protectionRows(from: client)
+            try show(status) { Self.text(status, readiness: readiness, protection: protection) }
         }
 
-        static func text(_ status: VMStatus, readiness: ReadinessStatus? = nil) -> String {
+        private func protectionRows(from client: NodeClient) async -> [(String, String?)] {
+            do {
+                let vm = try await client.clusterStatus().protection?.machines.first { $0.name == name }
+                return vm.map { ProtectionText.rows($0, now: Date()) } ?? []
+            } catch {
+                // A node that is not active in a cluster refuses the request.
+                return error.code == .refused ? [] : [("Protection", "unknown. \(error.message)")]
+            }
+        }
+
+        static func text(_ status: VMStatus, readiness: ReadinessStatus? = nil, protection: [(String, String?)] = []) -> String {
             let definition = status.machine.definition
             var pairs: [(String, String?)] = [
                 ("Name", definition.name.rawValue),
@@ -135,6 +146,7 @@ struct VMCommand: AsyncParsableCommand {
                 ("Ready", readiness.map { "\($0.state == .ready ? "yes" : "no"). \($0.detail)" }),
                 ("Policy", status.policy.map { PolicyText.settings(of: $0).joined(separator: " ") }),
             ]
+            pairs += protection
             for disk in definition.disks {
                 let place = status.machine.extents[disk.name].map { " on \($0.disk) at \(Units.bytes($0.byteOffset))" } ?? ""
                 let room = status.machine.room(of: disk.name)

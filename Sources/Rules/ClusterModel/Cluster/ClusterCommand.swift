@@ -39,6 +39,8 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
     case setBalancing(change: BalancingChange)
     /// Automatic balancing is about to migrate a VM. From level 14 on.
     case recordBalancing(move: BalanceMove)
+    /// Records that protections were lost or restored. From level 17 on.
+    case recordProtection(change: ProtectionChange)
     /// The last machine has left a draining node.
     case nodeDrained(node: NodeID)
     /// A quarantined node has been stable since the failure with this ``ClusterNode/lossIndex``. From level 17 on.
@@ -177,6 +179,7 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
         case .beginUpdate(let update): update.level
         case .nodeUpdated, .endUpdate: 5
         case .setMemoryPromise: 6
+        case .recordProtection: ClusterState.protectionLevel
         case .endQuarantine: ClusterState.protectionLevel
         case .setBalancing, .recordBalancing: ClusterState.operationsLevel
         case .endSession, .takeProof, .renewAuthority: 7

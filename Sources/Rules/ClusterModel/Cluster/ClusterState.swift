@@ -56,6 +56,8 @@ public struct ClusterState: Hashable, Sendable, Codable {
     public var leases: [ExtentLease]?
     /// The last tasks that committed their change, oldest first; nil for none. From level 17 on.
     public var taskReceipts: [TaskReceipt]?
+    /// The lost protections that an event has reported; nil for none. From level 17 on.
+    public var protectionAlerts: [ProtectionAlert]?
 
     public var witness = WitnessStatus(witness: .none, condition: .present, since: WallTime(milliseconds: 0))
     public var quorum = QuorumSettings(model: .nodeMajority)

@@ -63,6 +63,8 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
     case vmPolicyChanged = "vm-policy-changed"
     case vmDependencyRemoved = "vm-dependency-removed"
     case vmBalancing = "vm-balancing"
+    case protectionLost = "protection-lost"
+    case protectionRestored = "protection-restored"
     case balancingSet = "balancing-set"
     case replicationConfigured = "replication-configured"
     case replicationDisabled = "replication-disabled"
@@ -149,7 +151,7 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
             .noted
         case .memoryOvercommitSet: .memoryChanged
         case .replicationRuleSet, .replicationRuleRemoved, .replicationLate, .replicationCaughtUp: .noted
-        case .balancingSet, .vmBalancing: .noted
+        case .balancingSet, .vmBalancing, .protectionLost, .protectionRestored: .noted
         case .replicationConfigured, .replicationDisabled, .replicaCreated, .replicaFailedBack: .machineChanged
         case .replicaFailedOver, .vmSuperseded, .vmLeftSite, .vmArrivedAtSite: .machineMoved
         case .vmDependencyRemoved: .machineChanged

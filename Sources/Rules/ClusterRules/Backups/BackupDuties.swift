@@ -103,7 +103,9 @@ public struct BackupDuties: Hashable, Sendable {
 
 extension ClusterState {
     /// What is wrong with backups, each a sentence. As long as there is no plan nobody counts on any.
-    public func backupWarnings(at now: WallTime) -> [String] {
+    ///
+    /// - Parameter includesVMResults: Whether to include late and unverified backups, which the protection report also lists.
+    public func backupWarnings(at now: WallTime, includesVMResults: Bool = true) -> [String] {
         guard let plans = backups?.plans.values.map(\.plan), !plans.isEmpty else { return [] }
         let whole = machines.values.filter { $0.isBackedUpByPlans }.sorted { $0.name < $1.name }
         func sentence(_ machines: [ClusterMachine], _ text: String) -> [String] {
@@ -120,8 +122,9 @@ extension ClusterState {
         }
         return failedChecks + sentence(stray, "\(stray.count == 1 ? "is" : "are") not in any backup plan. See: apus backup list")
             + plans.sorted { $0.name < $1.name }.flatMap { plan in
-                let late = whole.filter { plan.includes($0.machine.definition) && isBackupLate(of: $0, by: plan.name, at: now) }
-                let doubted = whole.filter { plan.isVerified != false && $0.backups?[plan.name]?.verification?.problem != nil }
+                let checked = includesVMResults ? whole : []
+                let late = checked.filter { plan.includes($0.machine.definition) && isBackupLate(of: $0, by: plan.name, at: now) }
+                let doubted = checked.filter { plan.isVerified != false && $0.backups?[plan.name]?.verification?.problem != nil }
                 let advice = "in plan \(plan.name). See: apus backup show \(plan.name)"
                 return sentence(late, "\(late.count == 1 ? "has" : "have") no recent backup \(advice)")
                     + sentence(doubted, "\(doubted.count == 1 ? "has" : "have") no verified backup \(advice)")

@@ -131,7 +131,7 @@ struct FailureScenario {
 
 extension ClusterMachine {
     /// Why the new owner does not start the VM after a failover; nil if it does. A saved VM has not crashed, so it continues.
-    fileprivate var crashPolicyObstacle: String? {
+    var crashPolicyObstacle: String? {
         guard machine.definition.onCrash == .stop, savedState == nil else { return nil }
         return "The VM has the setting onCrash=stop, which also applies to a node failure."
     }

@@ -8,7 +8,10 @@ extension ClusterState {
     ///
     /// - Parameter known: The number of the newest event that it was sent.
     public func notification(to receiver: NotificationReceiver, after known: UInt64, at now: WallTime) -> EventNotification? {
-        let due = history.filter { $0.id > known && $0.severity >= receiver.leastSeverity }
+        let due = history.filter { event in
+            // A receiver that gets the loss of a protection also gets its return.
+            event.id > known && (event.code == EventCode.protectionRestored.rawValue ? .warning : event.severity) >= receiver.leastSeverity
+        }
         let late = due.lastIndex { now.rawValue - $0.time.rawValue > Self.longestDelay }
         if let late, late > 0 { return summary(of: Array(due[...late])) }
         return due.first.flatMap { notification(of: $0) }

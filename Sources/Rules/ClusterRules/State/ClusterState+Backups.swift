@@ -96,9 +96,14 @@ extension ClusterState {
             if problem == nil { run.doneCount += 1 } else { run.failed.append(machine) }
             backups?.plans[name]?.run = run
         }
-        if let problem {
+        // A repository outage affects every VM. The event at the end of the run lists all of them.
+        func isBelowLimit(_ code: EventCode) -> Bool {
+            guard hasLevel(Self.protectionLevel), let run = record.run, run.left.contains(machine) else { return true }
+            return history.count { $0.code == code.rawValue && $0.time >= run.beganAt && $0.fields?["plan"] == name.rawValue } < 5
+        }
+        if let problem, isBelowLimit(.backupFailed) {
             recordEvent(.backupFailed, .warning, node: inLog.owner, vm: machine, with: ["plan": name.rawValue], reason: problem, at: place)
-        } else if former?.problem != nil {
+        } else if problem == nil, former?.problem != nil, isBelowLimit(.backupRecovered) {
             recordEvent(.backupRecovered, node: inLog.owner, vm: machine, with: ["plan": name.rawValue], at: place)
         }
         // Once, and not every night.

@@ -100,7 +100,8 @@ struct LegacyEventText {
         case .vmPolicyChanged: "Where and when \(f.vm) runs was changed."
         case .replicationRuleSet, .replicationRuleRemoved, .replicationLate, .replicationCaughtUp: code.rawValue
         // These events do not occur below level 14.
-        case .nodeQuarantineEnded, .vmDependencyRemoved, .vmBalancing, .balancingSet, .replicationConfigured, .replicationDisabled,
+        case .nodeQuarantineEnded, .vmDependencyRemoved, .vmBalancing, .balancingSet, .protectionLost, .protectionRestored,
+            .replicationConfigured, .replicationDisabled,
             .replicaCreated,
             .replicaFailedOver, .replicaFailedBack, .vmSuperseded, .vmLeftSite, .vmArrivedAtSite:
             code.rawValue

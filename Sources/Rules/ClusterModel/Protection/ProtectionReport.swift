@@ -1,0 +1,143 @@
+public import Foundation
+
+/// Whether the VMs would survive the next failure, and what to repair (decision 0064).
+public struct ProtectionReport: Hashable, Sendable, Codable {
+    /// The severity of the worst problem.
+    public var verdict: ProtectionVerdict
+    /// The verdict in one line. It names no VMs.
+    public var summary: String
+    /// The most severe first. One problem can affect many VMs.
+    public var problems: [ProtectionProblem]
+    /// The effect of the failure of each node that is up.
+    public var nodes: [FailureImpact] = []
+    /// The effect of a witness failure; nil without a working witness.
+    public var witness: FailureImpact?
+    /// Sorted by name.
+    public var machines: [VMProtection] = []
+
+    /// Creates a report without nodes and VMs.
+    public init(verdict: ProtectionVerdict, summary: String, problems: [ProtectionProblem] = []) {
+        (self.verdict, self.summary, self.problems) = (verdict, summary, problems)
+    }
+
+    /// Sorts the problems, and derives the verdict and the summary.
+    public init(problems: [ProtectionProblem], machines: [VMProtection]) {
+        self.problems = problems.sorted { ($1.severity, $0.kind, $0.message) < ($0.severity, $1.kind, $1.message) }
+        self.machines = machines
+        verdict = self.problems.first?.severity ?? .ok
+        func vms(_ state: ProtectionStatus.State) -> String? {
+            let count = machines.count { $0.failover.state == state }
+            return count == 0 ? nil : count == 1 ? "1 VM" : "\(count) VMs"
+        }
+        let sentences: [String?] = [
+            problems.first { $0.kind == .quorum && $0.severity == .critical }?.message,
+            vms(.unprotected).map { "\($0) would not fail over." }, vms(.unknown).map { "Failover is unknown for \($0)." },
+            vms(.protected).map { "\($0) would fail over." },
+            problems.count == 1 ? "1 problem found." : "\(problems.isEmpty ? "No" : String(problems.count)) problems found.",
+        ]
+        summary = sentences.compactMap(\.self).joined(separator: " ")
+    }
+}
+
+/// The states of a monitoring plugin, the least severe first.
+public enum ProtectionVerdict: String, Hashable, Sendable, Codable, OrderedCases {
+    case ok, unknown, warning, critical
+
+    /// The exit code that Nagios and compatible systems expect.
+    public var exitCode: Int32 {
+        switch self {
+        case .ok: 0
+        case .warning: 1
+        case .critical: 2
+        case .unknown: 3
+        }
+    }
+}
+
+/// A missing protection or redundancy.
+public struct ProtectionProblem: Hashable, Sendable, Codable {
+    /// What is affected. The raw values are also stored in the configuration.
+    public enum Kind: String, Hashable, Sendable, Codable, OrderedCases {
+        case failover, quorum, node, storage, witness, fencing
+        case systemDisk = "system-disk"
+        case clusterLink = "cluster-link"
+        case storagePath = "storage-path"
+        case uplink, backup, replica
+    }
+
+    public var kind: Kind
+    public var severity: ProtectionVerdict
+    public var message: String
+    /// What the administrator can do.
+    public var remedy: String
+    /// The node that the problem is about.
+    public var node: NodeName?
+    /// The affected VMs.
+    public var machines: [VMName]
+
+    /// Creates a problem.
+    public init(
+        _ kind: Kind, _ severity: ProtectionVerdict, _ message: String, remedy: String, node: NodeName? = nil, machines: [VMName] = []
+    ) {
+        (self.kind, self.severity, self.message) = (kind, severity, message)
+        (self.remedy, self.node, self.machines) = (remedy, node, machines)
+    }
+}
+
+/// What the failure of one node, or of the witness, would do.
+public struct FailureImpact: Hashable, Sendable, Codable {
+    /// nil for the witness.
+    public var node: NodeName?
+    public var verdict: ProtectionVerdict
+    /// nil if that is unknown.
+    public var keepsQuorum: Bool?
+    /// A phrase such as "2 VMs would fail over".
+    public var summary: String
+
+    /// Creates the result for a node or the witness.
+    public init(node: NodeName?, verdict: ProtectionVerdict, keepsQuorum: Bool?, summary: String) {
+        (self.node, self.verdict, self.keepsQuorum, self.summary) = (node, verdict, keepsQuorum, summary)
+    }
+}
+
+/// The protection of one VM against the loss of its node, its data and its site.
+public struct VMProtection: Hashable, Sendable, Codable {
+    public var name: VMName
+    public var failover: ProtectionStatus
+    public var backup: ProtectionStatus
+    public var replica: ProtectionStatus
+
+    /// Creates the result for one VM.
+    public init(name: VMName, failover: ProtectionStatus, backup: ProtectionStatus, replica: ProtectionStatus) {
+        (self.name, self.failover, self.backup, self.replica) = (name, failover, backup, replica)
+    }
+}
+
+/// One kind of protection of one VM.
+public struct ProtectionStatus: Hashable, Sendable, Codable {
+    /// Whether the protection works.
+    public enum State: String, Hashable, Sendable, Codable, CaseIterable {
+        case protected
+        /// The protection is configured, but does not work or is late.
+        case unprotected
+        /// The first backup or recovery point does not exist yet, and is not late.
+        case pending
+        /// A fact that the result depends on is missing.
+        case unknown
+        /// The protection is not configured, or does not apply.
+        case off
+    }
+
+    public var state: State
+    /// Why the VM is not protected.
+    public var reason: String?
+    /// The node on which the VM would restart.
+    public var destination: NodeName?
+    /// The time of the newest good backup or recovery point.
+    public var newestAt: Date?
+
+    /// Creates a status.
+    public init(_ state: State, reason: String? = nil, destination: NodeName? = nil, newestAt: Date? = nil) {
+        (self.state, self.reason, self.destination, self.newestAt) = (state, reason, destination, newestAt)
+    }
+}
