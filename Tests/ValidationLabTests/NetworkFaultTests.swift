@@ -23,12 +23,13 @@ extension ValidationLab {
             return run
         }
 
-        @Test("Nothing broken: every test of the network passes, and that there is one network is told") func healthy() async throws {
+        @Test("Nothing broken: every test of the network passes, and the migration network provides redundancy") func healthy() async throws
+        {
             let run = try await ValidationStage.get().run(["network"])
             #expect(run.results.count == NetworkCatalogue.tests.count)
             let failed = run.results.filter { $0.verdict == .failure }
             #expect(failed.isEmpty, "\(failed.flatMap(\.complaints).map(\.reason))")
-            #expect(try run.findings("network/redundancy", .warning).map(\.subject) == [.node(Self.n1), .node(Self.n2)])
+            #expect(try run.findings("network/redundancy", .pass).map(\.subject) == [.node(Self.n1), .node(Self.n2)])
             // Every direction was measured.
             let measured = try run.result("network/throughput").findings.filter { !$0.figures.isEmpty }.map(\.subject.node)
             #expect(measured == [Self.n1, Self.n2])

@@ -80,7 +80,16 @@ struct NetworkJudgeTests {
         },
         Fault(NetworkCatalogue.sameSubnet, .warning, ["is not assigned to a network adapter"]) { $0.network.roles[0].subnet = nil },
         Fault(NetworkCatalogue.redundancy, .warning, ["n2 reaches the other nodes through only one network adapter, eth0"]) {
+            $0.network.roles.removeLast(2)
+        },
+        Fault(NetworkCatalogue.redundancy, .pass, ["uses the migration network through eth2"]) { $0.network.roles.remove(at: 1) },
+        Fault(NetworkCatalogue.redundancy, .warning, ["the node is isolated"]) {
             $0.network.roles.remove(at: 1)
+            $0.network.hasMigrationLink = false
+        },
+        Fault(NetworkCatalogue.redundancy, .warning, ["only one network adapter"]) {
+            $0.network.roles.remove(at: 1)
+            $0.network.adapters[2].lower = "eth0"
         },
         Fault(NetworkCatalogue.redundancy, .warning, ["use eth0"]) { $0.network.roles[1].adapter = "eth0" },
         Fault(NetworkCatalogue.redundancy, .warning, ["use eth0"]) {

@@ -29,9 +29,14 @@ struct InventoryCollector: Sendable {
         async let disks = sanDisks()
         async let ours = clusterDisks()
         let answers = await (tools, disks, ours)
+        // A cluster with one node has no links yet, so only its setting counts.
+        let hasMigrationLink = await context.cluster?.engine.view.flatMap { view -> Bool? in
+            view.state.nodes.count > 1 ? view.state.hasMigrationLink : view.state.quorum.resilience?.usesMigrationNetwork
+        }
         return await Self.offPool {
             var inventory = fill(NodeInventory(node: context.node, collectedAt: begin), answers.0, answers.1)
             inventory.storage.mark(answers.2)
+            inventory.network.hasMigrationLink = hasMigrationLink
             return inventory
         }
     }

@@ -139,12 +139,17 @@ enum AddressTests: TestFamily {
     // MARK: Redundancy
 
     static func redundancy(_ facts: CollectedFacts) -> TestOutcome {
-        TestOutcome(
+        let hasFallback = usesMigrationLink(facts.answers)
+        return TestOutcome(
             facts.eachNode { node in
                 guard let first = node.role("cluster"), let name = first.adapter,
                     let adapter = node.network.adapters.first(where: { $0.name == name })
                 else { return node.unknown("network adapters") }
-                guard let second = node.role("cluster2"), let other = second.adapter else { return single(node, first, adapter) }
+                let fallback = hasFallback ? migrationFallback(of: node, beside: first, adapter) : nil
+                guard let second = node.role("cluster2"), let other = second.adapter else {
+                    // A bond with a failed port needs a repair in any case.
+                    return (node.isBond(adapter.lower ?? name) ? nil : fallback) ?? single(node, first, adapter)
+                }
                 let base = adapter.lower ?? name
                 let otherBase = node.network.adapters.first { $0.name == other }.flatMap(\.lower) ?? other
                 if base == otherBase, !node.isBond(base) {
@@ -163,6 +168,27 @@ enum AddressTests: TestFamily {
                 }
                 return .pass(.node(node.node), "\(node.node) reaches the other nodes over two networks, through \(name) and \(other).")
             })
+    }
+
+    /// Whether the migration network is a cluster link, or becomes one when these nodes form a cluster.
+    private static func usesMigrationLink(_ nodes: [NodeInventory]) -> Bool {
+        let addresses = nodes.map { node in
+            NodeAddresses(
+                rings: ["cluster", "cluster2"].compactMap { node.role($0)?.address },
+                migration: (node.role("migration") ?? node.role("cluster"))?.address ?? "")
+        }
+        return NodeAddresses.allowMigrationLink(addresses) && !nodes.contains { $0.network.hasMigrationLink == false }
+    }
+
+    /// A pass if the migration network has its own subnet and its own working adapter.
+    private static func migrationFallback(of node: NodeInventory, beside first: AddressRole, _ adapter: AdapterFacts) -> ValidationFinding?
+    {
+        guard let migration = node.role("migration"), migration.subnet != first.subnet,
+            let other = node.network.adapters.first(where: { $0.name == migration.adapter }), other.hasCarrier == true,
+            other.lower ?? other.name != adapter.lower ?? adapter.name
+        else { return nil }
+        return .pass(
+            .node(node.node), "If \(adapter.name) on \(node.node) fails, the cluster uses the migration network through \(other.name).")
     }
 
     private static func single(_ node: NodeInventory, _ first: AddressRole, _ adapter: AdapterFacts) -> ValidationFinding {
@@ -189,8 +215,8 @@ enum AddressTests: TestFamily {
             cure: spare.map { _ in
                 """
                 Connect the nodes with a second network that has its own switch, and set it as addresses.cluster2 in each node.yaml. \
-                If you have no second network, use the migration network: set each node's migration address as addresses.cluster2 as \
-                well.
+                If you have no second network, give the migration network its own adapter on every node, and keep the fallback to \
+                it enabled. See: apus cluster quorum
                 """
             })
     }

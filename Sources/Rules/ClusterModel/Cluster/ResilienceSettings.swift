@@ -72,8 +72,15 @@ extension ClusterState {
     /// Whether the migration network is a Corosync link. Each node needs a separate address on it, all of one IP version.
     public var hasMigrationLink: Bool {
         guard hasLevel(Self.isolationLevel), quorum.resilience?.usesMigrationNetwork != false, nodes.count > 1 else { return false }
-        let addresses = Set(nodes.values.map(\.addresses.migration))
-        return addresses.count == nodes.count && addresses.isDisjoint(with: nodes.values.flatMap(\.addresses.rings))
+        return NodeAddresses.allowMigrationLink(nodes.values.map(\.addresses))
+    }
+}
+
+extension NodeAddresses {
+    /// Whether nodes with these addresses can use the migration network as a Corosync link.
+    public static func allowMigrationLink(_ nodes: [NodeAddresses]) -> Bool {
+        let addresses = Set(nodes.map(\.migration))
+        return addresses.count == nodes.count && addresses.isDisjoint(with: nodes.flatMap(\.rings))
             && Set(addresses.map { $0.contains(":") }).count == 1
     }
 }
