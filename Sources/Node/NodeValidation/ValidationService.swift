@@ -106,7 +106,8 @@ public actor ValidationService: Service {
         let context = ProbeContext(
             run: request.run, node: configuration.node, configuration: configuration, addresses: localAddresses, host: service.host,
             storage: service.storage, held: probeResources, traces: traces, guests: probeGuests,
-            machines: { [service] in try await service.machines.ownMachines() }, peers: service.peers, cluster: service.context,
+            machines: { [service] in try await service.machines.ownMachines() },
+            nodes: { [service] in try await service.machines.nodes() }, peers: service.peers, cluster: service.context,
             networks: service.networks, logger: logger)
         do { return try await TestFamilies.answer(request, context) } catch {
             throw error as? APIError ?? APIError(.failed, "\(error)", node: configuration.node)

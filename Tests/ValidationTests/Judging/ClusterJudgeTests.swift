@@ -79,13 +79,41 @@ import Validation
         )
     }
 
+    /// The forecast for the VMs of the evidence, on nodes with these inventories.
+    private static func failover(_ evidence: ClusterEvidence, _ facts: CollectedFacts) -> FailoverEvidence {
+        var (state, nodes, condition) = (ClusterState(), [NodeID: NodeFacts](), NodeCondition())
+        condition.volumes = [VolumeCondition(disk: disk, label: "csv1", access: .registered)]
+        condition.hasWitnessAccess = true
+        for (number, host) in facts.answers.enumerated() {
+            guard let id = NodeID(rawValue: UInt16(number + 1)) else { continue }
+            state.nodes[id] = ClusterNode(
+                id: id, name: host.node, addresses: .init(rings: [], migration: ""), presence: .up, joinedAt: now,
+                certificate: member().nodes[0].certificate)
+            nodes[id] = NodeFacts(
+                node: host.node, apusVersion: "", qemuVersion: "", acceleration: .kvm, accelerationEvidence: "",
+                machineTypes: host.hypervisor.machineTypes, cpuModels: host.hypervisor.cpuModels, memoryTotalMiB: 16_384,
+                memoryAvailableMiB: Int((host.hardware.memory.availableBytes ?? 0) >> 20), bridges: host.network.bridges.map(\.name),
+                disks: [disk], machinesRunning: 0, acceptsPostCopy: false)
+            nodes[id]?.condition = condition
+        }
+        state.witness.witness = .disk(id: DiskID("naa.1"))
+        state.votes = VoteTable(nodes: state.nodes.mapValues { _ in 1 }, witness: 1)
+        state.disks[disk] = ClusterDisk(id: disk, use: .clusterSharedVolume(id: volume, label: "csv1"), addedAt: now)
+        for vm in evidence.best?.machines ?? [] {
+            state.machines[vm.name] = state.node(named: vm.owner).map {
+                ClusterMachine(machine: vm.machine, owner: $0.id, epoch: 1, desired: vm.desired)
+            }
+        }
+        return FailoverEvidence(of: state, facts: nodes, at: now)
+    }
+
     private static func outcomes(_ evidence: ClusterEvidence, _ facts: CollectedFacts, witness: UInt64? = 40) -> [String: TestOutcome] {
         [
             "quorum": MemberTests.quorum(evidence), "nodes": MemberTests.nodes(evidence),
             "configuration": MemberTests.configuration(evidence, witnessIndex: witness),
             "certificates": MemberTests.certificates(evidence, now: now), "fences": MemberTests.fences(evidence, now: now),
             "roles": MachineTests.roles(evidence), "resources": MachineTests.resources(evidence, facts),
-            "policies": MachineTests.policies(evidence, facts), "capacity": MachineTests.capacity(evidence, facts),
+            "policies": FailoverChecks.policies(failover(evidence, facts)), "capacity": FailoverChecks.capacity(failover(evidence, facts)),
             "overlaps": MachineTests.overlaps(evidence), "volumes": MachineTests.volumes(n1, evidence.members[n1] ?? MemberEvidence()),
         ]
     }
@@ -185,10 +213,11 @@ import Validation
         Fault("a processor model that one node lacks", ["policies warning"], "CPU model Nehalem") { _, facts in
             facts.inventories[n2]?.hypervisor.cpuModels = ["qemu64"]
         },
-        Fault("no room elsewhere", ["capacity warning"], "do not have enough memory for web1") { _, facts in
+        Fault("no room elsewhere", ["capacity warning", "policies warning"], "do not have enough memory for web1") { _, facts in
             facts.inventories[n2]?.hardware.memory.availableBytes = 1 << 30
         },
-        Fault("room only where it cannot run", ["capacity warning"], "do not have enough memory for web1") { evidence, facts in
+        Fault("room only where it cannot run", ["capacity warning", "policies warning"], "do not have enough memory for web1") {
+            evidence, facts in
             everywhere(&evidence) { member in
                 guard let mac = MACAddress("52:54:00:00:00:01") else { return }
                 member.machines[0].machine.definition.interfaces = [VMInterface(name: "lan", mac: mac, bridge: "br7")]

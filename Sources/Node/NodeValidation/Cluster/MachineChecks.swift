@@ -12,9 +12,11 @@ enum MachineTests: TestFamily {
             ClusterCatalogue.volumes,
             .eachNode { node, context in volumes(node, try await context.ask(MemberQuestion(withVolumes: true), of: node)) }),
         NodeTest(ClusterCatalogue.overlaps, .whole { overlaps(try await $0.members()) }),
-        NodeTest(ClusterCatalogue.policies, .whole { policies(try await $0.members(), $0.facts) }),
-        NodeTest(ClusterCatalogue.capacity, .whole { capacity(try await $0.members(), $0.facts) }),
+        NodeTest(ClusterCatalogue.policies, .whole { try await FailoverChecks.judge($0, with: FailoverChecks.policies) }),
+        NodeTest(ClusterCatalogue.capacity, .whole { try await FailoverChecks.judge($0, with: FailoverChecks.capacity) }),
     ]
+
+    static let questions: [any ProbeQuestion.Type] = [FailoverQuestion.self]
 
     private static let noMachines = TestOutcome.notApplicable("The cluster has no VMs yet.")
 
@@ -106,14 +108,6 @@ enum MachineTests: TestFamily {
             + line.machine.neededDisks.filter { !disks.contains($0) }.map { "disk \($0)" }
     }
 
-    /// What keeps a node from running a machine, its memory apart.
-    private static func obstacles(to line: MemberEvidence.MachineLine, _ inventory: NodeInventory) -> [String] {
-        let (definition, hypervisor) = (line.machine.definition, inventory.hypervisor)
-        return lacking(line, inventory)
-            + (hypervisor.machineTypes.contains(definition.machineType) ? [] : ["machine type \(definition.machineType)"])
-            + (hypervisor.cpuModels.contains(definition.cpuModel) ? [] : ["CPU model \(definition.cpuModel)"])
-    }
-
     // MARK: Overlaps
 
     static func overlaps(_ evidence: ClusterEvidence) -> TestOutcome {
@@ -142,81 +136,6 @@ enum MachineTests: TestFamily {
         }
         let names = Set(found.flatMap { [$0.first, $0.second] }).sorted().map(\.rawValue)
         return TestOutcome(findings, headline: "\(NodeList.text(names)) overwrite each other's data")
-    }
-
-    // MARK: Policies
-
-    /// Every machine of a cluster is to go on when its node is lost: some other node must be able to run it.
-    static func policies(_ evidence: ClusterEvidence, _ facts: CollectedFacts) -> TestOutcome {
-        guard let best = evidence.best else { return MemberTests.nobodyKnows }
-        guard !best.machines.isEmpty else { return noMachines }
-        let findings = best.machines.map { line -> ValidationFinding in
-            let subject = FindingSubject.node(line.owner, item: line.name.rawValue)
-            var able: [NodeName] = []
-            var reasons: [String] = []
-            for inventory in facts.answers where inventory.node != line.owner {
-                let missing = obstacles(to: line, inventory)
-                if missing.isEmpty {
-                    able.append(inventory.node)
-                } else {
-                    reasons.append("\(inventory.node) lacks \(NodeList.text(missing))")
-                }
-            }
-            guard able.isEmpty else { return .pass(subject, "The VM can also run on \(NodeList.text(able)).") }
-            let why = reasons.isEmpty ? "no other node responds" : reasons.joined(separator: "; ")
-            return .warning(
-                subject, "\(line.name) can run only on \(line.owner): \(why).",
-                cure: "Add the missing resources to another node, or change the settings of \(line.name).")
-        }
-        return TestOutcome(findings)
-    }
-
-    // MARK: Capacity
-
-    /// What a node keeps for itself, as the rules of migration have it.
-    private static let reserveMiB = 128
-
-    /// Whether the others have memory for what each node runs. A machine goes only where nothing else keeps it from running; one that no other
-    /// node can run is told by ``policies(_:_:)``.
-    static func capacity(_ evidence: ClusterEvidence, _ facts: CollectedFacts) -> TestOutcome {
-        guard let best = evidence.best else { return MemberTests.nobodyKnows }
-        guard facts.subject.nodes.count > 1 else { return .notApplicable("There is only one node, so VMs cannot fail over.") }
-        let findings = best.nodes.map { lost -> ValidationFinding in
-            let subject = FindingSubject.node(lost.name)
-            let machines = best.machines.filter { $0.owner == lost.name && $0.desired == .running }
-            guard !machines.isEmpty else { return .pass(subject, "The node runs no VMs that would need to fail over.") }
-            var room: [NodeName: Int] = [:]
-            for node in facts.answers where node.node != lost.name {
-                room[node.node] = Int(clamping: (node.hardware.memory.availableBytes ?? 0) >> 20) - reserveMiB
-            }
-            // The largest first, each where most is left: what every failover tries, and good enough to tell whether there is room.
-            var homeless: [VMName] = []
-            for line in machines.sorted(by: { ($1.machine.definition.memoryMiB, $0.name) < ($0.machine.definition.memoryMiB, $1.name) }) {
-                let needed = line.machine.definition.memoryMiB
-                let able = facts.answers.filter { $0.node != lost.name && obstacles(to: line, $0).isEmpty }.map(\.node)
-                guard !able.isEmpty else { continue }
-                let candidates = room.filter { able.contains($0.key) }
-                guard let (node, left) = candidates.max(by: { ($0.value, $1.key) < ($1.value, $0.key) }), left >= needed else {
-                    homeless.append(line.name)
-                    continue
-                }
-                room[node] = left - needed
-            }
-            let total = machines.map(\.machine.definition.memoryMiB).reduce(0) { $0.addingReportingOverflow($1).partialValue }
-            let figures = [Figure("VM memory", Double(total) * 1_048_576, .bytes)]
-            guard homeless.isEmpty else {
-                return .warning(
-                    subject,
-                    """
-                    If \(lost.name) fails, the nodes that could take over do not have enough memory for \
-                    \(NodeList.text(homeless.map(\.rawValue))).
-                    """,
-                    cure: "Add memory or a node, or stop VMs that you do not need.", figures: figures)
-            }
-            let words = machines.count == 1 ? "the VM" : "the \(machines.count) VMs"
-            return .pass(subject, "The other nodes have enough memory for \(words) on this node (\(total) MiB).", figures: figures)
-        }
-        return TestOutcome(findings)
     }
 
     // MARK: Volumes

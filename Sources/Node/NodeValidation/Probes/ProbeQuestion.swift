@@ -36,6 +36,8 @@ struct ProbeContext: Sendable {
     let guests: ProbeGuests
     /// Machines that this node owns or receives.
     let machines: @Sendable () async throws -> [VMStatus]
+    /// Queries the facts of all nodes.
+    let nodes: @Sendable () async throws -> [NodeStatus]
     let peers: Peers
     /// nil with a fixed list of nodes.
     let cluster: ClusterContext?
