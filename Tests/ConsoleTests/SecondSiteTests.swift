@@ -38,6 +38,12 @@ struct SecondSiteTests {
         try await browser.picture("pair with a site")
         try await browser.click(.button, "Pair")
         try await browser.click(.link, "Edit site…", within: .seconds(60))
+        try await browser.write("7", into: "Quota (GiB)")
+        _ = try await hq.lab.apus(["site", "set", "dr", "--quota", "6G"])
+        try await browser.click(.button, "Save")
+        try await browser.see("changed by another request")
+        try await browser.click(.button, "Reload form")
+        try await browser.wait(until: "the form has the other change", "find('field', 'Quota (GiB)')?.value === '6'")
         try await browser.write("5", into: "Quota (GiB)")
         try await browser.click(.button, "Save")
         try await browser.see(row: "dr", "5 GiB", "br0=br0")
@@ -64,6 +70,8 @@ struct SecondSiteTests {
         try await hq.browser.see("Automatic", within: .seconds(90))
         try await hq.browser.see(row: "web1", "Replicated to dr", "OK", "Every 10 s")
         try await hq.browser.picture("replication")
+        try await hq.open("machines/web1")
+        try await hq.browser.see("The newest recovery point is", within: .seconds(90))
     }
 
     private func testFailover(_ dr: ConsoleStage) async throws {

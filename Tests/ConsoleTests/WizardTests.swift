@@ -180,12 +180,14 @@ extension ConsoleTests {
                     until: "the form has the other change", "find('field', 'Isolation limit (seconds)')?.value === '604800'")
                 try await browser.write("none", into: "Isolation limit (seconds)")
                 try await browser.write("1.5min", into: "Pause limit (seconds)")
+                try await browser.write("3s", into: "Storage heartbeat timeout (ms)")
                 try await browser.click(.button, "Next")
                 try await browser.see("Stopped after 90 s")
                 try await browser.click(.button, "Apply")
                 try await browser.click(.link, "Close")
                 try await browser.see("Cluster summary")
-                #expect(try await stage.client("n1").clusterStatus().secondsUntilStop == 90)
+                let status = try await stage.client("n1").clusterStatus()
+                #expect(status.secondsUntilStop == 90 && status.heartbeatTimeoutMilliseconds == 3_000)
             }
         }
     }

@@ -5,6 +5,7 @@ import { isOn, nameOf } from '../state/machines.js'
 import { order } from '../state/orders.js'
 import { mayRunHere } from '../state/replication.js'
 import { machineRefusal, refusal } from '../state/session.js'
+import { inactiveReason } from '../words/conditions.js'
 import { counted, some } from '../words/numbers.js'
 import { copyActions } from './copies.js'
 import { powerActions } from './power.js'
@@ -18,14 +19,19 @@ import { powerActions } from './power.js'
 export function machineActions(machines, session) {
   const names = machines.map(nameOf)
   const on = machines.filter(isOn)
+  // A VM in an unknown state can be running. Its owner can power it off if only QEMU is unresponsive.
+  const unknown = machines.filter(machine => machine.state === 'unknown')
+  const unknownReason = unknown.length ? inactiveReason(unknown[0]) : undefined
+  const hung = unknown.filter(machine => machine.processID)
   // Starting a VM that waits for its dependencies skips the wait.
-  const off = machines.filter(mayRunHere).filter(machine => !isOn(machine) || (machine.state === 'starting' && machine.policy?.startAfter))
+  const off = machines.filter(machine => mayRunHere(machine) && machine.state !== 'unknown')
+    .filter(machine => !isOn(machine) || (machine.state === 'starting' && machine.policy?.startAfter))
   const isOne = machines.length === 1
   const mayNot = machineRefusal(session, 'operator')
   const mayNotHere = refusal(session, 'operator')
-  const mayNotIfOff = mayNot ?? (on.length ? undefined : isOne ? 'The VM is not running.' : 'None of the VMs is running.')
+  const mayNotIfOff = mayNot ?? (on.length ? undefined : unknownReason ?? (isOne ? 'The VM is not running.' : 'None of the VMs is running.'))
   const mayNotIfOn = mayNot ?? (off.length ? undefined : !machines.every(mayRunHere) ? 'A VM that another site owns cannot start here.'
-    : isOne ? 'The VM is already running.' : 'All VMs are already running.')
+    : unknownReason ?? (isOne ? 'The VM is already running.' : 'All VMs are already running.'))
   const power = powerActions(machines, mayNot)
   const query = names.map(name => `machines=${encodeURIComponent(name)}`).join('&')
   return [
@@ -40,17 +46,17 @@ export function machineActions(machines, session) {
       ...power.filter(action => !action.isDangerous),
     ],
     isOne ? [
-      { label: 'Edit settings…', key: 'e', to: pageOf('machines', names[0], 'change'), reason: mayNot },
+      { label: 'Edit settings…', key: 'e', to: pageOf('machines', names[0], 'change'), reason: mayNot ?? unknownReason },
       { label: 'High availability…', key: 'w', to: pageOf('machines', names[0], 'policy'), reason: mayNotHere },
-      { label: 'Clone…', to: pageOf('machines', names[0], 'clone'), reason: mayNotHere },
+      { label: 'Clone…', to: pageOf('machines', names[0], 'clone'), reason: mayNotHere ?? unknownReason },
     ] : [],
-    isOne ? copyActions(machines[0], session) : [],
+    isOne ? copyActions(machines[0], session).map(action => ({ ...action, reason: action.reason ?? unknownReason })) : [],
     [
       ...power.filter(action => action.isDangerous),
-      { label: 'Power off…', run: () => turnOff(on), isDangerous: true, reason: mayNotIfOff },
+      { label: 'Power off…', run: () => turnOff([...on, ...hung]), isDangerous: true, reason: hung.length ? mayNot : mayNotIfOff },
       {
         label: 'Delete…', run: () => remove(machines), isDangerous: true,
-        reason: mayNotHere ?? (on.length ? 'Running VMs cannot be deleted.' : undefined),
+        reason: mayNotHere ?? (on.length ? 'Running VMs cannot be deleted.' : unknownReason),
       },
     ],
   ]
@@ -61,7 +67,7 @@ export function machineActions(machines, session) {
  * @param {VMStatus} machine
  */
 export const screenReason = machine =>
-  !machine.machine.definition.vnc ? 'The VM has no display. Use the serial console.' : isOn(machine) ? undefined : 'The VM is not running.'
+  !machine.machine.definition.vnc ? 'The VM has no display. Use the serial console.' : isOn(machine) ? undefined : inactiveReason(machine)
 
 /** @param {VMStatus[]} machines */
 const start = machines => machines.forEach(machine =>

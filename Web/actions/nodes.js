@@ -19,7 +19,7 @@ export function nodeActions({ name, state: lastState }, cluster, session) {
   const machines = machinesByOwner(cluster).get(name) ?? []
   const running = machines.filter(isOn).length
   const isHere = member?.isPresent ?? false
-  const takesNone = state === 'paused' || state === 'draining' || state === 'quarantined'
+  const canResume = state === 'paused' || state === 'draining' || state === 'quarantined'
   const mayNot = refusal(session, 'administrator')
   const silence = mayNot ?? (isHere ? undefined : 'The node is not responding.')
   /** @param {string} title @param {string} what @param {unknown} [body] */
@@ -32,11 +32,11 @@ export function nodeActions({ name, state: lastState }, cluster, session) {
       },
       {
         label: 'Pause', key: 'p', run: change('Pausing', 'pause', { drain: false }),
-        reason: silence ?? (takesNone ? 'The node already accepts no VMs.' : undefined),
+        reason: silence ?? (state === 'paused' || state === 'draining' ? 'The node already accepts no VMs.' : undefined),
       },
       {
         label: state === 'draining' ? 'Cancel drain' : 'Resume', key: 'r', run: change('Resuming', 'resume', { failback: false }),
-        reason: mayNot ?? (takesNone ? undefined : 'The node is not paused.'),
+        reason: mayNot ?? (canResume ? undefined : 'The node is not paused.'),
       },
       {
         label: 'Resume and fail back VMs', run: change('Resuming', 'resume', { failback: true }),

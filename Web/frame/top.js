@@ -1,23 +1,24 @@
 import { h, useEffect, useRef, useState } from '../parts/element.js'
 import { Icon, Sign } from '../parts/sign.js'
 import { pageOf } from '../state/address.js'
-import { outlook } from '../state/outlook.js'
 import { signOut } from '../state/session.js'
 import { useCluster, useStore } from '../state/store.js'
 import { tasksOf } from '../state/tasks.js'
 import { counted } from '../words/numbers.js'
+import { reportCondition } from '../words/protection.js'
 import { setting, toggleTheme } from './settings.js'
 
 /** @param {{ openPalette: () => void, toggleTasks: () => void, toggleDrawer: (name: string) => void }} props */
 export function Top({ openPalette, toggleTasks, toggleDrawer }) {
   const session = useStore(state => state.session)
   const cluster = useCluster()
-  const { tone, sentence } = outlook(cluster)
+  const isLive = useStore(state => state.connection.isLive)
+  const { tone, word: sentence } = reportCondition(isLive ? cluster.status?.protection : undefined)
   const running = tasksOf(cluster).filter(task => !task.outcome).length
   return h('header.top',
     h('button.tool.drawer', { onClick: () => toggleDrawer('tree'), 'aria-label': 'Cluster tree' }, h(Icon, { name: 'menu' })),
     h('a.brand', { href: pageOf() }, h('svg', { 'aria-hidden': true }, h('use', { href: '#apus' })), h('span', session?.cluster ?? 'Apus')),
-    sentence && h('a.outlook', { href: pageOf(), title: sentence, className: tone !== 'good' && `is-${tone}` },
+    cluster.status && h('a.health', { href: pageOf(), title: sentence, className: tone !== 'good' && `is-${tone}` },
       h(Sign, { name: tone, tone }), h('span', { role: 'status' }, sentence)),
     h('div.tools',
       h('button.find', { onClick: openPalette, 'aria-label': 'Search or run a command' },

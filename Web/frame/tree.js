@@ -2,7 +2,8 @@ import { h } from '../parts/element.js'
 import { ConditionSign, Icon } from '../parts/sign.js'
 import { pageOf, useAddress, withQuery } from '../state/address.js'
 import { volumesOf } from '../state/disks.js'
-import { isMoving, needsAttention } from '../state/machines.js'
+import { isMoving } from '../state/machines.js'
+import { needsAttention } from '../state/protection.js'
 import { refusal } from '../state/session.js'
 import { useCluster, useStore } from '../state/store.js'
 import { nodeCondition } from '../words/conditions.js'
@@ -29,7 +30,7 @@ export function Tree() {
     !mayNot && leaf(pageOf('users'), 'user', 'Users')))
   const ofMachines = [
     item(pageOf('machines'), 'All VMs', count(machines.length)),
-    item(`${pageOf('machines')}?state=attention`, 'Needs attention', count(machines.filter(needsAttention).length)),
+    item(`${pageOf('machines')}?state=attention`, 'Needs attention', count(machines.filter(machine => needsAttention(machine, cluster)).length)),
     item(`${pageOf('machines')}?state=moving`, 'Migrating', count(machines.filter(isMoving).length)),
   ]
   if (session.seesSomeMachines) return h('nav.tree', { 'aria-label': 'Cluster' }, h('ul',

@@ -13,7 +13,7 @@ export const EventList = ({ events }) => events.length === 0 ? h('p.quiet', 'No 
  * @param {{ items: import('../state/complaints.js').Complaint[] }} props
  */
 export const ComplaintList = ({ items }) =>
-  h('ul.complaints', items.map((item, index) => h('li', { key: index, className: item.tone === 'bad' && 'is-bad' },
-    h('span', h(Sign, { name: item.tone, tone: item.tone, word: item.tone === 'bad' ? 'Error' : 'Warning' })),
+  h('ul.complaints', items.map((item, index) => h('li', { key: index, className: `is-${item.tone}` },
+    h('span', h(Sign, { name: item.tone, tone: item.tone, word: item.tone === 'bad' ? 'Error' : item.tone === 'unknown' ? 'Unknown' : 'Warning' })),
     h('p', h('b', item.what), item.why && ' ', item.why),
     item.to && h('a.button.is-slim', { href: item.to }, `Open ${item.open}`))))

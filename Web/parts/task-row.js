@@ -32,7 +32,8 @@ export function TaskRow({ task }) {
     h('td.less', task.node),
     h('td.less', h('time', { dateTime: startedAt, title: `${dateOf(startedAt)}, ${clock(startedAt)}` }, moment(startedAt))),
     h('td.number.less', endedAt ? elapsed(startedAt, Date.parse(endedAt)) : h(RunningTime, { startedAt })),
-    h('td.number', cancel && h('button.button.is-slim', { onClick: cancel }, 'Cancel')))
+    h('td.number', cancel ? h('button.button.is-slim', { onClick: cancel }, 'Cancel')
+      : !task.outcome && task.cancelRefusal && h('button.button.is-slim', { disabled: true, title: task.cancelRefusal }, 'Cancel')))
 }
 
 /** @param {string} start @param {number} end */

@@ -1,8 +1,8 @@
-import { machineCondition, troubles, wasStopped } from '../words/conditions.js'
+import { machineCondition } from '../words/conditions.js'
 import { some } from '../words/numbers.js'
+import { reportCondition, verdictTones } from '../words/protection.js'
 import { pageOf } from './address.js'
-import { hasOldKeys, nameOf, needsAttention, sortedMachines } from './machines.js'
-import { roomCure } from './outlook.js'
+import { hasFault, hasOldKeys, isIsolated, nameOf, sortedMachines } from './machines.js'
 
 /** @typedef {{ tone: Tone, what: string, why?: string, to?: string, open?: string }} Complaint why: and what to do; open: who is there */
 
@@ -12,18 +12,28 @@ import { roomCure } from './outlook.js'
  * @returns {Complaint[]}
  */
 export function complaints(cluster) {
-  const { status } = cluster
+  const { protection, otherWarnings, warnings = [] } = cluster.status ?? {}
   /** @type {Complaint[]} */
-  const said = (status?.warnings ?? []).map(what => ({ tone: 'warning', what }))
-  if (status?.witness?.condition === 'lost') said.unshift({ tone: 'warning', what: 'The witness is unreachable.', why: status.witness.problem })
+  const reported = protection?.problems.map(problem => ({ ...complaintOf(problem), ...linkOf(problem) }))
+    ?? [{ tone: 'unknown', what: reportCondition(protection).word }]
   /** @type {Complaint[]} */
-  const room = (status?.shortages ?? []).map(({ node, machines, count, reason }) => ({
-    tone: 'warning',
-    what: reason ? `No other node can run ${some(machines, count)} if ${node} fails.`
-      : `No other node has enough free memory for ${some(machines, count)} if ${node} fails.`,
-    why: reason ?? roomCure(status?.nodes ?? []),
-  }))
-  return [...aboutMachines(cluster), ...[...cluster.nodes.values()].flatMap(node => aboutNode(node, cluster)), ...said, ...room, ...aboutKeys(cluster)]
+  const others = (otherWarnings ?? warnings).map(what => ({ tone: 'warning', what }))
+  return [...aboutMachines(cluster), ...reported, ...others, ...aboutKeys(cluster)]
+}
+
+/** @param {ProtectionProblem} problem @returns {Complaint} */
+export const complaintOf = ({ severity, message, remedy }) => ({ tone: verdictTones[severity], what: message, why: remedy })
+
+/**
+ * The page with the details of a problem.
+ * @param {ProtectionProblem} problem
+ */
+function linkOf({ kind, node, machines }) {
+  if (kind === 'backup') return { to: pageOf('backups'), open: 'backups' }
+  if (kind === 'replica') return { to: pageOf('replication'), open: 'replication' }
+  if (machines.length === 1) return { to: pageOf('machines', machines[0]), open: machines[0] }
+  if (machines.length > 1) return { to: `${pageOf('machines')}?state=attention`, open: 'VM list' }
+  return node ? { to: pageOf('nodes', node), open: node } : {}
 }
 
 const mostSingly = 3
@@ -34,7 +44,8 @@ const mostSingly = 3
  * @returns {Complaint[]}
  */
 function aboutMachines(cluster) {
-  const machines = sortedMachines(cluster).filter(needsAttention)
+  // The protection report lists an isolated node once for all of its VMs.
+  const machines = sortedMachines(cluster).filter(machine => hasFault(machine) && !isIsolated(machine))
   if (machines.length > mostSingly) return [{
     tone: 'bad', what: `${machines.length} VMs need attention.`, why: `${some(machines.map(nameOf))}.`,
     to: `${pageOf('machines')}?state=attention`, open: 'VM list',
@@ -53,21 +64,4 @@ function aboutKeys(cluster) {
     why: 'Enable the newer Secure Boot keys in the VM settings. They apply at the next start, when BitLocker may ask for its recovery key.',
     to: pageOf('machines', names[0], 'change'), open: names[0],
   }]
-}
-
-/** @param {NodeStatus} node @param {Cluster} cluster @returns {Complaint[]} */
-function aboutNode(node, { status, events }) {
-  const member = status?.nodes.find(member => member.name === node.name)
-  /** @param {string} what @param {string} why @param {Tone} [tone] @returns {Complaint} */
-  const complaint = (what, why, tone = 'warning') => ({ tone, what, why, to: pageOf('nodes', node.name), open: node.name })
-  // The cluster's own warning explains it.
-  if (member?.state === 'isolated') return []
-  if (member && !member.isPresent) {
-    return wasStopped(member, events) ? [] : [complaint(`${node.name} has failed.`, 'Check its power and network connection.', 'bad')]
-  }
-  if (node.problem) return [complaint(`${node.name} is not responding.`, node.problem)]
-  if (member?.state === 'quarantined') {
-    return [complaint(`${node.name} is quarantined because it failed three times within an hour.`, 'The node accepts no VMs until you resume it.')]
-  }
-  return troubles(node).map(trouble => complaint(`On ${node.name}, ${trouble}.`, 'Check the cable and the switch port.'))
 }

@@ -19,10 +19,16 @@ export function hasOldKeys({ planned, machine: { definition } }) {
 export const isOn = machine => !['stopped', 'crashed', 'lost', 'unknown'].includes(machine.state)
 
 /**
- * Whether somebody should look at it.
+ * Whether the run state of the VM is a fault.
  * @param {VMStatus} machine
  */
-export const needsAttention = machine => ['io-error', 'crashed', 'lost', 'unknown'].includes(machine.state)
+export const hasFault = machine => ['io-error', 'crashed', 'lost', 'unknown'].includes(machine.state)
+
+/**
+ * Whether the VM's owner is isolated from this node. The VM keeps running there, but its state cannot be queried.
+ * @param {VMStatus} machine
+ */
+export const isIsolated = machine => machine.state === 'unknown' && machine.ownerState === 'isolated'
 
 /** @param {VMStatus} machine */
 export const isMoving = machine => ['migrating', 'incoming'].includes(machine.state)
@@ -98,7 +104,7 @@ export const ordersUnderWay = remembered(cluster => cluster.tasks, tasks => new 
  * @param {(value: S) => T} make
  * @returns {(cluster: Cluster) => T}
  */
-function remembered(source, make) {
+export function remembered(source, make) {
   /** @type {{ from: S, result: T } | undefined} */
   let last
   return cluster => {

@@ -3,7 +3,6 @@ import { test } from 'node:test'
 import { emptyCluster, fold } from '../state/cluster.js'
 import { pieces } from '../state/disks.js'
 import { lines } from '../state/lines.js'
-import { lossOf, outlook, roomCure } from '../state/outlook.js'
 import { predictedCurve } from '../state/prediction.js'
 import { channelOf, firstReceiver, isComplete, keepsSecret, wishOf } from '../state/receiver-wish.js'
 
@@ -29,36 +28,6 @@ test('A node that is no member any more is gone', () => {
   const node = name => ({ name, address: '' })
   const both = fold(emptyCluster, { nodes: [node('n1'), node('n9')] })
   assert.deepEqual([...fold(both, { cluster: status() }).nodes.keys()], ['n1'])
-})
-
-test('The outlook is the smaller of votes and room', () => {
-  const sentence = (more, events = []) => outlook({ ...emptyCluster, status: status(more), events }).sentence
-  assert.equal(sentence(), 'Quorum: OK. Can tolerate one failure.')
-  assert.equal(sentence({ shortages: [{ node: 'n2', count: 1, machines: ['db1'] }] }), 'Quorum: OK. If n2 fails, no other node has enough free memory for db1.')
-  assert.equal(sentence({ votesNeeded: 1 }), 'Quorum: OK. Can tolerate 2 failures.')
-  assert.equal(sentence({ votesNeeded: 3 }), 'Quorum: OK. The cluster loses quorum if n1, n2 or n3 fails.')
-  const incompatible = { node: 'n2', count: 1, machines: ['db1'], reason: 'n1 lacks the CPU feature avx2.' }
-  assert.equal(sentence({ shortages: [incompatible] }), 'Quorum: OK. If n2 fails, no other node can run db1.')
-  const away = status().nodes.map(node => ({ ...node, isPresent: node.name !== 'n3' }))
-  assert.match(sentence({ nodes: away }, [event(5, 'node-lost', 3)]), /^Quorum: OK\. n3 is unreachable\. /)
-  const isolated = away.map(node => node.isPresent ? node : { ...node, state: 'isolated' })
-  assert.match(sentence({ nodes: isolated }, [event(5, 'node-lost', 3)]), /^Quorum: OK\. n3 is isolated\. /)
-  assert.equal(sentence({ nodes: away }, [event(5, 'node-stopped', 3)]), 'Quorum: OK. Can tolerate one failure.')
-})
-
-test('Where machines have no room, nobody is told to buy memory while a node only has to be let take them', () => {
-  const cure = change => roomCure(status().nodes.map(node => node.name === 'n3' ? { ...node, ...change } : node))
-  assert.equal(cure({ state: 'paused' }), 'Resume n3, which currently accepts no VMs.')
-  assert.equal(cure({ isPresent: false, state: 'down' }), 'Bring n3 back online.')
-  assert.match(cure({}), /^Add memory or a node/)
-})
-
-test('Who would take the majority along must not fail', () => {
-  const tight = status({ votesPresent: 2 })
-  assert.equal(lossOf({ ...emptyCluster, status: tight }, tight.nodes[0]).may, false)
-  assert.equal(lossOf({ ...emptyCluster, status: status({ isOpen: false }) }, tight.nodes[0]).word, 'No quorum')
-  const roomy = status()
-  assert.equal(lossOf({ ...emptyCluster, status: roomy }, roomy.nodes[0]).may, true)
 })
 
 test('A volume is its extents and the room between', () => {

@@ -129,6 +129,9 @@ interface ClusterNetwork {
 }
 
 interface ClusterStatusReport {
+  heartbeatTimeoutMilliseconds?: number
+  otherWarnings?: string[]
+  protection?: ProtectionReport
   balancingRevision?: string
   cluster: string
   configuration: string
@@ -218,9 +221,10 @@ interface DestinationPlan {
 }
 
 interface FailureForecast {
+  isQuorumUnknown?: boolean
   failedNodes: string[]
   hasQuorum: boolean  // Whether the remaining nodes would have quorum.
-  machines: ({ destination?: string, name: string, node: string, outcome: 'down' | 'pauses' | 'restarts' | 'stays' | 'stopped', reason?: string })[]
+  machines: ({ cause?: string, destination?: string, name: string, node: string, outcome: 'unknown' | 'down' | 'pauses' | 'restarts' | 'stays' | 'stopped', reason?: string })[]
   summary: string
 }
 
@@ -725,6 +729,7 @@ interface VMSelection {
 }
 
 interface VMStatus {
+  ownerState?: NodeState
   backedUpAt?: string  // Point in time of the newest backup that a backup plan created.
   epoch: number  // Counter of ownership changes.
   guest?: GuestInfo  // What the running guest reports. The guest controls these values, so treat them as untrusted.
@@ -782,3 +787,10 @@ interface VirtualMachine {
   partialSnapshot?: string  // Snapshot that is being created or deleted and cannot be used.
   reverting?: string  // Snapshot that the disks are being reverted to.
 }
+
+type ProtectionVerdict = 'ok' | 'unknown' | 'warning' | 'critical'
+interface FailureImpact { node?: string, summary: string, verdict: ProtectionVerdict }
+interface ProtectionProblem { kind: string, machines: string[], message: string, node?: string, remedy: string, severity: ProtectionVerdict }
+interface ProtectionReport { machines: VMProtection[], nodes: FailureImpact[], problems: ProtectionProblem[], summary: string, verdict: ProtectionVerdict, witness?: FailureImpact }
+interface ProtectionStatus { destination?: string, newestAt?: string, reason?: string, state: 'protected' | 'unprotected' | 'pending' | 'unknown' | 'off' }
+interface VMProtection { backup: ProtectionStatus, failover: ProtectionStatus, name: string, replica: ProtectionStatus }

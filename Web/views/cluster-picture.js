@@ -3,9 +3,10 @@ import { ConditionSign, Sign } from '../parts/sign.js'
 import { Spark } from '../parts/spark.js'
 import { pageOf } from '../state/address.js'
 import { isOn, machinesByOwner, memoryOf, movesUnderWay, nameOf } from '../state/machines.js'
-import { lossOf, roomForMachines } from '../state/outlook.js'
-import { nodeCondition, troubles } from '../words/conditions.js'
+import { impactOf } from '../state/protection.js'
+import { nodeCondition } from '../words/conditions.js'
 import { counted, mebibytes, outOf, percent } from '../words/numbers.js'
+import { Impact } from './protection.js'
 
 /**
  * Nodes, witness and votes, and what each loss would do.
@@ -14,7 +15,7 @@ import { counted, mebibytes, outOf, percent } from '../words/numbers.js'
 export const ClusterPicture = ({ cluster, status }) =>
   h('ul.picture', { style: { '--nodes': status.nodes.length } },
     status.nodes.map(member => h(NodeColumn, { key: member.name, member, cluster })),
-    h(WitnessColumn, { cluster, status }))
+    h(WitnessColumn, { status }))
 
 /** @param {{ member: ClusterMemberLine, cluster: Cluster }} props */
 function NodeColumn({ member, cluster }) {
@@ -27,7 +28,7 @@ function NodeColumn({ member, cluster }) {
     .flatMap(task => cluster.machines.get(task.subject) ?? []).filter(machine => machine.owner !== name)
   const total = node.facts?.memoryTotalMiB
   const used = mebibytes(memoryOf(machines))
-  const details = [is.word, isCoordinator && 'coordinator', ...troubles(node)].filter(Boolean).join(', ')
+  const details = [is.word, isCoordinator && 'coordinator'].filter(Boolean).join(', ')
   return h('li.voter', { className: !isPresent && 'is-away' },
     h('div.seat', h(Sign, { name: is.sign, tone: is.tone, word: member.votes ? 'Has a vote' : 'Has no vote' })),
     h('div',
@@ -38,20 +39,16 @@ function NodeColumn({ member, cluster }) {
       h('p', h('b', total ? outOf(used, mebibytes(total)) : used), `${machines.length} ${isPresent ? 'running' : 'assigned'}`),
       load && h(Spark, { values: load.history, top: 1, label: `CPU usage of ${name} in the last hour` }),
       load && h('p', h('b', `CPU ${percent(load.cpu)}`), 'last hour')),
-    h('div.then', isPresent ? h(Loss, { loss: lossOf(cluster, member) }) : member.state === 'isolated' ? together(
-      h('b', h(ConditionSign, { is }), 'Isolated'), h('small', 'Its VMs keep running')) : together(
+    h('div.then', isPresent || member.state === 'isolated' ? h(Impact, { impact: impactOf(name, cluster) }) : together(
       h('b', h(ConditionSign, { is }), is.word),
       h('small', machines.length ? `${counted(machines.length, 'VM')} waiting for failover` : 'No VMs remain on this node'))))
 }
-
-/** @param {{ loss: ReturnType<typeof lossOf> }} props */
-const Loss = ({ loss }) => together(h('b', h(Sign, { name: loss.tone, tone: loss.tone }), loss.word), h('small', loss.then))
 
 /** Of a node's memory. Machines with less would be lines that nobody can tell apart, and are drawn as one block. */
 const smallestPart = 1 / 50
 
 /**
- * A node's memory with its machines, the largest at the bottom.
+ * A node's memory with its machines, the largest first.
  * @param {{ node: string, machines: VMStatus[], arriving: VMStatus[], total: number, isAbsent: boolean }} props total: in MiB
  */
 function Rack({ node, machines, arriving, total, isAbsent }) {
@@ -85,23 +82,21 @@ function Block({ machine, className }) {
     h('span', h('b', name), h('small', className === 'is-arriving' ? 'incoming' : mebibytes(memoryMiB).replace(' GiB', ''))))
 }
 
-/** @param {{ cluster: Cluster, status: ClusterStatusReport }} props */
-function WitnessColumn({ cluster, status }) {
+/** @param {{ status: ClusterStatusReport }} props */
+function WitnessColumn({ status }) {
   const { witness, votesPresent, votesTotal, votesNeeded } = status
   const isHere = witness?.condition === 'present'
   const hasVote = isHere && witness.votes > 0
-  const tone = isHere ? hasVote ? 'good' : 'quiet' : witness?.condition === 'lost' ? 'bad' : 'warning'
+  const isDegraded = !isHere || status.protection?.problems.some(problem => problem.kind === 'witness')
+  const tone = witness?.condition === 'lost' ? 'bad' : isDegraded ? 'warning' : !status.protection?.witness ? 'unknown' : hasVote ? 'good' : 'quiet'
   return h('li.voter', { className: !witness ? 'is-none' : !isHere && 'is-away' },
     h('div.seat', witness && h(Sign, { name: 'witness', tone, word: hasVote ? 'Has a vote' : 'Has no vote' })),
     h('div', h('h2', 'Witness'), h('p.small.quiet', { title: witness?.description }, witnessState(witness))),
     h('div.margins',
-      h('div',
-        h('h3', 'Votes'),
-        h(Dots, { here: votesPresent, all: votesTotal, needed: votesNeeded, hasWitness: hasVote }),
-        h('p', `${votesPresent} of ${votesTotal} present, ${votesNeeded} required.`)),
-      h(Room, { room: roomForMachines(cluster) })),
-    h('div.load'),
-    h('div.then', isHere && h(Loss, { loss: lossOf(cluster, witness) })))
+      h('h3', 'Votes'),
+      h(Dots, { here: votesPresent, all: votesTotal, needed: votesNeeded, hasWitness: hasVote }),
+      h('p', `${votesPresent} of ${votesTotal} present, ${votesNeeded} required.`)),
+    h('div.then', isHere && h(Impact, { impact: status.protection?.witness })))
 }
 
 /** @param {ClusterWitnessLine | undefined} witness */
@@ -113,18 +108,11 @@ function witnessState(witness) {
   return witness.condition === 'lost' ? 'Unreachable' : 'In maintenance'
 }
 
-/** @param {{ room: { taking: number, needed: number } }} props */
-const Room = ({ room: { taking, needed } }) => taking === 0 ? null : h('div',
-  h('h3', 'Capacity'),
-  h(Dots, { here: taking, all: taking, needed: Math.min(needed, taking), isRoom: true }),
-  h('p', needed > taking ? 'The nodes do not have enough memory for all running VMs.'
-    : `${counted(taking, 'node')} available for VMs, ${needed} required.`))
-
 /**
  * Those that are needed, a line, those to spare. The sentence below says the same.
- * @param {{ here: number, all: number, needed: number, hasWitness?: boolean, isRoom?: boolean }} props
+ * @param {{ here: number, all: number, needed: number, hasWitness?: boolean }} props
  */
-const Dots = ({ here, all, needed, hasWitness, isRoom }) => h('span.votes', { 'aria-hidden': true, className: isRoom && 'is-room' },
+const Dots = ({ here, all, needed, hasWitness }) => h('span.votes', { 'aria-hidden': true },
   Array.from({ length: all }, (_, index) => [
     index === needed && h('b', { key: 'line' }),
     h('i', { key: index, className: `${index >= here ? 'is-away' : ''} ${hasWitness && index === here - 1 ? 'is-witness' : ''}` }),

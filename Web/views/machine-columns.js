@@ -4,11 +4,14 @@ import { ConditionText } from '../parts/sign.js'
 import { Tags } from '../parts/tags.js'
 import { pageOf } from '../state/address.js'
 import { diskBytes, guestAddresses, machineLoads, memoryOf, movesUnderWay, nameOf, ordersUnderWay } from '../state/machines.js'
+import { protectionOf } from '../state/protection.js'
 import { tagsOf } from '../state/tags.js'
 import { machineCondition } from '../words/conditions.js'
 import { bytes, mebibytes, percent } from '../words/numbers.js'
+import { protectionSummary } from '../words/protection.js'
 import { roleText } from '../words/replication.js'
 import { moment } from '../words/times.js'
+import { ProtectionCell } from './protection.js'
 
 /**
  * What the table tells about each machine.
@@ -23,17 +26,19 @@ export function machineColumns(cluster, hasTags) {
   /** @param {VMStatus} machine */
   const conditionOf = machine => machineCondition(machine, orders.get(nameOf(machine)))
   const hasAddresses = [...cluster.machines.values()].some(machine => guestAddresses(machine).length)
-  const hasBackups = [...cluster.machines.values()].some(machine => machine.backedUpAt)
-  // With several optional columns, the table omits less important details to fit a laptop screen.
-  const isCompact = [hasAddresses, hasTags, hasBackups].filter(Boolean).length > 1 && innerWidth < 1700
+  const lastBackup = (/** @type {VMStatus} */ machine) => protectionOf(machine, cluster).backup.newestAt ?? ''
+  const hasBackups = [...cluster.machines.values()].some(lastBackup)
+  // On a laptop screen, each optional column replaces a less important one.
+  const isCompact = innerWidth < 1700
+  const omitted = isCompact ? ['Disks', 'vCPUs', 'CPU', 'Note'].slice(0, 1 + [hasAddresses, hasTags, hasBackups].filter(Boolean).length) : []
   /** @type {import('../parts/grid.js').Column<VMStatus>[]} */
   const columns = [
     {
-      title: 'Name', width: '10rem', order: nameOf,
+      title: 'Name', width: isCompact ? '9rem' : '10rem', order: nameOf,
       cell: machine => h('a', { href: pageOf('machines', nameOf(machine)), tabIndex: -1 }, nameOf(machine)),
     },
     {
-      title: 'State', width: '9rem', order: machine => conditionOf(machine).word,
+      title: 'State', width: '8rem', order: machine => conditionOf(machine).word,
       cell: machine => h(ConditionText, { is: conditionOf(machine) }),
     },
     {
@@ -41,6 +46,10 @@ export function machineColumns(cluster, hasTags) {
         const to = moves.get(nameOf(machine))?.node
         return together(machine.owner, to && h('span.moving', ` → ${to}`))
       },
+    },
+    {
+      title: 'Protection', width: '9rem', className: 'less', order: machine => protectionSummary(protectionOf(machine, cluster)).word,
+      cell: machine => h(ProtectionCell, { protection: protectionOf(machine, cluster) }),
     },
     {
       title: 'Memory', width: '5rem', className: 'number', order: machine => memoryOf([machine]),
@@ -69,8 +78,8 @@ export function machineColumns(cluster, hasTags) {
       cell: (/** @type {VMStatus} */ machine) => h(Tags, { tags: tagsOf(machine) }),
     }] : [],
     ...hasBackups ? [{
-      title: 'Last backup', width: '7rem', className: 'less', order: (/** @type {VMStatus} */ machine) => machine.backedUpAt ?? '',
-      cell: (/** @type {VMStatus} */ machine) => machine.backedUpAt && moment(machine.backedUpAt),
+      title: 'Last backup', width: '7rem', className: 'less', order: lastBackup,
+      cell: (/** @type {VMStatus} */ machine) => lastBackup(machine) && moment(lastBackup(machine)),
     }] : [],
     {
       title: 'Note', className: 'less quiet', cell: machine => {
@@ -79,5 +88,5 @@ export function machineColumns(cluster, hasTags) {
       },
     },
   ]
-  return columns.filter(({ title }) => !isCompact || !['vCPUs', 'Disks'].includes(title))
+  return columns.filter(({ title }) => !omitted.includes(title))
 }

@@ -11,10 +11,10 @@ import { useMigrations } from '../state/calls.js'
 import { volumesOf } from '../state/disks.js'
 import { limitsLabel } from '../state/limits.js'
 import { hadName, isOn, machineLoads, movesUnderWay, ordersUnderWay } from '../state/machines.js'
-import { failoverOf } from '../state/outlook.js'
+import { protectionOf } from '../state/protection.js'
 import { machineRefusal, refusal } from '../state/session.js'
 import { useCluster, useStore } from '../state/store.js'
-import { machineCondition } from '../words/conditions.js'
+import { inactiveReason, machineCondition } from '../words/conditions.js'
 import { afterCrash, firmwareOf, sendersOf } from '../words/machine-fields.js'
 import { bandwidth, bytes, counted, listed, mebibytes, percent } from '../words/numbers.js'
 import { drainActionOf, drainActions, readinessLabel } from '../words/policy.js'
@@ -25,6 +25,7 @@ import { RecentBackups } from './machine-backups.js'
 import { Disks, Drives, NextStart } from './machine-parts.js'
 import { Missing } from './missing.js'
 import { MoveHistory } from './move-history.js'
+import { ProtectionTable } from './protection.js'
 import { Screen } from './screen.js'
 import { Snapshots } from './snapshots.js'
 
@@ -46,11 +47,12 @@ export function Machine({ name }) {
     note && h('p.note', { className: is.tone }, h('bdi', note)),
     (definition.description || definition.tags) && h('p.about',
       definition.description && h('bdi', definition.description), h(Tags, { tags: definition.tags ?? [] })),
+    h('section.attention', h('h2.subhead', 'Protection'), h(ProtectionTable, { protection: protectionOf(machine, cluster) })),
     h('div.machine-top',
       h(Thumbnail, { machine }),
       h('section',
         h('h2.subhead', 'Usage'),
-        load ? h(Loads, { load }) : h('p.quiet', isOn(machine) ? 'No data yet.' : 'The VM is not running.'))),
+        load ? h(Loads, { load }) : h('p.quiet', isOn(machine) ? 'No data yet.' : inactiveReason(machine)))),
     h('section', h(History, { subject: definition.id })),
     machine.planned && h(NextStart, { now: definition, later: machine.planned }),
     h('div.columns',
@@ -68,7 +70,7 @@ export function Machine({ name }) {
             h('td', placeOf(adapter)), h('td', adapter.mac), h('td', sendersOf(adapter))))))),
       h('section',
         h('h2.subhead', 'Settings', !refusal(session, 'operator') && h('a', { href: pageOf('machines', name, 'policy') }, 'High availability')),
-        h(Settings, { machine, failover: failoverOf(machine, cluster.status) })),
+        h(Settings, { machine })),
       h('section', h('h2.subhead', 'Events', h('a', { href: eventsAbout(name) }, `All events for ${name}`)), h(EventList, { events }))),
     !session?.seesSomeMachines && h(RecentBackups, { name }),
     h(MoveHistory, { migrations: migrations.filter(migration => migration.order.vm === name && hadName(machine, migration.record?.startedAt)) }))
@@ -121,14 +123,13 @@ function Loads({ load }) {
 
 const priorities = { high: 'High', normal: 'Normal', low: 'Low' }
 
-/** @param {{ machine: VMStatus, failover: string }} props */
-const Settings = ({ machine: { machine: { definition }, policy, replication }, failover }) => h('dl.facts',
+/** @param {{ machine: VMStatus }} props */
+const Settings = ({ machine: { machine: { definition }, policy, replication } }) => h('dl.facts',
   replication && together(
     h('dt', 'Replication'), h('dd', h('a', { href: `${pageOf('replication')}?vm=${definition.name}` }, roleText(replication)))),
   h('dt', 'CPU model'), h('dd', definition.cpuModel),
   h('dt', 'Machine type'), h('dd', `${definition.machineType}, ${firmwareOf(definition)}`),
   h('dt', 'On crash'), h('dd', afterCrash(definition)),
-  h('dt', 'On node failure'), h('dd', failover),
   h('dt', 'On node drain'), h('dd', drainActions[drainActionOf(policy)]),
   policy?.startAfter && together(h('dt', 'Starts after'), h('dd', listed(policy.startAfter))),
   policy?.readiness && together(h('dt', 'Ready when'), h('dd', readinessLabel(policy.readiness))),

@@ -8,15 +8,16 @@ import { Heading } from '../parts/heading.js'
 import { Sign } from '../parts/sign.js'
 import { useSteadyOrder } from '../parts/steady-order.js'
 import { go, pageOf, useFilter } from '../state/address.js'
-import { guestAddresses, isMoving, memoryOf, nameOf, needsAttention, sortedMachines } from '../state/machines.js'
+import { guestAddresses, isMoving, memoryOf, nameOf, sortedMachines } from '../state/machines.js'
 import { useDeletedMachines } from '../state/machines-kept.js'
+import { needsAttention } from '../state/protection.js'
 import { useCluster, useStore } from '../state/store.js'
 import { allTags, tagsOf } from '../state/tags.js'
 import { machineCondition } from '../words/conditions.js'
 import { counted, grouped, mebibytes, some } from '../words/numbers.js'
 import { machineColumns } from './machine-columns.js'
 
-/** @type {{ state: string, label: string, fits: (machine: VMStatus) => boolean }[]} */
+/** @type {{ state: string, label: string, fits: (machine: VMStatus, cluster: Cluster) => boolean }[]} */
 const filters = [
   { state: '', label: 'All', fits: () => true },
   { state: 'running', label: 'Running', fits: machine => machine.state === 'running' },
@@ -46,13 +47,13 @@ export function Machines() {
   const all = sortedMachines(cluster)
   const { answer: deleted = [] } = useDeletedMachines()
   const tags = useMemo(() => allTags(all), [all])
-  const columns = useMemo(() => machineColumns(cluster, tags.length > 0), [cluster.load, cluster.tasks, tags])
+  const columns = useMemo(() => machineColumns(cluster, tags.length > 0), [cluster.load, cluster.tasks, cluster.status, tags])
   const fitting = useMemo(() => {
     const { fits } = filters.find(filter => filter.state === state) ?? filters[0]
     const wanted = sought.trim().toLowerCase()
-    return all.filter(machine => fits(machine) && (!node || machine.owner === node) && (!tag || tagsOf(machine).includes(tag))
+    return all.filter(machine => fits(machine, cluster) && (!node || machine.owner === node) && (!tag || tagsOf(machine).includes(tag))
       && textOf(machine).includes(wanted))
-  }, [all, state, node, tag, sought])
+  }, [all, cluster.status, state, node, tag, sought])
   const rows = useSteadyOrder({ rows: fitting, columns, sorting, isHeld, nameOf })
   const chosen = all.filter(machine => selected.has(nameOf(machine)))
 
@@ -70,8 +71,8 @@ export function Machines() {
       }),
       h('span.choice', { role: 'group', 'aria-label': 'State' }, filters.map(({ state: choice, label, fits }) =>
         h('button', { key: choice, 'aria-pressed': choice === state, onClick: () => setState(choice) },
-          choice === 'attention' && all.some(fits) && h(Sign, { name: 'bad', tone: 'bad' }), label,
-          h('span.count', grouped(all.filter(fits).length))))),
+          choice === 'attention' && all.some(machine => fits(machine, cluster)) && h(Sign, { name: 'bad', tone: 'bad' }), label,
+          h('span.count', grouped(all.filter(machine => fits(machine, cluster)).length))))),
       (tags.length > 0 || tag) && h('select.input', { 'aria-label': 'Tag', value: tag, onChange: event => setTag(event.target.value) },
         h('option', { value: '' }, 'All tags'), [...new Set([...tags, tag])].filter(Boolean).map(tag => h('option', { key: tag }, tag))),
       h('select.input', { 'aria-label': 'Node', value: node, onChange: event => setNode(event.target.value) },

@@ -2,14 +2,15 @@ import { nodeActions } from '../actions/nodes.js'
 import { Page } from '../frame/page.js'
 import { h, together } from '../parts/element.js'
 import { Heading, heads } from '../parts/heading.js'
-import { EventList } from '../parts/lists.js'
-import { ConditionText, Sign } from '../parts/sign.js'
+import { ComplaintList, EventList } from '../parts/lists.js'
+import { ConditionText } from '../parts/sign.js'
 import { Spark } from '../parts/spark.js'
 import { eventsAbout, pageOf } from '../state/address.js'
 import { route } from '../state/calls.js'
+import { complaintOf } from '../state/complaints.js'
 import { isOn, machinesByOwner, nameOf } from '../state/machines.js'
 import { order } from '../state/orders.js'
-import { lossOf } from '../state/outlook.js'
+import { impactOf, problemsOfNode, protectionOf } from '../state/protection.js'
 import { useCluster, useStore } from '../state/store.js'
 import { good, machineCondition, nodeCondition, warning } from '../words/conditions.js'
 import { bytes, mebibytes, outOf, percent } from '../words/numbers.js'
@@ -18,6 +19,7 @@ import { History } from './load-history.js'
 import { Missing } from './missing.js'
 import { Draining } from './node-draining.js'
 import { Isolation, Loss, WhatToDo } from './node-lost.js'
+import { Impact, ProtectionCell } from './protection.js'
 
 /** @param {{ name: string }} props */
 export function Node({ name }) {
@@ -29,15 +31,17 @@ export function Node({ name }) {
   const is = nodeCondition(node, cluster)
   const isAway = member?.isPresent === false
   const machines = machinesByOwner(cluster).get(name) ?? []
+  const problems = problemsOfNode(name, cluster)
   const drain = [...cluster.tasks.values()].find(task => task.kind === 'drain' && task.subject === name && !task.outcome)
   const events = cluster.events.filter(event => event.node === member?.id)
   return h(Page, { title: name, note: is.word, actions: nodeActions(node, cluster, session), shell: 'apus node list' },
     h(Heading, { title: is.word === 'Failed' ? `${name} has failed` : name, is, note: node.problem ?? details(node, member, is) },
       drain && h('button.button', { onClick: () => stopDraining(name) }, 'Cancel drain')),
-    member && !isAway && h(MayFail, { cluster, member }),
+    (!isAway || member?.state === 'isolated') && h('p.note', h(Impact, { impact: impactOf(name, cluster) })),
+    problems.length > 0 && h('div.attention', h(ComplaintList, { items: problems.map(complaintOf) })),
     h('div.columns.is-wide-left',
       h('section',
-        is.word === 'Failed' ? h(Loss, { events, cluster }) : drain ? h(Draining, { name, drain, machines }) : h(Machines, { machines }),
+        is.word === 'Failed' ? h(Loss, { events, cluster }) : drain ? h(Draining, { name, drain, machines }) : h(Machines, { machines, cluster }),
         h('h2.subhead', 'Events', h('a', { href: eventsAbout(name) }, `All events for ${name}`)),
         h(EventList, { events: events.slice(0, 8) })),
       h('section',
@@ -53,21 +57,16 @@ const details = (node, member, is) =>
 /** @param {string} name */
 const stopDraining = name => order(`Resuming ${name}`, 'POST', route('nodes', name, 'resume'), { failback: false })
 
-/** @param {{ cluster: Cluster, member: ClusterMemberLine }} props */
-function MayFail({ cluster, member }) {
-  const loss = lossOf(cluster, member)
-  return h('p.note', h(Sign, { name: loss.tone, tone: loss.tone }), ` ${loss.word}: ${loss.then}.`)
-}
-
-/** @param {{ machines: VMStatus[] }} props */
-const Machines = ({ machines }) => together(
-  h('h2.subhead', 'VMs', h('span.quiet', `${machines.filter(isOn).length} running`)),
+/** @param {{ machines: VMStatus[], cluster: Cluster }} props */
+const Machines = ({ machines, cluster }) => together(
+  h('h2.subhead', 'VMs', machines.every(machine => machine.state !== 'unknown') && h('span.quiet', `${machines.filter(isOn).length} running`)),
   machines.length === 0 ? h('p.quiet', 'None.') : h('table',
-    heads({ VM: '', State: '', Memory: 'number' }),
+    heads({ VM: '', State: '', Protection: '', Memory: 'number less' }),
     h('tbody', machines.map(machine => h('tr', { key: nameOf(machine) },
       h('th', { scope: 'row' }, h('a', { href: pageOf('machines', nameOf(machine)) }, nameOf(machine))),
       h('td', h(ConditionText, { is: machineCondition(machine) })),
-      h('td.number', mebibytes(machine.machine.definition.memoryMiB)))))))
+      h('td', h(ProtectionCell, { protection: protectionOf(machine, cluster) })),
+      h('td.number.less', mebibytes(machine.machine.definition.memoryMiB)))))))
 
 /** @param {{ name: string, load?: NodeLoad }} props */
 const Load = ({ name, load }) => load && together(

@@ -4,14 +4,15 @@ import { Page } from '../frame/page.js'
 import { Bar } from '../parts/bar.js'
 import { h, together, useState } from '../parts/element.js'
 import { Heading, heads } from '../parts/heading.js'
-import { ConditionText, Sign } from '../parts/sign.js'
+import { ConditionText } from '../parts/sign.js'
 import { Spark } from '../parts/spark.js'
 import { pageOf } from '../state/address.js'
-import { isOn, machinesByOwner, memoryOf } from '../state/machines.js'
-import { lossOf } from '../state/outlook.js'
+import { isIsolated, isOn, machinesByOwner, memoryOf } from '../state/machines.js'
+import { faultsOfNode, impactOf } from '../state/protection.js'
 import { useCluster, useStore } from '../state/store.js'
-import { nodeCondition, troubles, warning } from '../words/conditions.js'
+import { nodeCondition, warning } from '../words/conditions.js'
 import { mebibytes, outOf, percent } from '../words/numbers.js'
+import { Impact } from './protection.js'
 
 export function Nodes() {
   const cluster = useCluster()
@@ -42,10 +43,9 @@ function NodeRow({ node, cluster, isChosen, choose }) {
   const { name, address, facts } = node
   const load = facts && cluster.load.get(name)
   const member = cluster.status?.nodes.find(member => member.name === name)
-  const loss = member?.isPresent ? lossOf(cluster, member) : undefined
-  const machines = (machinesByOwner(cluster).get(name) ?? []).filter(isOn)
+  const machines = (machinesByOwner(cluster).get(name) ?? []).filter(machine => isOn(machine) || isIsolated(machine))
   const parts = [member?.isCoordinator && 'coordinator', cluster.status?.witness?.holder === name && 'holds the witness']
-  const details = [...troubles(node), ...parts].filter(Boolean).join(', ')
+  const details = (facts && faultsOfNode(name, cluster)[0]?.message) ?? parts.filter(Boolean).join(', ')
   return h('tr',
     h('td', h('input', { type: 'radio', name: 'node', checked: isChosen, onChange: choose, 'aria-label': name })),
     h('th', { scope: 'row' }, h('a', { href: pageOf('nodes', name) }, h('b', name)), h('br'), h('small.quiet', address)),
@@ -56,9 +56,7 @@ function NodeRow({ node, cluster, isChosen, choose }) {
     h('td.less', facts && together(
       h(Bar, { part: memoryOf(machines) / facts.memoryTotalMiB }), h('br'),
       h('small.quiet', outOf(mebibytes(memoryOf(machines)), mebibytes(facts.memoryTotalMiB))))),
-    h('td', loss && together(
-      h('span.condition', h(Sign, { name: loss.tone, tone: loss.tone }), loss.may ? 'Yes' : 'No'), h('br'),
-      h('small.quiet', loss.then))))
+    h('td', (member?.isPresent || member?.state === 'isolated') && h(Impact, { impact: impactOf(name, cluster) })))
 }
 
 /** @type {Record<string, (facts: NodeFacts) => string>} */

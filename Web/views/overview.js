@@ -1,13 +1,15 @@
 import { clusterActions } from '../actions/cluster.js'
 import { Page } from '../frame/page.js'
-import { h, together } from '../parts/element.js'
+import { h, together, useState } from '../parts/element.js'
 import { Heading } from '../parts/heading.js'
 import { ComplaintList, EventList } from '../parts/lists.js'
+import { ConditionText } from '../parts/sign.js'
 import { pageOf } from '../state/address.js'
 import { aboutCapacity, useCapacity } from '../state/capacity.js'
 import { complaints } from '../state/complaints.js'
 import { volumesOf } from '../state/disks.js'
 import { useCluster, useStore } from '../state/store.js'
+import { good } from '../words/conditions.js'
 import { counted } from '../words/numbers.js'
 import { ClusterPicture } from './cluster-picture.js'
 import { FirstSteps } from './first-steps.js'
@@ -15,6 +17,7 @@ import { OverviewCards } from './overview-cards.js'
 
 const title = 'Cluster summary'
 const eventsShown = 7
+const problemsShown = 6
 
 export function Overview() {
   const cluster = useCluster()
@@ -28,15 +31,22 @@ export function Overview() {
     title: 'Overview', subject: `Cluster ${status.cluster}`, actions: clusterActions(cluster, session), shell: 'apus cluster status',
   },
     machines.size === 0 ? together(h(FirstSteps, { cluster }), h('h2.subhead', title))
-      : h(Heading, { title, note: status.tolerance || status.configuration },
-        h('p.aside', sizes.join(', '), h('br'), status.configuration)),
+      : h(Heading, { title, note: status.configuration }, h('p.aside', sizes.join(', '))),
+    h(Problems, { items: toDo }),
     h(ClusterPicture, { cluster, status }),
     h(OverviewCards, { cluster }),
-    h('div.columns',
-      h('section',
-        h('h2.subhead', 'Needs attention'),
-        toDo.length ? h(ComplaintList, { items: toDo }) : h('p.quiet', 'No problems found.')),
-      h('section',
-        h('h2.subhead', 'Recent events', h('a', { href: pageOf('events') }, 'All events')),
-        h(EventList, { events: events.slice(0, eventsShown) }))))
+    h('section',
+      h('h2.subhead', 'Recent events', h('a', { href: pageOf('events') }, 'All events')),
+      h(EventList, { events: events.slice(0, eventsShown) })))
+}
+
+/** @param {{ items: import('../state/complaints.js').Complaint[] }} props */
+function Problems({ items }) {
+  const [showsAll, setShowsAll] = useState(false)
+  if (items.length === 0) return h('p.attention', h(ConditionText, { is: good('No problems found.') }))
+  return h('section.attention',
+    h('h2.subhead', 'Needs attention'),
+    h(ComplaintList, { items: showsAll ? items : items.slice(0, problemsShown) }),
+    items.length > problemsShown && h('button.button.is-slim', { onClick: () => setShowsAll(!showsAll), 'aria-expanded': showsAll },
+      showsAll ? 'Show fewer' : `Show all ${items.length} problems`))
 }

@@ -2,6 +2,7 @@ import { h, useEffect, useRef } from '../parts/element.js'
 import { isOn } from '../state/machines.js'
 import { keepOpen, socketOf } from '../state/sockets.js'
 import { useCluster } from '../state/store.js'
+import { inactiveReason } from '../words/conditions.js'
 import { ConsolePage } from './console-page.js'
 import { loadTerminal } from './load-terminal.js'
 
@@ -9,7 +10,7 @@ import { loadTerminal } from './load-terminal.js'
 export function SerialPage({ name }) {
   const machine = useCluster().machines.get(name)
   return h(ConsolePage, { name, note: 'Connected to the first serial port of the VM. Press Enter if you see no output.' },
-    h('div.screen-page', machine && isOn(machine) ? h(Serial, { name }) : h('p', 'The VM is not running.')))
+    h('div.screen-page', machine && isOn(machine) ? h(Serial, { name }) : h('p', machine ? inactiveReason(machine) : 'The VM is not running.')))
 }
 
 const columns = 80

@@ -6,14 +6,15 @@ import { pageOf, useFilter } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
 import { toggled } from '../state/sets.js'
 import { useCluster } from '../state/store.js'
-import { bad, good, moving, stopped, warning } from '../words/conditions.js'
+import { bad, good, moving, stopped, unknown, warning } from '../words/conditions.js'
 import { byName } from '../words/numbers.js'
 
 const title = 'What if nodes fail'
 
 /** The most serious first. */
 const outcomes = {
-  down: bad('Stays down'), pauses: warning('Pauses'), restarts: moving('Restarts'), stays: good('Keeps running'), stopped: stopped('Already stopped'),
+  down: bad('Stays down'), pauses: warning('Pauses'), unknown: unknown('Unknown'), restarts: moving('Restarts'),
+  stays: good('Keeps running'), stopped: stopped('Already stopped'),
 }
 const rank = (/** @type {{ outcome: string }} */ { outcome }) => Object.keys(outcomes).indexOf(outcome)
 
@@ -22,8 +23,10 @@ export function WhatIf() {
   const cluster = useCluster()
   const [selection, select] = useFilter('nodes')
   const nodes = selection.split(',').filter(node => cluster.nodes.has(node))
+  // The condition of a node changes before its event is recorded.
+  const basis = JSON.stringify([cluster.events[0]?.id, cluster.status?.protection?.problems])
   const { answer, problem } = /** @type {Answer<FailureForecast>} */ (
-    useAnswer(nodes.length ? route('cluster', 'what-if') : undefined, cluster.events[0]?.id, { nodes }))
+    useAnswer(nodes.length ? route('cluster', 'what-if') : undefined, basis, { nodes }))
   return h(Page, {
     title, shell: `apus cluster what-if ${nodes.join(' ') || 'NODE'}`, actions: [[{ label: 'Back to overview', to: pageOf() }]],
   },
@@ -32,12 +35,12 @@ export function WhatIf() {
       h('input', { type: 'checkbox', checked: nodes.includes(node), onChange: () => select([...toggled(new Set(nodes), node)].join()) }), ' ', node))),
     nodes.length === 0 ? h('p.quiet.after', 'Select the nodes that fail at the same time.')
       : problem || !answer ? h('p.quiet.after', problem ?? 'Calculating…') : together(
-        h('p.after', { role: 'status', className: !answer.hasQuorum && 'bad' }, h('b', answer.summary)),
+        h('p.after', { role: 'status', className: answer.isQuorumUnknown ? 'unknown' : !answer.hasQuorum && 'bad' }, h('b', answer.summary)),
         answer.machines.length > 0 && h('table.after',
           heads({ VM: '', Node: 'less', Result: '', Reason: '' }),
           h('tbody', [...answer.machines].sort((a, b) => rank(a) - rank(b) || byName(a.name, b.name)).map(vm => h('tr', { key: vm.name },
             h('th', { scope: 'row' }, h('a', { href: pageOf('machines', vm.name) }, vm.name)),
             h('td.less', vm.node),
-            h('td', h(ConditionText, { is: vm.outcome === 'restarts' ? moving(`Restarts on ${vm.destination}`) : outcomes[vm.outcome] })),
+            h('td', h(ConditionText, { is: vm.outcome === 'restarts' ? (vm.cause ? warning : moving)(`Restarts on ${vm.destination}`) : outcomes[vm.outcome] })),
             h('td', vm.reason)))))))
 }

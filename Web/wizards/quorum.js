@@ -29,6 +29,7 @@ const models = [
  * @property {string} pauseLimit seconds; empty for no limit
  * @property {string} isolationLimit seconds; empty for no limit
  * @property {string} token milliseconds
+ * @property {string} [heartbeat] milliseconds; absent until all nodes support the setting
  * @property {boolean} usesMigrationNetwork
  */
 
@@ -83,11 +84,12 @@ function QuorumWizard({ status, basis, reload }) {
           h('dt', 'Isolated nodes'), h('dd', counting.isolationLimit ? `Fenced after ${counting.isolationLimit} s` : 'Keep their VMs running'),
           h('dt', 'Paused VMs'), h('dd', counting.pauseLimit ? `Stopped after ${counting.pauseLimit} s` : 'Never stopped'),
           h('dt', 'Token timeout'), h('dd', `${counting.token} ms`),
+          counting.heartbeat && together(h('dt', 'Storage heartbeat timeout'), h('dd', `${counting.heartbeat} ms`)),
           h('dt', 'Fallback network'), h('dd', counting.usesMigrationNetwork ? 'Migration network' : 'None')),
         h(Problem, { text: refusal, reload })) },
       {
         title: 'Applying changes', buttons: () => h(Close, { to: pageOf() }),
-        show: () => work === 'counting' ? h('p', status.tolerance) : h(ChangeProgress, { change, problem }),
+        show: () => work === 'counting' ? h('p', 'The quorum settings were changed.') : h(ChangeProgress, { change, problem }),
       },
     ],
   })
@@ -119,6 +121,11 @@ const CountingOptions = ({ counting, setCounting }) => together(
     h(TextField, {
       label: 'Token timeout (ms)', hint: '1000 to 5000. Detecting a failed node takes about twice as long.',
       value: counting.token, set: token => setCounting({ ...counting, token }), unit: 'ms',
+    }),
+    counting.heartbeat !== undefined && h(TextField, {
+      label: 'Storage heartbeat timeout (ms)',
+      hint: '2200 to 60000. Raise it if a storage path failover takes longer. Failover after a power cut waits this long.',
+      value: counting.heartbeat, set: heartbeat => setCounting({ ...counting, heartbeat }), unit: 'ms',
     })))
 
 /** @param {ClusterStatusReport} status @returns {Counting} */
@@ -126,22 +133,23 @@ const countingOf = status => ({
   model: status.isModelAutomatic ? 'auto' : status.model, isDynamic: status.isDynamic,
   pauseLimit: status.stopsPausedVMs === false ? '' : String(status.secondsUntilStop),
   isolationLimit: String(status.isolationLimitSeconds ?? ''), token: String(status.tokenMilliseconds ?? 1000),
-  usesMigrationNetwork: status.usesMigrationNetwork ?? false,
+  heartbeat: status.heartbeatTimeoutMilliseconds?.toString(), usesMigrationNetwork: status.usesMigrationNetwork ?? false,
 })
 
 /** @param {string} text @param {number} min @param {number} max */
 const isWithin = (text, min, max) => Number.isInteger(Number(text)) && Number(text) >= min && Number(text) <= max
 
 /** @param {Counting} counting */
-const isValid = ({ pauseLimit, isolationLimit, token }) =>
+const isValid = ({ pauseLimit, isolationLimit, token, heartbeat }) =>
   isWithin(pauseLimit, 0, longestPause) && isWithin(isolationLimit, 0, longestIsolation) && isWithin(token, 1000, 5000)
+  && (heartbeat === undefined || isWithin(heartbeat, 2200, 60000))
 
 /**
  * Only what is to be different.
  * @param {ClusterStatusReport} status
  * @param {Counting} counting
  */
-function changesTo(status, { model, isDynamic, pauseLimit, isolationLimit, token, usesMigrationNetwork }) {
+function changesTo(status, { model, isDynamic, pauseLimit, isolationLimit, token, heartbeat, usesMigrationNetwork }) {
   const before = countingOf(status)
   return {
     ...model !== before.model && (model === 'auto' ? { isModelAutomatic: true } : { model, isModelAutomatic: false }),
@@ -150,6 +158,7 @@ function changesTo(status, { model, isDynamic, pauseLimit, isolationLimit, token
     ...isolationLimit !== before.isolationLimit
       && (isolationLimit ? { isolationLimitSeconds: Number(isolationLimit) } : { hasIsolationLimit: false }),
     ...token !== before.token && { tokenMilliseconds: Number(token) },
+    ...heartbeat !== before.heartbeat && { heartbeatTimeoutMilliseconds: Number(heartbeat) },
     ...usesMigrationNetwork !== before.usesMigrationNetwork && { usesMigrationNetwork },
   }
 }

@@ -1,4 +1,5 @@
-import { listed } from './numbers.js'
+import { isIsolated } from '../state/machines.js'
+import { faultsOfNode } from '../state/protection.js'
 
 /** @param {string} word @returns {Condition} */
 export const good = word => ({ sign: 'good', tone: 'good', word })
@@ -37,7 +38,14 @@ const machineStates = {
  */
 export const machineCondition = (machine, order) =>
   order ? moving(order) : machine.machine.isIncomplete ? waiting('Incomplete')
-    : machine.state === 'stopped' ? stoppedCondition(machine) : machineStates[machine.state]
+    : machine.state === 'stopped' ? stoppedCondition(machine) : isIsolated(machine) ? warning('Isolated') : machineStates[machine.state]
+
+/**
+ * Why a VM that is not known to run has no console, usage or power actions.
+ * @param {VMStatus} machine
+ */
+export const inactiveReason = machine => isIsolated(machine) ? `${machine.owner} is isolated.`
+  : machine.state === 'unknown' ? 'The state of the VM is unknown.' : 'The VM is not running.'
 
 /** @param {VMStatus} machine */
 const stoppedCondition = ({ replication, savedAt }) => replication?.role === 'replica' ? waiting('Replica')
@@ -50,13 +58,16 @@ const nodeStates = {
 }
 
 /** @param {NodeStatus} node @param {Cluster} cluster */
-export function nodeCondition(node, { status, events }) {
+export function nodeCondition(node, cluster) {
+  const { status, events } = cluster
   const member = status?.nodes.find(member => member.name === node.name)
   if (member?.state === 'isolated') return nodeStates.isolated
   if (member && isAway(member)) return wasStopped(member, events) ? stopped('Stopped') : bad('Failed')
   if (!node.facts) return warning('Not responding')
   const is = nodeStates[member?.state ?? node.state ?? 'up']
-  return is.tone === 'good' && troubles(node).length ? warning(is.word) : is
+  const [fault] = faultsOfNode(node.name, cluster)
+  if (is.tone !== 'good' || !fault) return is
+  return fault.severity === 'unknown' ? unknown('Health unknown') : warning('Degraded')
 }
 
 /** @param {ClusterMemberLine} member */
@@ -67,17 +78,8 @@ const isAway = member => !member.isPresent || member.state === 'down'
  * @param {ClusterMemberLine} member
  * @param {ClusterEvent[]} events
  */
-export const wasStopped = (member, events) =>
+const wasStopped = (member, events) =>
   events.find(event => event.node === member.id && /^node-(lost|stopped|up)$/.test(event.kind))?.kind === 'node-stopped'
-
-/**
- * What is wrong at a node that is up.
- * @param {NodeStatus} node
- */
-export function troubles(node) {
-  const unlinked = node.facts?.unlinkedBridges ?? []
-  return unlinked.length ? [`${listed(unlinked)} ${unlinked.length === 1 ? 'has' : 'have'} no link`] : []
-}
 
 /** @type {Record<ClusterEventSeverity, Condition>} */
 export const severities = { information: { sign: 'info', tone: 'quiet', word: '' }, warning: warning('Warning'), error: bad('Error') }

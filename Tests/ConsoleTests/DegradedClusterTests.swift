@@ -1,0 +1,89 @@
+import BrowserTesting
+import ClusterAPI
+import ClusterModel
+import Foundation
+import Lab
+import LabTesting
+import NodeClient
+import Testing
+
+/// The protection report and the fencing forms. The faults need a lab of their own.
+@Suite(.enabled(if: geteuid() == 0, "The lab needs root."))
+struct DegradedClusterTests {
+    @Test("The console shows a standby node without storage, and a VM on an isolated node", .timeLimit(.minutes(12)))
+    func degradation() async throws {
+        try await withCluster { stage, browser in
+            _ = try await stage.idleMachines(1)
+            try await editFenceDevice(stage, browser)
+            try await loseStorage(stage, browser)
+            try await isolateOwner(stage, browser)
+        }
+    }
+
+    private func editFenceDevice(_ stage: ConsoleStage, _ browser: Browser) async throws {
+        try await stage.visit("nodes/n2/fencing")
+        try await browser.write("fence_dummy", into: "Fence agent")
+        try await browser.write("status_file=/run/first", into: "Options")
+        try await browser.click(.button, "Save")
+        try await browser.see("Remove device")
+        _ = try await stage.lab.apus(["node", "fencing", "n2", "--agent", "fence_dummy", "--option", "status_file=/run/second"])
+        try await browser.click(.button, "Save")
+        try await browser.see("changed by another request")
+        try await browser.click(.button, "Reload form")
+        try await browser.wait(until: "the form has the other change", "find('field', 'Options')?.value === 'status_file=/run/second'")
+        try await browser.click(.button, "Remove device")
+        try await browser.wait(until: "the device is removed", "find('field', 'Fence agent')?.value === ''")
+    }
+
+    private func loseStorage(_ stage: ConsoleStage, _ browser: Browser) async throws {
+        let healthy = "1 VM would fail over. No problems found."
+        try await stage.open("")
+        try await browser.see(healthy, within: .seconds(60))
+        try await stage.node("n2").cut(.storage)
+        try await browser.see("n2 cannot access", within: .seconds(60))
+        try await browser.see("If n1 fails, idle1 would not fail over.")
+        try await browser.see("Failure not tolerated")
+        #expect(try await !browser.value("shows('No problems found')"))
+        #expect(try await browser.value("document.querySelector('.complaints').offsetTop < document.querySelector('.picture').offsetTop"))
+        #expect(try await browser.barriers(pictures: ".rack").isEmpty)
+        try await browser.picture("degraded dashboard")
+        try await stage.open("machines?state=attention")
+        try await browser.see(row: "idle1", "Running", "No failover")
+        try await stage.open("nodes")
+        try await browser.see(row: "n2", "Degraded")
+        try await stage.open("machines/idle1")
+        try await browser.see(row: "Failover", "Not protected")
+        try await stage.node("n2").restore(.storage)
+        try await browser.see(healthy, within: .seconds(90))
+        try await browser.see(row: "Failover", "Protected", "Restarts on n2")
+    }
+
+    /// n1 holds the witness, so it keeps quorum.
+    private func isolateOwner(_ stage: ConsoleStage, _ browser: Browser) async throws {
+        try #require(try await stage.move("idle1") == "n2")
+        try await browser.see("Running on n2")
+        for network in [LabNetwork.migration, .cluster] { try await stage.node("n2").cut(network) }
+        try await browser.see("Isolated on n2", within: .seconds(90))
+        try await browser.picture("isolated VM")
+        #expect(try await !browser.value("shows('VM is stopped') || shows('VM is not running')"))
+        for action in ["Start", "Delete…"] { #expect(try await !browser.sees(.button, action)) }
+    }
+
+    private func withCluster(_ body: @Sendable (ConsoleStage, Browser) async throws -> Void) async throws {
+        let prefix = LabPrefix(letter: "w").own
+        try await TestLab.run(prefix: prefix) {
+            let description = try LabDescription(prefix: prefix, nodeCount: 2, owner: getpid())
+            let lab = try await LabBuilder(description, tools: .find(), nodes: .unjoined, serviceSeconds: 90).up()
+            let user = UserRequest(role: .administrator, password: Secret(ConsoleStage.password))
+            try await NodeClient(socketPath: lab.node("n1").apiSocket).call(Endpoints.setUser, ConsoleStage.user, body: user)
+            try await lab.formCluster(of: lab.nodes, witness: .disk(lab.diskID(lun: 1)))
+            try await lab.makeVolume()
+            try await lab.plugInClient()
+            try await Chromium.run(by: lab.client.entering([]), trusting: [lab.node("n1").publicKey()], seconds: 720) { browser in
+                try await ConsoleStage.$current.withValue(ConsoleStage(lab: lab, browser: browser)) {
+                    try await story(expecting: ["Failed to load resource"], body)
+                }
+            }
+        }
+    }
+}
