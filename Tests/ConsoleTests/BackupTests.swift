@@ -21,6 +21,7 @@ extension ConsoleTests {
                 try await stage.open("backups")
                 try await findBackupByName(stage, browser)
                 try await browser.click(.button, "Remove plan…")
+                try await browser.see("After this change, no backup plan includes")
                 try await browser.click(.button, "Remove")
                 try await browser.see("The cluster has no backup plan.")
             }
@@ -156,6 +157,7 @@ extension ConsoleTests {
             let id = String(try #require(backups.first).id.prefix(8))
             let name = VMName(unchecked: "recovered")
             try await stage.open("machines/web1")
+            try await browser.see(row: "Backup", "The newest good backup is")
             try await browser.see(row: id, "nightly")
             try await browser.click(.link, "Restore VM")
             try await browser.see("This restore uses backup \(id) of web1")

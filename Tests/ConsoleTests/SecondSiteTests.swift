@@ -93,6 +93,7 @@ struct SecondSiteTests {
         try await dr.browser.see(row: "web1", "VM is running", "Skipped")
         try await dr.browser.click(.checkbox, "Also take over VMs that are running")
         try await dr.browser.see(row: "web1", "Up to", "Ready")
+        try await dr.browser.see("After the failover, replication stops")
         try await dr.browser.click(.checkbox, "I accept the data loss")
         try await dr.browser.picture("site failover")
         try await dr.browser.click(.button, "Fail over")

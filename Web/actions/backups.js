@@ -2,6 +2,7 @@ import { ask } from '../parts/question.js'
 import { go, pageOf } from '../state/address.js'
 import { route } from '../state/calls.js'
 import { order } from '../state/orders.js'
+import { impactWarnings } from '../state/protection-impact.js'
 import { refusal } from '../state/session.js'
 
 /**
@@ -73,6 +74,7 @@ async function remove(name, repository) {
   const yes = await ask({
     title: `Remove the backup plan ${name}?`, yes: 'Remove', isDangerous: true,
     text: `The VMs of this plan are no longer backed up, unless another plan includes them. Existing backups are kept in ${repository}.`,
+    warnings: await impactWarnings({ removedPlans: [name] }),
   })
   if (yes !== undefined) await order(`Removing the backup plan ${name}`, 'DELETE', route('cluster', 'backups', name))
 }

@@ -3,6 +3,7 @@ import { go, pageOf } from '../state/address.js'
 import { route } from '../state/calls.js'
 import { isOn, nameOf } from '../state/machines.js'
 import { order } from '../state/orders.js'
+import { impactWarnings } from '../state/protection-impact.js'
 import { mayRunHere } from '../state/replication.js'
 import { machineRefusal, refusal } from '../state/session.js'
 import { inactiveReason } from '../words/conditions.js'
@@ -96,12 +97,13 @@ async function turnOff(machines) {
 }
 
 /** @param {VMStatus[]} machines */
-function remove(machines) {
+async function remove(machines) {
   const what = machines.length === 1 ? nameOf(machines[0]) : counted(machines.length, 'VM')
   ask({
     title: `Delete ${some(machines.map(nameOf))}?`, yes: 'Delete', isDangerous: true,
     text: 'The disks are kept until their space is needed. '
       + `Until then, you can undelete ${machines.length === 1 ? 'the VM' : 'the VMs'} on the "Deleted VMs" page.`,
+    warnings: await impactWarnings({ deletedVMs: machines.map(nameOf) }),
     field: { label: `Type "${what}" to confirm.`, mustBe: what },
     choice: { label: 'Delete permanently and free the disk space now' },
     submit: ({ isChecked }, callbacks) => submitEach(machines, callbacks, (machine, callbacks) => removeOne(machine, isChecked, callbacks)),

@@ -17,3 +17,13 @@ export const ComplaintList = ({ items }) =>
     h('span', h(Sign, { name: item.tone, tone: item.tone, word: item.tone === 'bad' ? 'Error' : item.tone === 'unknown' ? 'Unknown' : 'Warning' })),
     h('p', h('b', item.what), item.why && ' ', item.why),
     item.to && h('a.button.is-slim', { href: item.to }, `Open ${item.open}`))))
+
+/**
+ * The server's warnings about a change, each shown once.
+ * @param {{ warnings?: string[] }} props
+ */
+export function WarningList({ warnings }) {
+  /** @type {import('../state/complaints.js').Complaint[]} */
+  const items = [...new Set(warnings)].map(what => ({ tone: 'warning', what }))
+  return items.length === 0 ? null : h('div.warnings', { role: 'status' }, h(ComplaintList, { items }))
+}

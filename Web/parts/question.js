@@ -1,5 +1,6 @@
 import { change, current, useStore } from '../state/store.js'
 import { h, useEffect, useRef, useState } from './element.js'
+import { WarningList } from './lists.js'
 
 /**
  * Asks before something is done.
@@ -59,6 +60,7 @@ function OpenQuestion({ question }) {
     h('form', { method: 'dialog', onSubmit: event => { event.preventDefault(); if (isReady) confirm() } },
       h('h2', { id: 'question' }, title),
       h('p', text),
+      h(WarningList, { warnings: question.warnings }),
       field && h('label', field.label,
         h('input.input', { value: input.text, autoFocus: true, onChange: event => setInput({ ...input, text: event.target.value }) })),
       extraField && h('label', extraField,

@@ -12,12 +12,12 @@ import { hasFault, hasOldKeys, isIsolated, nameOf, sortedMachines } from './mach
  * @returns {Complaint[]}
  */
 export function complaints(cluster) {
-  const { protection, otherWarnings, warnings = [] } = cluster.status ?? {}
+  const { protection, otherWarnings, warnings } = cluster.status ?? {}
   /** @type {Complaint[]} */
   const reported = protection?.problems.map(problem => ({ ...complaintOf(problem), ...linkOf(problem) }))
     ?? [{ tone: 'unknown', what: reportCondition(protection).word }]
   /** @type {Complaint[]} */
-  const others = (otherWarnings ?? warnings).map(what => ({ tone: 'warning', what }))
+  const others = (otherWarnings ?? warnings ?? []).map(what => ({ tone: 'warning', what }))
   return [...aboutMachines(cluster), ...reported, ...others, ...aboutKeys(cluster)]
 }
 

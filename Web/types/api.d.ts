@@ -129,13 +129,11 @@ interface ClusterNetwork {
 }
 
 interface ClusterStatusReport {
-  heartbeatTimeoutMilliseconds?: number
-  otherWarnings?: string[]
-  protection?: ProtectionReport
   balancingRevision?: string
   cluster: string
   configuration: string
   failoverObstacles?: ({ cause: 'policy' | 'possible-owners' | 'incompatible' | 'capacity', machine: string, reason: string })[]
+  heartbeatTimeoutMilliseconds?: number
   index: number  // Index of the last configuration log entry that this node knows.
   isDynamic: boolean
   isIsolated?: boolean  // Whether the responding node has no quorum and keeps its VMs running.
@@ -148,9 +146,11 @@ interface ClusterStatusReport {
   model: QuorumModel
   node: string  // The responding node.
   nodes: ClusterMemberLine[]
+  otherWarnings?: string[]
+  protection?: ProtectionReport
   quorumRevision?: string
   secondsUntilStop: number  // How long VMs stay paused without quorum before they are stopped, unless stopsPausedVMs is false.
-  shortages?: NodeShortage[]  // VMs that could not restart if a node failed.
+  shortages?: { count: number, machines: string[], node: string, reason?: string }[]  // VMs that could not restart if a node failed.
   stopsPausedVMs?: boolean
   tokenMilliseconds?: number  // Corosync's token timeout for two nodes.
   tolerance: string  // Further failures that the cluster can tolerate.
@@ -221,11 +221,18 @@ interface DestinationPlan {
 }
 
 interface FailureForecast {
-  isQuorumUnknown?: boolean
   failedNodes: string[]
   hasQuorum: boolean  // Whether the remaining nodes would have quorum.
-  machines: ({ cause?: string, destination?: string, name: string, node: string, outcome: 'unknown' | 'down' | 'pauses' | 'restarts' | 'stays' | 'stopped', reason?: string })[]
+  isQuorumUnknown?: boolean  // True if hasQuorum is false only because a fact is unknown.
+  machines: ({ cause?: 'policy' | 'possible-owners' | 'incompatible' | 'capacity' | 'no-node' | 'storage' | 'network' | 'system-disk' | 'quorum' | 'fencing' | 'unknown', destination?: string, name: string, node: string, outcome: 'down' | 'unknown' | 'pauses' | 'restarts' | 'stays' | 'stopped', reason?: string })[]
   summary: string
+}
+
+interface FailureImpact {
+  keepsQuorum?: boolean  // Absent if unknown.
+  node?: string  // Absent for the witness.
+  summary: string
+  verdict: ProtectionVerdict
 }
 
 type FencingLevel = 'reservations' | 'agent' | 'watchdog'
@@ -286,6 +293,7 @@ interface KeptBackup {
   machineID?: string
   plan: string
   repository?: string
+  warnings?: string[]
 }
 
 interface KeptReport {
@@ -368,6 +376,7 @@ interface MigrationPlan {
   refusals: string[]  // Problems that prevent the migration. Empty if the migration can start.
   source: string
   summary: string
+  warnings?: string[]
   willConverge: boolean
 }
 
@@ -409,6 +418,7 @@ interface MigrationStatus {
   progress: MigrationProgress
   record?: MigrationRecord  // Set when the migration has finished.
   source: string
+  warnings?: string[]
 }
 
 interface NetworkReach {
@@ -437,6 +447,7 @@ interface NodeFacts {
   bridgeDelays?: Record<string, number>  // For each bridge with spanning tree enabled, the seconds until a VM that migrates to this node is reachable.
   bridges: string[]
   certificateWarning?: string
+  condition?: { fenceDevices: Record<string, boolean>, hasWitnessAccess?: boolean, links: ({ isUp: boolean, kind: 'cluster' | 'storage' | 'uplink', name: string, target: string })[], missingFiles?: string[], storesConfiguration: boolean, systemDiskProblem?: string, volumes: ({ access: 'registered' | 'unreserved' | 'pending' | 'failed', disk: string, label: string })[] }
   cpuAddressBits?: number  // Width of the host's physical addresses.
   cpuFeatures?: string[]  // CPU features that are available to guests on this node, by their QEMU names.
   cpuModels: string[]
@@ -468,13 +479,6 @@ interface NodeLoad {
   node: string
 }
 
-interface NodeShortage {
-  count: number  // Total number of VMs.
-  machines: string[]  // Names of the VMs, at most 10.
-  node: string
-  reason?: string  // Why no other node can run the first of these VMs. Absent if the only cause is insufficient memory.
-}
-
 type NodeState = 'up' | 'down' | 'paused' | 'draining' | 'quarantined' | 'evicted' | 'isolated'
 
 interface NodeStatus {
@@ -497,6 +501,40 @@ interface PriorValidation {
 }
 
 type Priority = 'high' | 'normal' | 'low'
+
+interface ProtectionImpactRequest {
+  deletedVMs?: string[]
+  plans?: BackupPlan[]  // New or changed backup plans.
+  removedPlans?: string[]
+  tags?: Record<string, string[]>  // The new tags, by VM name.
+}
+
+interface ProtectionProblem {
+  kind: 'failover' | 'quorum' | 'node' | 'storage' | 'witness' | 'fencing' | 'system-disk' | 'cluster-link' | 'storage-path' | 'uplink' | 'backup' | 'replica'
+  machines: string[]
+  message: string
+  node?: string
+  remedy: string
+  severity: ProtectionVerdict
+}
+
+interface ProtectionReport {
+  machines: VMProtection[]
+  nodes: FailureImpact[]  // Effect of the failure of each node that is up.
+  problems: ProtectionProblem[]  // The most severe first.
+  summary: string
+  verdict: ProtectionVerdict
+  witness?: FailureImpact
+}
+
+interface ProtectionStatus {
+  destination?: string  // Node on which the VM would restart.
+  newestAt?: string  // Time of the newest good backup or recovery point.
+  reason?: string
+  state: 'protected' | 'unprotected' | 'pending' | 'unknown' | 'off'  // The state is off if the protection is not configured, and pending before the first backup or recovery point.
+}
+
+type ProtectionVerdict = 'ok' | 'unknown' | 'warning' | 'critical'
 
 type QuorumModel = 'node-majority' | 'node-and-disk-majority' | 'node-and-file-share-majority' | 'disk-only'
 
@@ -612,6 +650,7 @@ interface SiteFailoverPlan {
   problem?: string  // Why the VM cannot fail over. Absent if it can.
   site: string  // The name of the primary site, or its ID if the pairing was revoked.
   vm: string
+  warnings?: string[]
 }
 
 interface SiteFailoverResult {
@@ -720,6 +759,13 @@ interface VMInterface {
   vlans?: string[]  // Tagged VLANs that the guest receives in addition to the network, for example 20, 30-39.
 }
 
+interface VMProtection {
+  backup: ProtectionStatus
+  failover: ProtectionStatus
+  name: string
+  replica: ProtectionStatus
+}
+
 type VMRunState = 'stopped' | 'starting' | 'running' | 'paused' | 'io-error' | 'migrating' | 'incoming' | 'crashed' | 'lost' | 'unknown'
 
 interface VMSelection {
@@ -729,7 +775,6 @@ interface VMSelection {
 }
 
 interface VMStatus {
-  ownerState?: NodeState
   backedUpAt?: string  // Point in time of the newest backup that a backup plan created.
   epoch: number  // Counter of ownership changes.
   guest?: GuestInfo  // What the running guest reports. The guest controls these values, so treat them as untrusted.
@@ -738,6 +783,7 @@ interface VMStatus {
   namedAt?: string
   note?: string  // Reason for the current state.
   owner?: string  // Node that is allowed to run the VM.
+  ownerState?: NodeState
   planned?: VMDefinition  // Definition that takes effect at the next start.
   policy?: MachinePolicy  // High availability policy. Absent for the default policy.
   policyRevision?: string
@@ -787,10 +833,3 @@ interface VirtualMachine {
   partialSnapshot?: string  // Snapshot that is being created or deleted and cannot be used.
   reverting?: string  // Snapshot that the disks are being reverted to.
 }
-
-type ProtectionVerdict = 'ok' | 'unknown' | 'warning' | 'critical'
-interface FailureImpact { node?: string, summary: string, verdict: ProtectionVerdict }
-interface ProtectionProblem { kind: string, machines: string[], message: string, node?: string, remedy: string, severity: ProtectionVerdict }
-interface ProtectionReport { machines: VMProtection[], nodes: FailureImpact[], problems: ProtectionProblem[], summary: string, verdict: ProtectionVerdict, witness?: FailureImpact }
-interface ProtectionStatus { destination?: string, newestAt?: string, reason?: string, state: 'protected' | 'unprotected' | 'pending' | 'unknown' | 'off' }
-interface VMProtection { backup: ProtectionStatus, failover: ProtectionStatus, name: string, replica: ProtectionStatus }

@@ -60,6 +60,7 @@ interface Action {
 interface Question {
   title: string
   text: string
+  warnings?: string[]  // the protection that the change would end
   yes: string
   isDangerous?: boolean
   field?: { label: string, first?: string, mustBe?: string }

@@ -1,10 +1,12 @@
 import { h, together, useEffect, useState } from '../parts/element.js'
 import { CheckField } from '../parts/fields.js'
 import { heads } from '../parts/heading.js'
+import { WarningList } from '../parts/lists.js'
 import { go, pageOf } from '../state/address.js'
 import { canSave, newPlanForm, planFormOf, planProblems, planRequestOf } from '../state/backup-plan.js'
 import { call, reasonOf, route, useAnswer } from '../state/calls.js'
 import { order } from '../state/orders.js'
+import { impactWarnings } from '../state/protection-impact.js'
 import { Missing } from '../views/missing.js'
 import { backupTime, shortID } from '../words/backups.js'
 import { inConsole } from '../words/commands.js'
@@ -13,7 +15,7 @@ import { PlanFields } from './backup-plan-fields.js'
 import { Problem, Wizard, reloadable, useStep } from './wizard.js'
 
 /** @typedef {import('../state/backup-plan.js').PlanForm} PlanForm */
-/** @typedef {{ request: SetBackupPlanRequest, preview: BackupPlanPreview, isConfirmed: boolean }} Review a request and its effect */
+/** @typedef {{ request: SetBackupPlanRequest, preview: BackupPlanPreview, warnings?: string[], isConfirmed: boolean }} Review a request and its effect */
 
 /** @param {string | undefined} name */
 const titleOf = name => name ? `Edit ${name}` : 'Create backup plan'
@@ -70,8 +72,9 @@ function PlanWizard({ original, revision, reload, otherPlans }) {
     } catch (problem) {
       return setError(inConsole(reasonOf(problem)))
     }
-    if (preview.deleted.length === 0 && preview.foreignCount === 0) return save(request)
-    setReview({ request, preview, isConfirmed: false })
+    const warnings = original && await impactWarnings({ plans: [request.plan] })
+    if (preview.deleted.length === 0 && preview.foreignCount === 0 && !warnings?.length) return save(request)
+    setReview({ request, preview, warnings, isConfirmed: false })
     goTo(2)
   }
 
@@ -82,7 +85,7 @@ function PlanWizard({ original, revision, reload, otherPlans }) {
     show: () => together(h(PlanFields, { form, set, isNew: !original, problems: planProblems(form, otherPlans) }), problem),
   }]
   if (review) steps.push({
-    title: 'Existing backups', word: 'Confirm and save', next: () => save(review.request),
+    title: 'Confirmation', word: 'Confirm and save', next: () => save(review.request),
     isReady: review.isConfirmed || review.preview.deleted.length === 0,
     show: () => together(h(Effects, { review, confirm: isConfirmed => setReview({ ...review, isConfirmed }) }), problem),
   })
@@ -90,10 +93,11 @@ function PlanWizard({ original, revision, reload, otherPlans }) {
 }
 
 /**
- * Shows what saving the plan does to existing backups.
+ * Shows what saving the plan does to the VMs and to existing backups.
  * @param {{ review: Review, confirm: (isConfirmed: boolean) => void }} props
  */
-const Effects = ({ review: { preview: { deleted, foreignCount }, isConfirmed }, confirm }) => together(
+const Effects = ({ review: { preview: { deleted, foreignCount }, warnings, isConfirmed }, confirm }) => together(
+  h(WarningList, { warnings }),
   foreignCount > 0 && h('p', `The repository has ${counted(foreignCount, 'backup')} that other clusters created under this plan name. `,
     'The plan does not delete backups of other clusters unless you adopt them in the plan settings.'),
   deleted.length > 0 && together(

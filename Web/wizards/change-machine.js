@@ -1,5 +1,6 @@
 import { h, together, useState } from '../parts/element.js'
 import { CheckField, TextField } from '../parts/fields.js'
+import { WarningList } from '../parts/lists.js'
 import { newAdapter } from '../state/adapters.js'
 import { go, pageOf } from '../state/address.js'
 import { route } from '../state/calls.js'
@@ -8,7 +9,9 @@ import { hardwareOf } from '../state/machine-wish.js'
 import { isOn } from '../state/machines.js'
 import { order } from '../state/orders.js'
 import { pause } from '../state/pause.js'
+import { useImpactWarnings } from '../state/protection-impact.js'
 import { until, useCluster } from '../state/store.js'
+import { tagProblem, tagsOf, typedTags } from '../state/tags.js'
 import { Missing } from '../views/missing.js'
 import { differences } from '../words/machine-fields.js'
 import { nextName } from '../words/names.js'
@@ -94,6 +97,9 @@ function Fields({ machine, known, form, set }) {
   const times = timesOf(machine, form)
   const problem = form.name === name ? undefined : nameProblem(form.name, cluster)
   const { bridges } = hardwareOf(cluster)
+  const tags = typedTags(form.tags)
+  const losesTag = !tagProblem(form.tags) && tagsOf(machine).some(tag => !tags.includes(tag))
+  const warnings = useImpactWarnings(losesTag ? { tags: { [name]: tags } } : undefined)
   /** @param {string} key @param {string} label @param {number} index @param {'MiB/s' | 'Mbit/s'} [unit] */
   const limit = (key, label, index, unit) => h(TextField, {
     key: `${index}/${key}`, label, value: form.limits[key] ?? '', set: text => set({ limits: { ...form.limits, [key]: text } }),
@@ -135,7 +141,8 @@ function Fields({ machine, known, form, set }) {
       hint: `${times.hardware ?? ''} BitLocker may then ask for its recovery key, so keep the key ready.`.trim(),
     }),
     h(Part, { title: 'Description and tags' }),
-    h(Notes, { notes: form, set }))
+    h(Notes, { notes: form, set }),
+    h(WarningList, { warnings }))
 }
 
 /** @param {{ title: string, time?: string }} props time: when a change of it takes hold */

@@ -1,10 +1,12 @@
 import { h, together, useState } from '../parts/element.js'
 import { CheckField, TextField } from '../parts/fields.js'
+import { WarningList } from '../parts/lists.js'
 import { go, pageOf } from '../state/address.js'
 import { guestPaths, isOfOtherMachine } from '../state/backups.js'
 import { call, route, useAnswer } from '../state/calls.js'
 import { freeName } from '../state/machines.js'
 import { order } from '../state/orders.js'
+import { useRestoreWarnings } from '../state/protection-impact.js'
 import { useCluster, useStore } from '../state/store.js'
 import { restorePage } from '../views/machine-backups.js'
 import { backupTime, shortID } from '../words/backups.js'
@@ -37,6 +39,7 @@ export function RestoreVM({ name, id }) {
   const [error, setError] = useState('')
   const newName = typedName ?? (cluster.machines.has(name) ? freeName(`${name}-restored`, cluster) : name)
   const invalidName = nameProblem(newName, cluster)
+  const warnings = useRestoreWarnings(backup, invalidName ? '' : newName)
   const restore = backup && (() => {
     setError('')
     return order(`Restoring ${name} from a backup`, 'POST', route('cluster', 'backups', 'restore'),
@@ -44,7 +47,7 @@ export function RestoreVM({ name, id }) {
       { refused: setError, accepted: () => go(pageOf('machines')), again: restorePage(name, 'restore', backup) })
   })
   return h(Wizard, { title: name, cancel: returnPage(name, cluster), steps: [{
-    title: 'Restore as a new VM', word: 'Restore VM', next: restore, isReady: Boolean(backup && newName) && !invalidName,
+    title: 'Restore as a new VM', word: 'Restore VM', next: restore, isReady: warnings !== undefined,
     show: () => together(
       h(SelectedBackup, { name, backup, problem }),
       backup && together(
@@ -59,7 +62,8 @@ export function RestoreVM({ name, id }) {
           hint: start ? 'The VM gets thin disks, which are restored while it runs.' : 'Otherwise the disks are copied first and the VM stays stopped.',
         })),
         start && cluster.machines.has(name)
-          && h('p.after', `The restored guest can have the same host name and static IP addresses as ${name}.`)),
+          && h('p.after', `The restored guest can have the same host name and static IP addresses as ${name}.`),
+        warnings ? h(WarningList, { warnings }) : newName && !invalidName && h('p.quiet.after', 'Checking the protection of the restored VM…')),
       h(Problem, { text: error })),
   }] })
 }

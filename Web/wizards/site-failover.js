@@ -1,6 +1,7 @@
 import { h, together, useState } from '../parts/element.js'
 import { CheckField, ChoiceField } from '../parts/fields.js'
 import { heads } from '../parts/heading.js'
+import { WarningList } from '../parts/lists.js'
 import { ConditionText } from '../parts/sign.js'
 import { pageOf } from '../state/address.js'
 import { call, reasonOf, route, useAnswer } from '../state/calls.js'
@@ -45,6 +46,7 @@ export function SiteFailover({ name, isTest }) {
     show: () => !plans ? h('p.quiet', problem ?? 'Checking the recovery points and the other site…') : together(
       h('p', 'The VMs start here in this order. They lack all writes after their recovery points.'),
       h(Plans, { plans }),
+      h(WarningList, { warnings: plans.filter(plan => !plan.problem).flatMap(plan => plan.warnings ?? []) }),
       h('p.after', 'A failover discards the other recovery points of a VM, unless they are pinned. ',
         'If the other site is only disconnected, the VM runs at both sites until the link returns.'),
       plans.some(plan => plan.primary === 'running') && h(CheckField, {

@@ -1,5 +1,6 @@
 import { h, together, useState } from '../parts/element.js'
 import { CheckField, ChoiceField, optionsOf } from '../parts/fields.js'
+import { WarningList } from '../parts/lists.js'
 import { ConditionText } from '../parts/sign.js'
 import { pageOf } from '../state/address.js'
 import { route, useAnswer, useFollowed } from '../state/calls.js'
@@ -56,7 +57,8 @@ export function SiteMove({ name: initial = '' }) {
     {
       title: 'Estimate', word: 'Move', next: move, isReady: plan?.refusals.length === 0,
       show: () => !plan ? h('p.quiet', planProblem ?? 'Checking the destination and measuring the link…')
-        : together(h('p', h('bdi', plan.summary)), h(Problem, { text: problem || plan.refusals.join(' ') })),
+        : together(h('p', h('bdi', plan.summary)), h(WarningList, { warnings: plan.warnings }),
+          h(Problem, { text: problem || plan.refusals.join(' ') })),
     },
     {
       title: 'Migration',
