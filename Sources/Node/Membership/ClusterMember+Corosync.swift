@@ -43,9 +43,13 @@ extension ClusterMember {
         var reload = Reload()
         var complaint: String?
         var allFollowedAt = ContinuousClock.now
+        var derived: (state: ClusterState, file: CorosyncConfiguration?)?
         for await _ in turns(of: .corosync) {
+            // Comparing an unchanged state is cheap, because its collections share their storage.
+            let state = configuration
+            if derived?.state != state { derived = (state, CorosyncConfiguration(of: state)) }
             do {
-                if let wanted = CorosyncConfiguration(of: configuration) {
+                if let wanted = derived?.file {
                     note(corosyncVersions.behind(wanted.version, among: standing.members), &allFollowedAt)
                     let files = CorosyncFiles(folder: settings.corosyncFolder)
                     if try checked?.content != wanted || checked?.stamp != files.stamp() {
