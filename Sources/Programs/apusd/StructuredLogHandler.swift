@@ -1,5 +1,7 @@
 import Foundation
 import Logging
+import NodeContext
+import Synchronization
 
 /// One line an entry on standard error: time, level, message, then `key=value` pairs sorted by key; values with spaces are quoted.
 ///
@@ -19,11 +21,15 @@ struct StructuredLogHandler: LogHandler {
 
     func log(event: LogEvent) {
         let all = metadata.merging(event.metadata ?? [:]) { _, new in new }
-        var line = "\(Date().formatted(Self.timeStyle)) \(event.level.rawValue.uppercased()) \(event.message)"
+        var line = "\(event.level.rawValue.uppercased()) \(event.message)"
         for (key, value) in all.sorted(by: { $0.key < $1.key }) { line += " \(key)=\(Self.quoted("\(value)"))" }
-        FileHandle.standardError.write(Data((line + "\n").utf8))
+        guard let suppressed = Self.repeats.withLock({ $0.admit(line, metadata: all, at: Self.origin.duration(to: .now)) }) else { return }
+        if suppressed > 0 { line += " suppressed=\(suppressed)" }
+        FileHandle.standardError.write(Data("\(Date().formatted(Self.timeStyle)) \(line)\n".utf8))
     }
 
+    private static let repeats = Mutex(LogRepeatFilter())
+    private static let origin = ContinuousClock.now
     private static let timeStyle = Date.ISO8601FormatStyle(includingFractionalSeconds: true)
 
     /// One line whatever the value holds.
