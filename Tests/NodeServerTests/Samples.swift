@@ -47,6 +47,9 @@ enum Samples {
         id: "17bd3c92", date: Date(timeIntervalSince1970: 1_799_827_200), machine: web, plan: backupPlan.plan.name)
     static let setBackupPlan = SetBackupPlanRequest(plan: backupPlan.plan, key: Secret("fir-tree"))
     static let planPreview = BackupPlanPreview(deleted: [keptBackup], foreignCount: 2)
+    static let impactRequest = ProtectionImpactRequest(
+        deletedVMs: [web], tags: ["db": [MachineTag(unchecked: "shop")]], plans: [backupPlan.plan], removedPlans: [backupPlan.plan.name])
+    static let impact = ProtectionImpact(warnings: [])
     static let backupSelection = BackupSelection(machine: web, at: moment, id: "17bd3c92", machineID: id)
     static let repository = {
         var record = BackupRepository(id: "60bbb794", warnings: ["n2 cannot open it."])
@@ -391,6 +394,7 @@ enum Samples {
             linkTest, fenceOrder, fenceReply, check, error, changeRequest, deletedMachine, [deletedMachine], restoreRequest, backup,
             backupRequest,
             [backupPlan], setBackupPlan, BackupKey(key: Secret("fir-tree")), [keptBackup], restoreBackup, restoreFiles, restoredFiles,
+            impactRequest, impact,
             planPreview, backupSelection, keptBackup, repository, [repository], repositoryAccess, repositoryProbe, removeRepository,
             checkRepository, recoverCluster,
             verifyBackup, verification, [network], network.network, hostNetworkRequest, hostNetwork,

@@ -121,6 +121,19 @@ public struct ResticRepository: Sendable {
         return try JSONDecoder().decode(Statistics.self, from: data).byteCount == expected
     }
 
+    /// Reads the definition file of a backup without mounting the repository.
+    public func definition(in backup: Backup) async throws -> String {
+        String(decoding: try await restic.data(["dump", "--no-lock", backup.id, "/" + PieceFolder.definitionName]), as: UTF8.self)
+    }
+
+    /// Reads the protection settings of a backup.
+    ///
+    /// - Throws: Also if the backup has none.
+    public func protectionSettings(in backup: Backup) async throws -> ProtectionSettings {
+        let data = try await restic.data(["dump", "--no-lock", backup.id, "/" + PieceFolder.protectionName])
+        return try JSONDecoder().decode(ProtectionSettings.self, from: data)
+    }
+
     /// Declares a backup void with a second snapshot. Unlike ``forget(_:)``, this works while others write and on append-only servers.
     ///
     /// - Parameters:
@@ -141,12 +154,14 @@ public struct ResticRepository: Sendable {
     ///   - bitmap: Of the new backup: ``Backup/bitmap``.
     ///   - definition: The machine's, as a file has it.
     ///   - variables: Those of its UEFI, with what its TPM keeps; nil where it has none.
+    ///   - protection: The settings that a restore brings back with the VM.
     ///   - path: A folder for the time of the backup; nobody else uses it.
     ///   - progress: Bytes of all disks that were read.
     /// - Returns: How much was read to know what has changed.
     @discardableResult
     public func add(
         _ disks: [String: NBDReader], after last: Backup?, bitmap: String? = nil, definition: String, variables: [UInt8]? = nil,
+        protection: ProtectionSettings? = nil,
         of machine: VMDefinition, asOf date: Date, by plan: BackupPlanName, at path: String, progress: @escaping @Sendable (UInt64) -> Void
     ) async throws -> UInt64 {
         let calls = FileCalls(about: path)
@@ -164,7 +179,8 @@ public struct ResticRepository: Sendable {
             }
             known[name] = .init(times: times, changes: try await calls.run(within: .seconds(120)) { try disk.changes() })
         }
-        let beside = [PieceFolder.definitionName: Array(definition.utf8), PieceFolder.variablesName: variables].compactMapValues(\.self)
+        var beside = [PieceFolder.definitionName: Array(definition.utf8), PieceFolder.variablesName: variables].compactMapValues(\.self)
+        beside[PieceFolder.protectionName] = try protection.map { Array(try JSONEncoder().encode($0)) }
         let files = PieceFolder(files: beside, disks: disks, known: known, asOf: date, progress: progress)
         let tags = [ResticTag.machine.says(machine.name.rawValue), ResticTag.plan.says(plan.rawValue), bitmap.map(ResticTag.bitmap.says)]
         do {

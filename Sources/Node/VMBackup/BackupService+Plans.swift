@@ -113,35 +113,8 @@ extension BackupService {
         try await catalog.backups(named: machine, in: memberView().state).map(\.kept)
     }
 
-    public func selectBackup(_ selection: BackupSelection) async throws(APIError) -> KeptBackup {
-        try await catalog.backup(selection, in: memberView().state).kept
-    }
-
-    private func backup(of machine: VMName, at moment: Date?, id: String?) async throws(APIError) -> FoundBackup {
+    func backup(of machine: VMName, at moment: Date?, id: String?) async throws(APIError) -> FoundBackup {
         try await catalog.backup(BackupSelection(machine: machine, at: moment, id: id), in: memberView().state)
-    }
-
-    public func restoreBackup(_ request: RestoreBackupRequest) async throws(APIError) -> VMStatus {
-        let state = try await openState()
-        let name = request.name ?? request.machine
-        if state.machines[name] != nil {
-            throw error(
-                .refused,
-                "A VM named \(name) already exists. Restore the backup under another name: apus backup restore "
-                    + "\(request.machine) --as \(name)-old. Or delete the VM first. "
-                    + "You can undelete it later with `apus vm restore \(name) --as NEW-NAME`.")
-        }
-        let found = try await backup(of: request.machine, at: request.at, id: request.id)
-        guard request.start == true else {
-            return try await machines.create(name, from: found, volume: request.volume, isLazy: false)
-        }
-        if Job.current?.refuseCancellation(because: "The VM is starting. To discard it, power it off and delete it.") == false {
-            throw translate(CancellationError(), while: "Restoring \(name)")
-        }
-        return try await toItsEnd { [machines] () async throws(APIError) in
-            _ = try await machines.create(name, from: found, volume: request.volume, isLazy: true)
-            return try await machines.startMachine(name)
-        }
     }
 
     public func restoreFiles(_ request: RestoreFilesRequest) async throws(APIError) -> RestoredFiles {

@@ -1,5 +1,8 @@
 import ClusterAPI
 import ClusterModel
+import ClusterRules
+import Membership
+import NodeContext
 
 extension BackupService {
     /// The endpoints that this component handles.
@@ -18,6 +21,7 @@ extension BackupService {
         Route(Endpoints.lastVerification) { try await $0.lastVerification(of: $1.name()) },
         Route(Endpoints.repositories) { service, _ in try await service.repositories() },
         Route(Endpoints.previewBackupPlan) { try await $0.previewBackupPlan($1.body) },
+        Route(Endpoints.protectionImpact) { try await $0.memberView().state.protectionImpact(of: $1.body) },
         Route(Endpoints.selectBackup) { try await $0.selectBackup($1.body) },
         Route(Endpoints.addRepository) { try await $0.addRepository($1.body) },
         Route(Endpoints.removeRepository) { try await $0.removeRepository($1.body) },

@@ -79,6 +79,16 @@ struct PairingRulesTests {
         #expect(log.state.machines[log.vm.name]?.replication?.site == Self.rebuilt)
     }
 
+    @Test("A replication rule follows a site that was rebuilt", arguments: [16, 17])
+    func ruleOfReplacedSite(level: Int) throws {
+        var log = try Log()
+        log.state.level = level
+        log.state.replicationRules = [ReplicationRule(tag: MachineTag(unchecked: "shop"), site: Self.peer, settings: ReplicationSettings())]
+        try log.invite(1, replaces: Self.peer)
+        try log.redeem(1, id: Self.rebuilt, lineage: ["other"])
+        #expect(log.state.replicationRules?.map(\.site) == [level == 17 ? Self.rebuilt : Self.peer])
+    }
+
     @Test("Contacts in any order never restore an older key", arguments: UInt64(0)..<20)
     func keyOrder(seed: UInt64) throws {
         var (log, random, newest) = (try Log(), SeededGenerator(seed: seed), 0)

@@ -54,7 +54,7 @@ struct EventCodeTests {
         let events =
             try finalState().history.dropFirst() + placementEvents() + PairingRulesTests.events() + TwoSiteStormTests.events()
             + ProtectionEventTests.events()
-            + QuarantineTests.events()
+            + QuarantineTests.events() + KeptProtectionTests.events()
         // A cluster is created at level 1.
         #expect(
             Set(EventCode.allCases.map(\.rawValue)).subtracting(PowerTests.codes.map(\.rawValue))

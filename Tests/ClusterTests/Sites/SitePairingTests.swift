@@ -60,10 +60,12 @@ struct SitePairingTests {
             try await dr.apus("vm delete web2 --yes")
 
             let backup = "/var/lib/apus/backup.json"
+            try await dr.apus("replica add --tag shop --to hq")
             try await dr.apus("cluster backup \(backup)")
             try await dr.apus("cluster destroy dr --yes")
             let report = try await dr.apus("cluster create dr --nodes n1 --skip-validation --from-backup \(backup) --former-nodes-are-off")
             #expect(report.contains("--replace"))
+            #expect(try await dr.client().call(Endpoints.replicationRules).count == 1)
             try await dr.apus("vm restore web2")
             for vm in ["web1", "web2"] { #expect(try await dr.attempt("vm start \(vm)").errors.contains("is a replica")) }
             #expect(try await !hq.attempt("replica sync web1").isSuccess)

@@ -43,6 +43,8 @@ public struct BackupSelection: Hashable, Sendable, Codable {
     public var id: String?
     /// Selects the VM if several have had the name.
     public var machineID: UUID?
+    /// Requests the ``KeptBackup/warnings`` for a restore under this name.
+    public var restoreAs: VMName?
 
     /// Creates a selection; by default of the newest backup.
     public init(machine: VMName, at: Date? = nil, id: String? = nil, machineID: UUID? = nil) {
@@ -138,6 +140,8 @@ public struct KeptBackup: Hashable, Sendable, Codable {
     public var repository: String?
     /// True if the last check found the backup damaged.
     public var isDamaged: Bool?
+    /// The protection that a restore would not bring back; nil without ``BackupSelection/restoreAs``.
+    public var warnings: [String]?
     /// `17bd3c92 (web1, 2026-12-24T01:30:02Z)`
     public var summary: String { "\(id.prefix(8)) (\(machine), \(date.formatted(.iso8601)))" }
     public init(id: String, date: Date, machine: VMName, plan: BackupPlanName) {

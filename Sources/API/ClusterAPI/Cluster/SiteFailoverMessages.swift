@@ -40,6 +40,8 @@ public struct SiteFailoverPlan: Hashable, Sendable, Codable, Described {
     public var point: UUID?
     public var dataLossSeconds: Int?
     public var problem: String?
+    /// The protection that the VM lacks after the failover. Several VMs can share a message.
+    public var warnings: [String]?
 
     /// Creates the plan from the result of ``SiteFailoverStep/Action/inspect``.
     public init(_ found: SiteFailoverResult, site: String, primary: Primary) {

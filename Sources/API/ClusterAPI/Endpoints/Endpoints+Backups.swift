@@ -19,6 +19,10 @@ extension Endpoints {
     public static let runBackupPlan = Endpoint<NoContent, [BackupPlanStatus]>(
         .post, "/v1/cluster/backups/{name}/run", "Run a backup plan now and respond when the backups have started", for: .operators,
         deadline: .seconds(30))
+    /// Changes nothing.
+    public static let protectionImpact = Endpoint<ProtectionImpactRequest, ProtectionImpact>(
+        .post, "/v1/cluster/backups/impact", "List the protection that deletions, tag changes or plan changes would end", for: .operators,
+        deadline: .seconds(5), maxRequestBytes: 1 << 20)
     public static let backupKey = Endpoint<NoContent, BackupKey>(
         .get, "/v1/cluster/backup-key", "Get the encryption key of the backup repositories", for: .operators, role: .administrator,
         deadline: .seconds(5))

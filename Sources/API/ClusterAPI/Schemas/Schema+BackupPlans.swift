@@ -124,6 +124,12 @@ extension BackupPlanPreview: Described {
         ]
     }
 }
+extension ProtectionImpactRequest: Described {
+    public static var notes: [String: Note] { ["tags": "The new tags, by VM name.", "plans": "New or changed backup plans."] }
+}
+extension ProtectionImpact: Described {
+    public static var notes: [String: Note] { ["warnings": "Empty if every VM keeps its protection."] }
+}
 extension BackupSelection: Described {
     public static var notes: [String: Note] {
         [

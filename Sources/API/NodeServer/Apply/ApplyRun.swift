@@ -25,7 +25,7 @@ struct ApplyRun: Sendable {
         guard plan.problems.isEmpty else { throw APIError(.refused, plan.problems.joined(separator: "\n")) }
         try await checkEach(plan.steps) { try await preflight($0.action, inventory) }
 
-        var report = ApplyReport(steps: plan.steps.map { ApplyStep($0) }, notices: [])
+        var report = ApplyReport(steps: plan.steps.map { ApplyStep($0) }, notices: try await protectionWarnings(for: plan.steps))
         if request.isPlan != true { await execute(plan.steps, &report.steps) }
         if !plan.pendingRestarts.isEmpty, !report.steps.contains(where: { $0.outcome == .failed }) {
             let names = abbreviatedList(plan.pendingRestarts.map(\.rawValue), showing: 20)
@@ -100,6 +100,23 @@ struct ApplyRun: Sendable {
         if count > 0, request.force != true {
             throw APIError(.refused, "The next runs would delete \(count) of the existing backups. Increase keep, or use --force.")
         }
+    }
+
+    /// The protection that the steps would end. The warnings can name any VM, so not every caller gets them.
+    private func protectionWarnings(for steps: [ApplyPlan.Step]) async throws -> [String] {
+        let nothing = ProtectionImpactRequest(deletedVMs: [], tags: [:], plans: [], removedPlans: [])
+        var change = nothing
+        for step in steps {
+            switch step.action {
+            case .deleteVM(let vm): change.deletedVMs?.append(vm.name)
+            case .changeVM(let new, let old, _) where new.tags != old.tags: change.tags?[old.name.rawValue] = new.tags ?? []
+            case .setBackupPlan(let plan, _): change.plans?.append(plan)
+            case .removeBackupPlan(let plan): change.removedPlans?.append(plan.name)
+            default: break
+            }
+        }
+        guard change != nothing, scope.caller.may(call: Endpoints.protectionImpact.description) else { return [] }
+        return try await scope.node.call(Endpoints.protectionImpact, body: change).warnings.map { "Warning: \($0)" }
     }
 
     /// Also true for a path inside an archive, such as `/srv/web.ova/disk1.vmdk`.

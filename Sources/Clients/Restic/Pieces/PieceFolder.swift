@@ -78,6 +78,7 @@ final class PieceFolder: MountedFiles {
     static let root: UInt64 = 1
     /// How the definition is called. No disk has a dot in its name.
     static let definitionName = "vm.yaml"
+    static let protectionName = "protection.json"
     /// The same of the UEFI variables, with what a TPM keeps behind them.
     static let variablesName = "uefi-variables.bin"
     static func timesName(of disk: String) -> String { disk + ".times" }

@@ -281,9 +281,7 @@ package struct ReplicatedOwnership: MachineRegistry {
     package func complete(_ machine: VirtualMachine, requestedBy: String) async throws {
         var machine = machine
         machine.isIncomplete = nil
-        // A live restore must also start the VM.
-        let restore = machine.origin == nil ? Endpoints.restoreBackup.description : nil
-        try await Job.completing(Endpoints.createMachine.description, restore, subject: machine.name) {
+        try await Job.completing(Endpoints.createMachine.description, subject: machine.name) {
             try await settle(.changeMachine(machine: machine), requestedBy: requestedBy) { [machine] in
                 $0.machines[machine.name]?.machine == machine
             }

@@ -24,6 +24,7 @@ extension ClusterRestoration {
         from location: String, writtenBy writer: BackupPlanName, _ report: @escaping @Sendable (String) async -> Void
     ) async throws -> String {
         await report("Using the configuration of \(backup.cluster.name) from \(file.madeAt.formatted(.iso8601)).")
+        let warnings = try await announceLosses(restoresSites: false, report)
         try await restoreNetworks()
         try await restorePeople()
         if try await state().machines.isEmpty { try await restoreSettings() }
@@ -60,8 +61,8 @@ extension ClusterRestoration {
             sentences.append("These VMs are newer than the configuration; use `apus backup restore`: \(Self.list(newer.sorted())).")
         }
         if !startsMachines, count > 0 { sentences.append("To start the VMs that were running, repeat the command with --start.") }
-        sentences += plans.restored + plans.missing
-        try await note(sentences, isComplete: failures.isEmpty && lacking.isEmpty && plans.missing.isEmpty)
+        sentences += plans.restored + plans.missing + warnings
+        try await note(sentences, isComplete: failures.isEmpty && lacking.isEmpty && plans.missing.isEmpty && warnings.isEmpty)
         guard failures.isEmpty else { throw APIError(.failed, sentences.joined(separator: "\n")) }
         return sentences.joined(separator: "\n")
     }

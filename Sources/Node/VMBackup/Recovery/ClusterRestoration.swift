@@ -39,6 +39,7 @@ package struct ClusterRestoration: Sendable {
         try await awaitLevel()
         var plan = try await plan()
         let isFirst = !plan.disks.isEmpty
+        let warnings = try await announceLosses(restoresSites: true, report)
         if !plan.isEmpty {
             await report(try await former.requireSilence())
             try await takeOver(plan, report)
@@ -49,10 +50,11 @@ package struct ClusterRestoration: Sendable {
         if !plan.isEmpty { try await carryOut(plan, report) }
         if isFirst { try await restoreSettings() }
         try await restoreDependencies()
+        try await restoreReplicationRules()
         try await restorePeople()
         let plans = try await restorePlans(backup.backupPlans ?? [])
         let started = startsMachines ? try await start(report) : nil
-        let sentences = try await summary(plan, started) + plans.restored + plans.missing + sites
+        let sentences = try await summary(plan, started) + plans.restored + plans.missing + sites + warnings
         try await note(sentences, isComplete: plan.waiting.isEmpty && plan.left.isEmpty && plans.missing.isEmpty)
         return sentences.joined(separator: "\n")
     }
@@ -162,6 +164,26 @@ package struct ClusterRestoration: Sendable {
             "Site \($0.name) does not trust this new cluster yet. Run `apus site token --replace NAME` there, then `apus site add "
                 + "\($0.name)` here."
         }
+    }
+
+    private func restoreReplicationRules() async throws {
+        let state = try await state()
+        for rule in backup.replicationRules ?? [] where state.site(rule.site) != nil {
+            guard state.replicationRules?.contains(where: { $0.tag == rule.tag }) != true else { continue }
+            let options = ReplicationOptions(
+                intervalSeconds: rule.settings.intervalSeconds, keepHours: rule.settings.keepHours,
+                bytesPerSecond: rule.settings.bytesPerSecond)
+            try await order(.changeReplicas(batch: .add(vms: [], tag: rule.tag, site: rule.site, options: options))) {
+                $0.replicationRules?.contains(rule) == true
+            }
+        }
+    }
+
+    /// Reports the protection that is not restored, and returns the messages for the summary.
+    func announceLosses(restoresSites: Bool, _ report: @Sendable (String) async -> Void) async throws -> [String] {
+        let warnings = try await state().recoveryWarnings(about: backup, restoresSites: restoresSites)
+        for warning in warnings { await report("Warning: \(warning)") }
+        return warnings
     }
 
     /// Restores the plans whose repositories the cluster knows. The backup has no repository keys.

@@ -102,6 +102,7 @@ struct ReplicaSetup: SitePart {
         try await checkTrunks(of: definition, current: current)
         let others = state.machines.values.filter { $0.replication?.role != .test }.map(\.machine)
         if let conflict = macConflict(of: definition, among: others) {
+            if let rejection = try mapping(in: state).rejection(forConflictWith: conflict.other) { throw rejection }
             throw error(
                 .refused, "A VM at the other site already has the MAC address \(conflict.address). Change one of the two addresses.")
         }

@@ -21,6 +21,8 @@ struct OwnershipReport: Hashable, Sendable, Codable {
             claims.insert(SiteClaim(vm: entry.machine.definition.id, replication))
             if entry.desired == .running { running.insert(entry.machine.definition.id) }
         }
+        // A failover would start the replica of the deleted VM beside its replacement.
+        running.formUnion(state.replacedPrimaries(replicatedTo: site))
     }
 }
 

@@ -37,6 +37,7 @@ struct SiteFailover: SitePart {
         let state = try await currentState()
         async let inspected = perform(.inspect, on: entries, point: request.point)
         let reachable = await entries.compactMap(\.replication?.site).filter { state.site($0) != nil }.mapAtOnce { await isReachable($0) }
+        let warnings = state.siteFailoverWarnings(about: entries)
         return await zip(entries, inspected).compactMap { entry, found in
             guard let site = entry.replication?.site else { return nil }
             let primary: SiteFailoverPlan.Primary =
@@ -46,7 +47,14 @@ struct SiteFailover: SitePart {
                 case true?: contacts[site].running.contains(entry.machine.definition.id) ? .running : .stopped
                 }
             var plan = SiteFailoverPlan(found, site: state.siteName(site), primary: primary)
-            if primary == .running, request.force != true, plan.problem == nil {
+            plan.warnings = warnings[entry.name]
+            if primary == .running, contacts[site].claims[entry.machine.definition.id] == nil {
+                let conflict = "Site \(plan.site) has deleted \(entry.name) and runs another VM with its name or MAC address."
+                plan.warnings?.append("\(conflict) A failover does not power that VM off.")
+                if request.force != true {
+                    plan.problem = "\(conflict) Delete the replica with `apus replica remove \(entry.name)`, or use --force."
+                }
+            } else if primary == .running, request.force != true, plan.problem == nil {
                 plan.problem =
                     "Site \(plan.site) responds and runs \(entry.name). To move the VM without data loss, run `apus vm migrate` there. "
                     + "To fail over anyway, use --force."

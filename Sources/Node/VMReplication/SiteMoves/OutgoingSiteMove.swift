@@ -47,7 +47,10 @@ struct OutgoingSiteMove: SitePart {
             vm.enter(.copyingDisks)
             let outgoing = OutgoingSiteMove(vm: vm, control: control, move: move, offer: offer, local: vm.local, runtime: runtime)
             control.start(in: vm.tools.environment.jobs) { await outgoing.run() }
-            return control.status
+            if !checked.warnings.isEmpty { vm.recordEvent(vm.name, checked.warnings.joined(separator: " "), .warning) }
+            var status = control.status
+            status.warnings = checked.warnings
+            return status
         }
     }
 

@@ -36,6 +36,10 @@ struct SiteMoveVerdict: Codable, Sendable {
     var refusals: [String]
     /// Whether the refusals apply only to a live move.
     var allowsRestart: Bool
+    /// Whether a backup plan of the destination includes the VM; nil from an older version.
+    var isBackedUp: Bool?
+    /// Whether the destination has more than one node; nil from an older version.
+    var hasFailover: Bool?
 }
 
 /// What the destination needs to receive a VM. It also identifies the move on the `.moveStream` service.

@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import ClusterRules
 import Foundation
 import MachineRules
 import MigrationRules
@@ -18,6 +19,8 @@ struct SiteMovePreflight: Sendable {
     /// nil if no memory is sent.
     var guest: RunningGuest?
     var refusals: [String]
+    /// The protection that the VM loses.
+    var warnings: [String]
 
     /// - Throws: If the source rejects the move, or the other site does not respond.
     static func check(_ vm: isolated some VMHandle, _ request: SiteMoveRequest) async throws -> SiteMovePreflight {
@@ -47,7 +50,8 @@ struct SiteMovePreflight: Sendable {
         }
         order.destination = verdict.node
         if !verdict.refusals.isEmpty, verdict.allowsRestart { verdict.refusals.append("You can " + restartAdvice(for: order)) }
-        return SiteMovePreflight(site: site, entry: entry, order: order, guest: guest, refusals: verdict.refusals)
+        let warnings = state.siteMoveWarnings(about: entry, to: site, isBackedUp: verdict.isBackedUp, hasFailover: verdict.hasFailover)
+        return SiteMovePreflight(site: site, entry: entry, order: order, guest: guest, refusals: verdict.refusals, warnings: warnings)
     }
 
     private static func restartAdvice(for order: MigrationOrder) -> String {
@@ -61,6 +65,7 @@ struct SiteMovePreflight: Sendable {
             predictedTotalMilliseconds: nil, predictedBlackoutMilliseconds: nil, predictedPasses: nil, willConverge: false,
             summary: refusals.joined(separator: "\n"))
         guard refusals.isEmpty else { return plan }
+        plan.warnings = warnings
         if guest != nil, let local = vm.local {
             plan.memoryBytes = local.touchedBytes
             plan.dirtyBytesPerSecond = try await local.dirtyBytesPerSecond()

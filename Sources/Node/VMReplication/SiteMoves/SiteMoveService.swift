@@ -119,7 +119,8 @@ struct SiteMoveService: SitePart {
             let name = "\(label)/\(facts.node)"
             return SiteMoveVerdict(
                 node: facts.node, refusals: starts ? refusals(toRun: definition, as: guest, on: facts, named: name) : [],
-                allowsRestart: refusals(toRun: definition, as: nil, on: facts, named: name).isEmpty)
+                allowsRestart: refusals(toRun: definition, as: nil, on: facts, named: name).isEmpty,
+                isBackedUp: !state.backupPlanNames(including: definition).isEmpty, hasFailover: state.nodes.count > 1)
         }
         guard let best = verdicts.first(where: \.refusals.isEmpty) ?? verdicts.first else {
             throw error(

@@ -73,6 +73,7 @@ enum RepositoryBackup {
             progress.begin(total: definition.disks.reduce(0) { $0 + $1.byteCount })
             let place = vm.configuration.directories.runtime + "/backups/" + definition.id.uuidString
             let text = VMDefinitionFile.yaml(of: definition)
+            let protection = await vm.registry.state.flatMap { ProtectionSettings(of: machine.definition.id, in: $0) }
             do {
                 try FileManager.default.createDirectory(
                     atPath: vm.configuration.directories.runtime + "/backups", withIntermediateDirectories: true)
@@ -84,9 +85,8 @@ enum RepositoryBackup {
                         variables = try await vm.storage.bytes(of: [extent]).read(at: 0, count: Int(extent.byteCount))
                     }
                     let count = try await repository.add(
-                        source.disks, after: last, bitmap: source.bitmap, definition: text, variables: variables, of: definition,
-                        asOf: date,
-                        by: plan, at: place
+                        source.disks, after: last, bitmap: source.bitmap, definition: text, variables: variables, protection: protection,
+                        of: definition, asOf: date, by: plan, at: place
                     ) { progress.advance(to: $0) }
                     vm.logger.info(
                         "backup completed", metadata: ["vm": "\(definition.name)", "plan": "\(plan)", "read": "\(count >> 20) MiB"])

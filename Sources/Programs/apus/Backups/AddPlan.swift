@@ -86,12 +86,15 @@ struct AddPlan: RemoteCommand {
         var request = SetBackupPlanRequest(plan: plan, key: access.key, login: access.login)
         (request.adopts, request.replacesRepository) = (adopt ? true : nil, newRepository ? true : nil)
         let preview = try await client.call(Endpoints.previewBackupPlan, body: request)
+        if let former = current?.plan, (former.machines, former.tag) != (plan.machines, plan.tag) {
+            await client.warn(about: ProtectionImpactRequest(plans: [plan]))
+        }
         try confirmDeletion(of: preview.deleted)
         let saved = try await client.expecting(current == nil ? .absent : current?.revision).call(Endpoints.setBackupPlan, body: request)
         guard let status = saved.first(where: { $0.plan.name == name }) else {
             throw Self.unknown(name)
         }
-        for warning in status.repository?.warnings ?? [] { Console.progress("Warning: \(warning)\n") }
+        Console.warn(status.repository?.warnings)
         var key: String?
         if plans.isEmpty, access.key == nil, !connection.json {
             let keys = try await client.call(Endpoints.backupKey)

@@ -137,6 +137,7 @@ struct RemovePlan: RemoteCommand {
 
     func run(asking client: NodeClient) async throws {
         let folder = try await client.call(Endpoints.backupPlans).first { $0.plan.name == name }?.plan.repository
+        await client.warn(about: ProtectionImpactRequest(removedPlans: [name]))
         let plans = try await client.call(Endpoints.removeBackupPlan, name)
         try show(plans) { "The backup plan \(name) was removed." + (folder.map { " Its backups are still in \($0)." } ?? "") }
     }

@@ -16,8 +16,15 @@ struct BackupChoice: ParsableArguments {
     }
 
     /// Finds the backup and reports it on standard error.
-    func select(asking client: NodeClient) async throws -> KeptBackup {
-        let backup = try await client.call(Endpoints.selectBackup, body: BackupSelection(machine: machine, at: at, id: id, machineID: uuid))
+    func select(asking client: NodeClient, restoringAs name: VMName? = nil) async throws -> KeptBackup {
+        var selection = BackupSelection(machine: machine, at: at, id: id, machineID: uuid)
+        selection.restoreAs = name
+        let backup: KeptBackup
+        do { backup = try await client.call(Endpoints.selectBackup, body: selection) } catch {
+            guard error.code == .invalid, name != nil else { throw error }
+            // An older node rejects the field.
+            return try await select(asking: client)
+        }
         let damage = backup.isDamaged == true ? " The last check found it damaged." : ""
         Console.progress(
             """
@@ -25,6 +32,7 @@ struct BackupChoice: ParsableArguments {
             \(backup.repository ?? "-").\(damage)\n
             """
         )
+        Console.warn(backup.warnings)
         return backup
     }
 
@@ -51,6 +59,9 @@ struct RestoreBackup: RemoteCommand {
             An existing VM is never overwritten. Restore under a different name with --as, or delete the existing VM first. If the \
             original VM still exists, the restored VM gets new MAC addresses. If its guest has a static IP address, use --stopped and \
             connect the VM to another bridge before you start it.
+
+            A VM that replaces its original gets the high availability policy, the backup plans and the replication back. The command \
+            first warns about settings that it does not restore.
 
             --files restores files and creates no VM. It requires Debian's guestfish package on the node, which reads the disks in a \
             temporary helper VM.
@@ -87,9 +98,9 @@ struct RestoreBackup: RemoteCommand {
     }
 
     func run(asking client: NodeClient) async throws {
-        let selected = try await backup.select(asking: client)
-        if let to { return try await copyFiles(of: selected, to: try connection.pathOnNode(to), client) }
         let name = new ?? backup.machine
+        let selected = try await backup.select(asking: client, restoringAs: to == nil ? name : nil)
+        if let to { return try await copyFiles(of: selected, to: try connection.pathOnNode(to), client) }
         var choice = RestoreBackupRequest(machine: selected.machine, name: name, volume: volume, start: !stopped)
         choice.id = selected.id
         let request = choice

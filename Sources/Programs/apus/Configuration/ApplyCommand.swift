@@ -67,7 +67,7 @@ struct ApplyCommand: RemoteCommand {
     private func confirmDeletions(in report: ApplyReport, replan: () async throws -> ApplyReport) async throws {
         let deletions = report.steps.filter { $0.action == .delete }
         guard !yes, !deletions.isEmpty else { return }
-        let list = (["The plan includes these deletions:"] + deletions.map(\.summary)).joined(separator: "\n  ")
+        let list = (["The plan includes these deletions:"] + deletions.map(\.summary) + report.notices).joined(separator: "\n  ")
         Console.progress(list + "\n")
         try Question(text: "Apply the plan?", refusal: "Nothing was changed.", warning: list).confirm()
         // A VM that was created while the prompt was open must not be pruned.

@@ -36,6 +36,7 @@ struct EditMachine: RemoteCommand {
             }
             definition = edited
         } catch { throw CommandFailure(message: "\(error)\nNothing was changed. Your edits are saved in \(file.path).") }
+        await client.warn(aboutChanging: basis, to: definition)
         do {
             let after = try await client.changeMachine(name, ChangeMachineRequest(definition: definition, basis: basis))
             try FileManager.default.removeItem(at: file)

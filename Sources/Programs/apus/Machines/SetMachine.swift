@@ -100,6 +100,7 @@ struct SetMachine: RemoteCommand {
                 }
             } catch { throw ValidationError("\(error)") }
         }
+        await client.warn(aboutChanging: basis, to: definition)
         var status = before
         var request = ChangeMachineRequest(definition: definition, basis: basis)
         if policy != before.policy ?? MachinePolicy() {

@@ -250,6 +250,7 @@ struct VMCommand: AsyncParsableCommand {
         @OptionGroup var connection: ConnectionOptions
 
         func run(asking client: NodeClient) async throws {
+            await client.warn(about: ProtectionImpactRequest(deletedVMs: [name]))
             if !yes { try Question(text: "Delete \(name) and all data on its disks?", refusal: "\(name) was not deleted.").confirm() }
             let id = purge ? try await client.machine(name).machine.definition.id : nil
             try await client.deleteMachine(name)

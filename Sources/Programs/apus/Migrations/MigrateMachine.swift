@@ -111,7 +111,9 @@ struct MigrateMachine: RemoteCommand {
         (request.bandwidthBitsPerSecond, request.autoConverge) = (bandwidth, !noAutoConverge)
         if plan { return try await showPlan(client.call(Endpoints.planSiteMove, name, body: request)) }
         try await carryOut(with: client) { [name, request] () async throws(APIError) in
-            try await client.call(Endpoints.startSiteMove, name, body: request)
+            let status = try await client.call(Endpoints.startSiteMove, name, body: request)
+            Console.warn(status.warnings)
+            return status
         }
     }
 
@@ -123,7 +125,7 @@ struct MigrateMachine: RemoteCommand {
     }
 
     private func showPlan(_ plan: MigrationPlan) throws {
-        try show(plan) { MigrationText.plan(plan) }
+        try show(plan) { ([MigrationText.plan(plan)] + (plan.warnings ?? []).map { "Warning: \($0)" }).joined(separator: "\n") }
         guard plan.refusals.isEmpty, plan.willConverge else { throw CommandFailure() }
     }
 

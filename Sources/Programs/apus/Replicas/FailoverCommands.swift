@@ -83,6 +83,7 @@ struct FailOverReplicas: RemoteCommand {
             table.add(plan.vm.rawValue, plan.site, plan.primary.rawValue, plan.point?.short, plan.dataLossSeconds.map { "\($0) s" })
         }
         var lines = [table.text(none: ""), ""] + plans.compactMap(\.problem)
+        lines += Set(plans.filter { $0.problem == nil }.flatMap { $0.warnings ?? [] }).sorted().map { "Warning: \($0)" }
         if let loss = plans.compactMap(\.dataLossSeconds).max() {
             lines.append("A failover loses up to \(Units.count(loss, "second")) of data.")
         }

@@ -28,6 +28,8 @@ public struct ClusterBackup: Hashable, Sendable, Codable {
     public var backupPlans: [BackupPlan]?
     /// The paired sites; nil for none. The site key and the pairing tokens are not included.
     public var sites: [PeerSite]?
+    /// The tag rules for replication; nil for none, and in backups of earlier versions.
+    public var replicationRules: [ReplicationRule]?
 
     /// - Returns: nil before the cluster was formed, and after its end.
     public init?(of state: ClusterState) {
@@ -49,6 +51,7 @@ public struct ClusterBackup: Hashable, Sendable, Codable {
         balancing = state.balancing
         receivers = (state.receivers ?? [:]).values.map(\.receiver).sorted { $0.name < $1.name }
         signOn = state.signOn
+        replicationRules = state.replicationRules
         sites = state.sites.flatMap { $0.peers.isEmpty ? nil : $0.peers.values.sorted { $0.name < $1.name } }
         networks = state.machineNetworks.flatMap { $0.isEmpty ? nil : $0.values.sorted { $0.name < $1.name } }
         backupPlans = state.backups.flatMap { $0.plans.isEmpty ? nil : $0.plans.values.map(\.plan).sorted { $0.name < $1.name } }

@@ -110,6 +110,7 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
     case backupPruneFailed = "backup-prune-failed"
     case configurationBackupFailed = "configuration-backup-failed"
     case repositoryAdded = "repository-added"
+    case backupsEnded = "backups-ended"
     case repositoryRemoved = "repository-removed"
     case repositoryCheckFailed = "repository-check-failed"
     case repositoryCheckPassed = "repository-check-passed"
@@ -151,7 +152,7 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
             .noted
         case .memoryOvercommitSet: .memoryChanged
         case .replicationRuleSet, .replicationRuleRemoved, .replicationLate, .replicationCaughtUp: .noted
-        case .balancingSet, .vmBalancing, .protectionLost, .protectionRestored: .noted
+        case .balancingSet, .vmBalancing, .protectionLost, .protectionRestored, .backupsEnded: .noted
         case .replicationConfigured, .replicationDisabled, .replicaCreated, .replicaFailedBack: .machineChanged
         case .replicaFailedOver, .vmSuperseded, .vmLeftSite, .vmArrivedAtSite: .machineMoved
         case .vmDependencyRemoved: .machineChanged

@@ -138,6 +138,7 @@ struct EventText {
         case .vmNote: f.text
         case .vmRestored: "The restore of \(f.vm) is complete. Its disks no longer depend on the backup."
         case .backupPlanSet: "Backup plan \(f.plan) backs up \(backupScope) to \(f.repository), \(backupSchedule) (\(f.timeZone))."
+        case .backupsEnded: "No backup plan includes \(f.vms)\(f["more"].map { " and \($0) more" } ?? "") now. See: apus backup list"
         case .backupPlanRemoved: "Backup plan \(f.plan) was removed. Existing backups are kept."
         case .backupFailed: "Backup plan \(f.plan) failed to back up \(f.vm)."
         case .backupRecovered: "Backup plan \(f.plan) backed up \(f.vm) successfully after an earlier failure."

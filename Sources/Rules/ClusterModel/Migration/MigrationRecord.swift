@@ -78,6 +78,8 @@ public struct MigrationPlan: Hashable, Sendable, Codable {
     public var willConverge: Bool
     /// The prediction in words, with the numbers.
     public var summary: String
+    /// The protection that the VM loses in a move to another site.
+    public var warnings: [String]?
 
     public init(
         order: MigrationOrder, source: NodeName, refusals: [String], memoryBytes: UInt64, dirtyBytesPerSecond: UInt64,
@@ -106,6 +108,8 @@ public struct MigrationStatus: Hashable, Sendable, Codable {
     public var progress: MigrationProgress
     /// Set once it ended.
     public var record: MigrationRecord?
+    /// See ``MigrationPlan/warnings``. Only the reply that starts a move has them.
+    public var warnings: [String]?
     public init(id: UUID, order: MigrationOrder, source: NodeName, progress: MigrationProgress, record: MigrationRecord? = nil) {
         self.id = id
         self.order = order

@@ -24,7 +24,8 @@ public struct ReplicaMapping: Sendable {
         var local = remote
         if let other = state.machines[remote.name], other.machine.definition.id != remote.id {
             guard let current else {
-                throw ReplicaRejection("The other site already has a VM named \(remote.name). Rename one of the two VMs.")
+                throw rejection(forConflictWith: other.name)
+                    ?? ReplicaRejection("The other site already has a VM named \(remote.name). Rename one of the two VMs.")
             }
             local.name = current.name
         }
@@ -44,6 +45,16 @@ public struct ReplicaMapping: Sendable {
             if let stored = machine.storedDisk(disk.name) { local.disks[index].isThin = stored.isThin }
         }
         return local
+    }
+
+    /// Explains a name or MAC address conflict with another replica of the same peer; nil if `other` is not such a replica.
+    public func rejection(forConflictWith other: VMName) -> ReplicaRejection? {
+        guard let replication = state.machines[other]?.replication, replication.site == site.id, replication.role == .replica else {
+            return nil
+        }
+        return ReplicaRejection(
+            "The other site keeps the replica of an earlier VM with the same name or MAC address. If you have deleted that VM and no "
+                + "longer need its recovery points, run there: apus replica remove \(other)")
     }
 
     /// The label of the volume for a new replica; nil for the volume with the most free space.

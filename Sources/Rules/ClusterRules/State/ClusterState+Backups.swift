@@ -8,16 +8,20 @@ extension ClusterState {
             guard backups == nil else { throw .invalidSetting("The cluster already has a backup key. See: apus backup key") }
             backups = PlannedBackups(key: key)
         case .setPlan(let plan, let login, let adoptedOwners):
+            let former = backups?.plans[plan.name]?.plan
             try setBackupPlan(plan, login, at: place)
+            if let former { recordEndOfBackups(by: former, at: place) }
             if let adoptedOwners { backups?.plans[plan.name]?.adoptedOwners = adoptedOwners }
         case .setRepository(let location, let repository, let login): try setRepository(repository, at: location, login, place)
         case .removeRepository(let location): try removeRepository(at: location, place)
         case .recordCheck(let location, let check): try recordCheck(check, of: location, place)
         case .removePlan(let name):
-            rememberRepository(at: try backupPlan(name).plan.repository)
+            let former = try backupPlan(name).plan
+            rememberRepository(at: former.repository)
             backups?.plans[name] = nil
             forgetBackups(by: name)
             recordEvent(.backupPlanRemoved, with: ["plan": name.rawValue], at: place)
+            recordEndOfBackups(by: former, at: place)
         case .beginRun(let name, let due): try beginBackups(by: name, due: due, at: place)
         case .recordBackup(let name, let machine, let madeAt, let problem, let unfrozen):
             try recordBackup(of: machine, by: name, madeAt: madeAt, problem: problem, unfrozen: unfrozen, at: place)
@@ -133,6 +137,32 @@ extension ClusterState {
             .backupRunFinished, run.failed.isEmpty ? .information : .warning,
             with: ["plan": name.rawValue, "count": String(run.doneCount), "failed": failed], at: place)
         if let problem { recordEvent(.backupPruneFailed, .warning, with: ["plan": name.rawValue], reason: problem, at: place) }
+    }
+
+    private mutating func recordEndOfBackups(by former: BackupPlan, at place: CommandPlace) {
+        recordEndOfBackups(of: machines.values.filter { former.includes($0.machine.definition) }.map(\.name), at: place)
+    }
+
+    /// Records one warning for the VMs that a change has removed from their last backup plan.
+    ///
+    /// - Parameter candidates: VMs that a plan included before the change.
+    mutating func recordEndOfBackups(of candidates: [VMName], at place: CommandPlace) {
+        guard hasLevel(Self.protectionLevel) else { return }
+        let names = candidates.sorted().compactMap { machines[$0] }
+            .filter { $0.isBackedUpByPlans && backupPlanNames(including: $0.machine.definition).isEmpty }.map(\.name)
+        guard !names.isEmpty else { return }
+        let fields = ["vms": names.prefix(10).map(\.rawValue).eventField, "more": names.count > 10 ? String(names.count - 10) : nil]
+        recordEvent(.backupsEnded, .warning, vm: names.count == 1 ? names[0] : nil, with: fields, at: place)
+    }
+
+    /// Adds the new name of an undeleted VM to the plans that list its previous name.
+    mutating func keepInBackups(_ deleted: VMDefinition, as name: VMName) {
+        guard hasLevel(Self.protectionLevel) else { return }
+        for plan in backupPlanNames(including: deleted) {
+            guard let listed = backups?.plans[plan]?.plan.machines, !listed.contains(name) else { continue }
+            let kept = listed.filter { $0 != deleted.name || machines[$0] != nil }
+            backups?.plans[plan]?.plan.machines = kept + [name]
+        }
     }
 
     /// Plans name machines as their operators do.

@@ -74,6 +74,7 @@ extension ClusterState {
         machine.definition.emptyDrives { images?[$0]?.digest == nil }
         machines[name] = ClusterMachine(machine: machine, owner: owner, epoch: deleted.epoch + 1, desired: .stopped, policy: deleted.policy)
         recordNaming(of: name, at: place)
+        keepInBackups(deleted.machine.definition, as: name)
         machines[name]?.snapshots = deleted.snapshots
         machines[name]?.replication = deleted.replication
         machines[name]?.demotions = deleted.demotions

@@ -65,6 +65,9 @@ extension ClusterState {
         // Its deletion, or what is left of its creation, is told when it is gone.
         case (_, true): break
         }
+        if new.definition.tags != old.machine.definition.tags, !backupPlanNames(including: old.machine.definition).isEmpty {
+            recordEndOfBackups(of: [new.name], at: place)
+        }
     }
 
     mutating func removeMachine(_ name: VMName, epoch: UInt64, at place: CommandPlace) throws(CommandRejection) {

@@ -118,6 +118,9 @@ extension ClusterState {
         for (index, entry) in (deletedMachines ?? []).enumerated() where entry.replication?.site == replaced {
             deletedMachines?[index].replication?.site = site.id
         }
+        for (index, rule) in (replicationRules ?? []).enumerated() where rule.site == replaced && hasLevel(Self.protectionLevel) {
+            replicationRules?[index].site = site.id
+        }
         recordEvent(.sitePaired, with: ["site": site.name.rawValue], at: place)
     }
 }

@@ -101,8 +101,7 @@ struct LegacyEventText {
         case .replicationRuleSet, .replicationRuleRemoved, .replicationLate, .replicationCaughtUp: code.rawValue
         // These events do not occur below level 14.
         case .nodeQuarantineEnded, .vmDependencyRemoved, .vmBalancing, .balancingSet, .protectionLost, .protectionRestored,
-            .replicationConfigured, .replicationDisabled,
-            .replicaCreated,
+            .backupsEnded, .replicationConfigured, .replicationDisabled, .replicaCreated,
             .replicaFailedOver, .replicaFailedBack, .vmSuperseded, .vmLeftSite, .vmArrivedAtSite:
             code.rawValue
         case .siteTokenCreated, .sitePaired, .siteChanged, .siteRemoved, .siteRevoked, .siteKeyAccepted: code.rawValue

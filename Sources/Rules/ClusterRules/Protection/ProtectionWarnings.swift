@@ -1,0 +1,145 @@
+import ClusterModel
+public import Foundation
+
+/// Warnings about the protection that a command would end.
+extension ClusterState {
+    /// The effect of deletions, tag changes and changes of backup plans. Unknown VMs and plans are ignored.
+    public func protectionImpact(of request: ProtectionImpactRequest) -> ProtectionImpact {
+        let deleted = Set(request.deletedVMs ?? [])
+        var plans = (backups?.plans ?? [:]).mapValues(\.plan)
+        for plan in request.plans ?? [] { plans[plan.name] = plan }
+        for name in request.removedPlans ?? [] { plans[name] = nil }
+        var (unprotected, leaving): ([VMName], [BackupPlanName: [VMName]]) = ([], [:])
+        for vm in machines.values where vm.isBackedUpByPlans && !deleted.contains(vm.name) {
+            var changed = vm.machine.definition
+            changed.tags = request.tags?[vm.name.rawValue] ?? changed.tags
+            let lost = backupPlanNames(including: vm.machine.definition).filter { plans[$0]?.includes(changed) != true }
+            guard !lost.isEmpty else { continue }
+            if plans.values.contains(where: { $0.includes(changed) }) {
+                for plan in lost where plans[plan] != nil { leaving[plan, default: []].append(vm.name) }
+            } else {
+                unprotected.append(vm.name)
+            }
+        }
+        var warnings = unprotected.isEmpty ? [] : ["After this change, no backup plan includes \(Self.list(unprotected))."]
+        warnings += leaving.sorted { $0.key < $1.key }.map { "After this change, backup plan \($0) no longer includes \(Self.list($1))." }
+        for vm in deleted.sorted().compactMap({ machines[$0] }) { warnings += deletionWarnings(about: vm, among: deleted) }
+        return ProtectionImpact(warnings: warnings)
+    }
+
+    private func deletionWarnings(about vm: ClusterMachine, among deleted: Set<VMName>) -> [String] {
+        var warnings: [String] = []
+        if let replication = vm.replication {
+            let site = siteName(replication.site)
+            switch replication.role {
+            case .primary:
+                warnings.append(
+                    "Deleting \(vm.name) stops its replication. Site \(site) keeps the replica until you run there: "
+                        + "apus replica remove \(vm.name)")
+            case .replica: warnings.append("\(vm.name) is a replica. Without it, the VM at site \(site) cannot fail over to this site.")
+            case .superseded, .test: break
+            }
+        }
+        let dependents = machines(startingAfter: vm.name).filter { !deleted.contains($0) }
+        if !dependents.isEmpty {
+            warnings.append(
+                "Deleting \(vm.name) removes it from the start order of \(Self.list(dependents)). A restore does not add it again.")
+        }
+        return warnings
+    }
+
+    /// The protection that a VM loses when it moves to another site.
+    ///
+    /// - Parameters:
+    ///   - vm: The VM at this site.
+    ///   - site: The destination.
+    ///   - isBackedUp: Whether a backup plan of the destination includes the VM; nil if the site does not report it.
+    ///   - hasFailover: Whether the destination has more than one node; nil if the site does not report it.
+    public func siteMoveWarnings(about vm: ClusterMachine, to site: PeerSite, isBackedUp: Bool?, hasFailover: Bool?) -> [String] {
+        var warnings: [String] = []
+        if isBackedUp != true, !backupPlanNames(including: vm.machine.definition).isEmpty {
+            let cause = isBackedUp == nil ? "does not report its backup plans" : "has no backup plan that includes it"
+            warnings.append(
+                "After the move, this site no longer backs up \(vm.name), and site \(site.name) \(cause). "
+                    + "Add the VM to a plan there with `apus backup add`.")
+        }
+        if hasFailover == false, nodes.count > 1 {
+            warnings.append("Site \(site.name) has only one node, so \(vm.name) cannot fail over automatically there.")
+        }
+        if let policy = vm.policy, !(policy.possibleOwners + policy.preferredOwners).isEmpty {
+            warnings.append("The possible and preferred owners of \(vm.name) do not apply at site \(site.name).")
+        }
+        // The order between two replicated VMs applies again when both are at the same site.
+        func isShared(_ name: VMName) -> Bool { machines[name]?.replication?.site == site.id }
+        let separated =
+            (vm.policy?.startAfter ?? []).filter { !isShared($0) }
+            + machines(startingAfter: vm.name).filter { !isShared($0) || !isShared(vm.name) }
+        if !separated.isEmpty { warnings.append("The start order between \(vm.name) and \(Self.list(separated)) ends with the move.") }
+        return warnings
+    }
+
+    /// The protection that each replica lacks after a site failover. Replicas with the same problem share one message.
+    public func siteFailoverWarnings(about replicas: [ClusterMachine]) -> [VMName: [String]] {
+        let unplanned = Set(replicas.filter { backupPlanNames(including: $0.machine.definition).isEmpty }.map(\.name))
+        let backups = "No backup plan of this site includes \(Self.list(unplanned)). After the failover, use `apus backup add`."
+        return replicas.reduce(into: [:]) { warnings, vm in
+            guard let site = vm.replication?.site else { return }
+            let replication = "After the failover, replication stops until you run `apus replica failback` at site \(siteName(site))."
+            warnings[vm.name] = (unplanned.contains(vm.name) ? [backups] : []) + [replication]
+        }
+    }
+
+    /// The protection that the VMs of another cluster lose when this cluster recovers them.
+    ///
+    /// - Parameters:
+    ///   - backup: The configuration of the other cluster.
+    ///   - restoresSites: Whether the recovery restores the pairings and the replication.
+    public func recoveryWarnings(about backup: ClusterBackup, restoresSites: Bool) -> [String] {
+        var warnings: [String] = []
+        let pinned = backup.machines.filter { !missingOwners(of: $0.policy).isEmpty }
+        if !pinned.isEmpty {
+            warnings.append(Self.ownersWarning(about: pinned.map(\.name), Set(pinned.flatMap { missingOwners(of: $0.policy) })))
+        }
+        guard !restoresSites else { return warnings }
+        let replicated = backup.machines.filter { $0.replication?.role == .primary && machines[$0.name]?.replication == nil }
+        if !replicated.isEmpty {
+            warnings.append(
+                "The replication of \(Self.list(replicated.map(\.name))) is not restored. Make sure that the other site has not taken "
+                    + "over, then pair the sites again and use `apus replica add`.")
+        }
+        let tags = Set((backup.replicationRules ?? []).map(\.tag)).subtracting((replicationRules ?? []).map(\.tag))
+        if !tags.isEmpty { warnings.append("The replication rules for these tags are not restored: \(Self.list(tags)).") }
+        return warnings
+    }
+
+    /// The deleted primaries whose name or MAC address belongs to a running VM, as after a restore from a backup.
+    public func replacedPrimaries(replicatedTo site: UUID) -> [UUID] {
+        let deleted = (deletedMachines ?? []).filter { $0.replication?.site == site && $0.replication?.role == .primary }
+        guard !deleted.isEmpty else { return [] }
+        let running = machines.values.filter { $0.desired == .running }
+        let addresses = Set(running.flatMap { $0.machine.definition.interfaces.map(\.mac) })
+        return deleted.map(\.machine.definition)
+            .filter { machines[$0.name]?.desired == .running || !addresses.isDisjoint(with: $0.interfaces.map(\.mac)) }.map(\.id)
+    }
+
+    func missingOwnersWarning(about vm: VMName, policy: MachinePolicy) -> String? {
+        let missing = missingOwners(of: policy)
+        return missing.isEmpty ? nil : Self.ownersWarning(about: [vm], missing)
+    }
+
+    private func missingOwners(of policy: MachinePolicy?) -> Set<NodeName> {
+        Set(policy.map { $0.possibleOwners + $0.preferredOwners } ?? []).filter { node(named: $0) == nil }
+    }
+
+    private static func ownersWarning(about vms: [VMName], _ nodes: Set<NodeName>) -> String {
+        "These nodes are not in this cluster, and are removed from the possible and preferred owners of \(list(vms)): \(list(nodes))."
+    }
+
+    private func machines(startingAfter name: VMName) -> [VMName] {
+        machines.values.filter { $0.policy?.startAfter?.contains(name) == true }.map(\.name)
+    }
+
+    private static func list(_ names: some Sequence<some OperatorName>) -> String {
+        abbreviatedList(names.map(\.rawValue).sorted(), showing: 20)
+    }
+}

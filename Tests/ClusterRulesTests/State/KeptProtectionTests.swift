@@ -1,0 +1,183 @@
+import ClusterModel
+import ClusterRules
+import Foundation
+import SeededRandom
+import Testing
+
+/// `web` has a policy that depends on `db`, is replicated to `dr`, and is in a plan that selects it by name and tag.
+@Suite("Protection is kept or its loss is announced")
+struct KeptProtectionTests {
+    private let web = VMName(unchecked: "web")
+    private let db = VMName(unchecked: "db")
+    private let other = VMName(unchecked: "other")
+    private let nightly = BackupPlanName(unchecked: "nightly")
+    private let shop = MachineTag(unchecked: "shop")
+    private let site = PeerSite(id: UUID(), name: SiteName(unchecked: "dr"), grant: SiteGrant(quotaBytes: 0))
+    private let id = StateFixture.uuid(7)
+    private var state: ClusterState
+
+    init() throws {
+        state = try StateFixture.cluster(nodes: 2)
+        state.level = ClusterState.protectionLevel
+        try add(web, number: 7)
+        try add(db, number: 8)
+        var policy = MachinePolicy(priority: .high, preferredOwners: [NodeName(unchecked: "node2")])
+        policy.startAfter = [db]
+        try run(
+            .setPolicy(machine: web, policy: policy), .changeSites(change: .pair(site: site)),
+            .changeReplication(vm: id, change: .configure(site: site.id, settings: ReplicationSettings(intervalSeconds: 90))),
+            .changeBackups(change: .setKey(key: Secret("key"))),
+            .changeBackups(change: .setPlan(plan: Self.plan(nightly, machines: [web], tag: shop))))
+    }
+
+    private static func plan(_ name: BackupPlanName, machines: [VMName]?, tag: MachineTag?) -> BackupPlan {
+        BackupPlan(name: name, repository: "/nas", machines: machines, tag: tag, minute: 0, timeZone: "UTC", keep: BackupRetention(days: 7))
+    }
+
+    private mutating func run(_ commands: ClusterCommand...) throws {
+        for command in commands { try apply(command, at: StateFixture.place(), to: &state) }
+    }
+
+    @discardableResult
+    private mutating func add(_ name: VMName, number: Int) throws -> VMDefinition {
+        var machine = StateFixture.machine(name.rawValue, number: number)
+        machine.definition.tags = [shop]
+        try run(.addMachine(machine: machine, owner: StateFixture.id(1), epoch: 1))
+        return machine.definition
+    }
+
+    private mutating func restore(as name: VMName, number: Int = 9, _ former: ProtectionSettings?) throws -> [String] {
+        let vm = try add(name, number: number)
+        let protection = RestoredProtection(of: vm, original: (id, web), former: former, in: state)
+        try run(.transaction(commands: protection.commands, preconditions: protection.preconditions))
+        return protection.warnings
+    }
+
+    private var endedBackups: [ClusterEvent] { state.history.filter { $0.code == EventCode.backupsEnded.rawValue } }
+
+    /// The event of a VM that leaves its last backup plan.
+    static func events() throws -> [ClusterEvent] {
+        var tests = try Self()
+        try tests.run(.changeBackups(change: .removePlan(plan: tests.nightly)))
+        return tests.endedBackups
+    }
+
+    @Test("A VM that replaces its original gets all settings back", arguments: ["web", "other"], [false, true])
+    mutating func replacement(name: String, isPurged: Bool) throws {
+        let (former, number) = (try #require(ProtectionSettings(of: id, in: state)), isPurged ? 7 : 9)
+        try run(isPurged ? .removeMachine(machine: web, epoch: 1) : .shelveMachine(machine: web, epoch: 1))
+        #expect(ProtectionSettings(of: id, in: state) == (isPurged ? nil : former))
+        let warnings = try restore(as: VMName(unchecked: name), number: number, former)
+        #expect(ProtectionSettings(of: StateFixture.uuid(number), in: state) == former)
+        #expect(warnings.count == 1 && warnings[0].contains(isPurged ? "overwrites the replica" : "apus replica remove web"))
+    }
+
+    @Test("A copy gets no settings and names them")
+    mutating func copy() throws {
+        let warnings = try restore(as: other, ProtectionSettings(of: id, in: state))
+        #expect(warnings.count == 1 && warnings[0].contains("high availability policy, backup plans, replication"))
+        #expect(state.machines[other]?.policy == nil && state.machines[other]?.replication == nil)
+    }
+
+    @Test("Another cluster restores what it can from format 1, and names the rest")
+    mutating func otherCluster() throws {
+        let text = """
+            {"version":1,"plans":["nightly"],"policy":{"startsByItself":true,"priority":"high","possibleOwners":["node9"],
+            "preferredOwners":[],"startAfter":["db"]},
+            "replication":{"site":"\(site.id)","siteName":"dr","settings":{"intervalSeconds":90,"keepHours":24}}}
+            """
+        state = try StateFixture.cluster(nodes: 1)
+        state.level = ClusterState.protectionLevel
+        let warnings = try restore(as: web, number: 7, JSONDecoder().decode(ProtectionSettings.self, from: Data(text.utf8)))
+        #expect(state.machines[web]?.policy == MachinePolicy(priority: .high))
+        for part in ["node9", "do not exist: db", "No backup plan", "not paired with site dr"] { #expect(warnings.joined().contains(part)) }
+    }
+
+    @Test("A backup without settings is restored with a warning")
+    mutating func oldBackup() throws {
+        try run(.removeMachine(machine: web, epoch: 1))
+        let warnings = try restore(as: web, number: 7, nil)
+        #expect(warnings.count == 1 && warnings[0].contains("no readable record"))
+    }
+
+    @Test("A rename and an undeletion under a new name keep all settings", arguments: [false, true])
+    mutating func newName(isUndeleted: Bool) throws {
+        let former = ProtectionSettings(of: id, in: state)
+        if isUndeleted {
+            try run(.shelveMachine(machine: web, epoch: 1), .restoreMachine(id: id, name: other, owner: StateFixture.id(1)))
+        } else {
+            try run(.renameMachine(machine: web, to: other))
+        }
+        #expect(state.machines[other] != nil && ProtectionSettings(of: id, in: state) == former)
+    }
+
+    @Test("Older levels keep their behavior")
+    mutating func oldLevel() throws {
+        state.level = ClusterState.protectionLevel - 1
+        try run(.shelveMachine(machine: web, epoch: 1), .restoreMachine(id: id, name: other, owner: StateFixture.id(1)))
+        #expect(state.backups?.plans[nightly]?.plan.machines == [web])
+        try add(web, number: 9)
+        try run(.changeBackups(change: .removePlan(plan: nightly)))
+        #expect(endedBackups.isEmpty)
+    }
+
+    @Test("A warning and an event occur exactly when a VM leaves its last plan", arguments: UInt64(0)..<20)
+    mutating func impact(seed: UInt64) throws {
+        var random = SeededGenerator(seed: seed)
+        for _ in 0..<50 {
+            var vm = try #require(state.machines[Bool.random(using: &random) ? web : db]).machine
+            let name = BackupPlanName(unchecked: Bool.random(using: &random) ? "nightly" : "hourly")
+            let tag = Bool.random(using: &random) ? shop : nil
+            let plan = Self.plan(name, machines: Bool.random(using: &random) ? [vm.name] : nil, tag: tag)
+            vm.definition.tags = tag.map { [$0] }
+            let changes: [(ProtectionImpactRequest, ClusterCommand)] = [
+                (.init(tags: [vm.name.rawValue: vm.definition.tags ?? []]), .changeMachine(machine: vm)),
+                (.init(plans: [plan]), .changeBackups(change: .setPlan(plan: plan))),
+                (.init(removedPlans: [name]), .changeBackups(change: .removePlan(plan: name))),
+            ]
+            let (request, command) = changes[Int.random(in: 0..<(state.backups?.plans[name] == nil ? 2 : 3), using: &random)]
+            let (before, warnings) = (Set(state.lastBackups.keys), state.protectionImpact(of: request).warnings)
+            state.history = []
+            try run(command)
+            let count = before.isSubset(of: state.lastBackups.keys) ? 0 : 1
+            #expect(warnings.count { $0.contains("no backup plan includes") } == count && endedBackups.count == count)
+        }
+    }
+
+    @Test("A deletion names the replica and the dependents that stay")
+    func deletion() {
+        #expect(state.protectionImpact(of: .init(deletedVMs: [db])).warnings.joined().contains("start order of web"))
+        let both = state.protectionImpact(of: .init(deletedVMs: [db, web, other])).warnings
+        #expect(both.count == 1 && both[0].contains("Site dr keeps the replica"))
+    }
+
+    @Test("A site move and a site failover name what the VM lacks afterward")
+    func sites() throws {
+        let vm = try #require(state.machines[web])
+        for isBackedUp in [true, false, nil] {
+            let text = state.siteMoveWarnings(about: vm, to: site, isBackedUp: isBackedUp, hasFailover: false).joined()
+            #expect(text.contains("no longer backs up web") == (isBackedUp != true))
+            #expect(text.contains("only one node") && text.contains("preferred owners") && text.contains("between web and db"))
+        }
+        #expect(state.siteFailoverWarnings(about: [vm])[web]?.count == 1)
+        #expect(try StateFixture.cluster(nodes: 1).siteFailoverWarnings(about: [vm])[web]?.first?.contains("No backup plan") == true)
+    }
+
+    @Test("A disaster recovery names missing owners, replication and rules")
+    mutating func recovery() throws {
+        try run(.changeReplicas(batch: .add(vms: [], tag: shop, site: site.id, options: ReplicationOptions())))
+        let (backup, new) = (try #require(ClusterBackup(of: state)), try StateFixture.cluster(nodes: 1))
+        #expect(new.recoveryWarnings(about: backup, restoresSites: true).count == 1)
+        let text = new.recoveryWarnings(about: backup, restoresSites: false).joined()
+        #expect(text.contains("web: node2") && text.contains("replication of web") && text.contains("not restored: shop"))
+    }
+
+    @Test("A deleted primary counts as running while its replacement runs")
+    mutating func replacedPrimary() throws {
+        try run(.shelveMachine(machine: web, epoch: 1))
+        try add(web, number: 9)
+        #expect(state.replacedPrimaries(replicatedTo: site.id).isEmpty)
+        try run(.startMachine(machine: web))
+        #expect(state.replacedPrimaries(replicatedTo: site.id) == [id])
+    }
+}
