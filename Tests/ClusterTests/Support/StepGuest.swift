@@ -1,5 +1,4 @@
 import ClusterModel
-import CoreFoundation
 import Foundation
 import Lab
 import LabTesting
@@ -36,8 +35,8 @@ final class StepGuest {
         var lines: [Line] = []
         for path in paths {
             guard var log = logs[path] ?? FileHandle(forReadingAtPath: path).map({ Log(file: $0) }) else { continue }
-            var status = stat()
-            let isDeleted = fstat(log.file.fileDescriptor, &status) != 0 || status.st_nlink == 0
+            let target = try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/fd/\(log.file.fileDescriptor)")
+            let isDeleted = target.hasSuffix(" (deleted)")
             let text = log.partialLine + String(decoding: try log.file.readToEnd() ?? Data(), as: UTF8.self)
             let parts = text.split(separator: "\n", omittingEmptySubsequences: false)
             log.partialLine = String(parts.last ?? "")
