@@ -173,6 +173,18 @@ struct ProtectionEventTests {
         repository.check = RepositoryCheck(at: third, damaged: [DamagedBackup(id: "1", machine: vm1, madeAt: third)])
         cluster.state.backups?.repositories = [plan.repository: repository]
         #expect(status().state == .unprotected && status().newestAt == nil)
+
+        // The earlier backup counts, also after the damaged one was removed.
+        var check = try #require(repository.check)
+        let history = [(first, false), (second, false), (third, true)]
+        check.fallbacks = [try #require(BackupFallback(vm: StateFixture.uuid(1), plan: plan.name, backups: history))]
+        for result in [check, RepositoryCheck(at: third)] {
+            try cluster.commit(.changeBackups(change: .recordCheck(location: plan.repository, check: result)))
+            #expect(status().state == .unprotected && status().newestAt == second.date)
+        }
+        let fourth = try run()
+        try cluster.commit(.changeBackups(change: .recordCheck(location: plan.repository, check: check)))
+        #expect(status() == ProtectionStatus(.protected, newestAt: fourth.date))
     }
 
     @Test("A replica protects only while its lag is known and within the limit")

@@ -130,6 +130,7 @@ struct DisasterRecoveryTests {
     private func damagedPack(_ shell: ShellLab) async throws {
         try await shell.run("printf rot | dd of=$(find nas/data -size +15M | head -1) bs=1 seek=9000000 conv=notrunc")
         try await shell.refuse("apus backup check", with: "damaged: db")
+        #expect(try await shell.run("apus vm show db").contains("The newest backup was damaged."))
         #expect(try await shell.run("apus cluster status || true").contains("failed its integrity check"))
         try await shell.refuse("apus backup restore db --as copy --stopped", with: "is damaged")
         // The run stores the data again, which heals the first backup too.

@@ -1,3 +1,5 @@
+import Foundation
+
 /// A repository that the cluster knows. It stays known when no plan writes to it, so that its backups can be restored.
 public struct BackupRepository: Hashable, Sendable, Codable {
     /// restic's ID of the repository. nil until a node has opened it.
@@ -34,6 +36,8 @@ public struct RepositoryCheck: Hashable, Sendable, Codable {
     public var damagedPacks: [String]
     /// Why the check or the repair failed.
     public var problem: String?
+    /// The VMs whose newest backup is damaged; nil for none. From level 17 on.
+    public var fallbacks: [BackupFallback]?
 
     /// Creates a result; by default one without findings.
     public init(at: WallTime, part: Int? = nil, damaged: [DamagedBackup] = [], damagedPacks: [String] = [], problem: String? = nil) {
@@ -71,6 +75,23 @@ public struct DamagedBackup: Hashable, Sendable, Codable {
         self.id = id
         self.machine = machine
         self.madeAt = madeAt
+    }
+}
+
+/// The backup that remains for a VM whose newest backup in a plan is damaged.
+public struct BackupFallback: Hashable, Sendable, Codable {
+    public var vm: UUID
+    public var plan: BackupPlanName
+    /// The time of the damaged backup.
+    public var damagedAt: WallTime
+    /// The time of the newest intact backup; nil if there is none.
+    public var intactAt: WallTime?
+
+    /// Examines all backups of a VM in a plan. Fails if the newest one is intact.
+    public init?(vm: UUID, plan: BackupPlanName, backups: [(time: WallTime, isDamaged: Bool)]) {
+        guard let newest = backups.max(by: { $0.time < $1.time }), newest.isDamaged else { return nil }
+        (self.vm, self.plan, damagedAt) = (vm, plan, newest.time)
+        intactAt = backups.filter { !$0.isDamaged }.map(\.time).max()
     }
 }
 

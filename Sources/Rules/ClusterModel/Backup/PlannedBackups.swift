@@ -108,6 +108,7 @@ public enum BackupChange: Hashable, Sendable, Codable {
     public var level: Int {
         switch self {
         case .setPlan(let plan, _, nil): plan.level
+        case .recordCheck(_, let check) where check.fallbacks != nil: ClusterState.protectionLevel
         case .setPlan, .setRepository, .removeRepository, .recordCheck: ClusterState.repositoryLevel
         case .setKey, .removePlan, .beginRun, .recordBackup, .recordConfiguration, .recordVerification, .endRestore, .endRun: 8
         }

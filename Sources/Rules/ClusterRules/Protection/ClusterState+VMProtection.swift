@@ -52,7 +52,7 @@ extension ClusterState {
         for plan in plans {
             let record = vm.backups?[plan.name]
             if let madeAt = record?.madeAt {
-                // The repository stores the time with a precision of one second.
+                // A check from before level 17 has not corrected the record. The repository stores whole seconds.
                 let damaged = backups?.repositories?[plan.repository]?.check?.damaged ?? []
                 if damaged.contains(where: { $0.machine == vm.name && $0.madeAt.rawValue > madeAt.rawValue - 1_000 }) {
                     reasons.append("The newest backup in plan \(plan.name) is damaged.")

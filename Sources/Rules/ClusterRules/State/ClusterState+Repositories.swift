@@ -1,4 +1,5 @@
 import ClusterModel
+import Foundation
 
 /// The records of backup repositories.
 extension ClusterState {
@@ -45,6 +46,15 @@ extension ClusterState {
         }
         record.check = check
         store(record, at: location)
+        let names = Dictionary(machines.values.map { ($0.machine.definition.id, $0.name) }) { min($0, $1) }
+        for fallback in check.fallbacks ?? [] where backups?.plans[fallback.plan]?.plan.repository == location {
+            // A backup that was made during the check is newer. The repository stores whole seconds.
+            guard let name = names[fallback.vm], let madeAt = machines[name]?.backups?[fallback.plan]?.madeAt,
+                madeAt.rawValue / 1_000 <= fallback.damagedAt.rawValue / 1_000
+            else { continue }
+            // This text is replicated state. Do not reword it.
+            machines[name]?.backups?[fallback.plan] = BackupRecord(madeAt: fallback.intactAt, problem: "The newest backup was damaged.")
+        }
     }
 
     /// Keeps the repository of a plan from before level 11 known when the plan leaves it.
