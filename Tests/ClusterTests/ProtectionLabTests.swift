@@ -35,6 +35,9 @@ struct ProtectionLabTests {
                 try await stage.node(n2).cut(network)
                 try await wait(forEvents: ["protection-lost"], about: kind, in: stage)
                 try await wait(forExitCode: code, in: shell)
+                if network == .storage {
+_ = try await stage.wait(n1, until: "n1 is essential") { $0.tolerance == "The cluster loses quorum if n1 fails." }
+}
                 try await stage.node(n2).restore(network)
                 try await wait(forEvents: ["protection-lost", "protection-restored"], about: kind, in: stage)
                 try await wait(forExitCode: 0, in: shell)

@@ -52,7 +52,7 @@ struct ProtectedCluster {
             }
             for _ in 0..<2 { try commit(.recordProtection(change: change)) }
         }
-        return state.history.filter { $0.id > last }.map { $0.sentence.replacing(" See: apus cluster protection", with: "") }
+        return state.history.filter { $0.id > last }.map(\.sentence)
     }
 }
 

@@ -19,6 +19,12 @@ extension MembershipService {
         }
         let (result, forecast, facts) = await protection.recent(in: state)
         report.protection = result
+        // The votes alone do not show that a node has lost the witness or cannot store the configuration.
+        if forecast.nodes.contains(where: { !$1.hasQuorum && $1.isQuorumUnknown != true && !quorum.fatal.contains(.node($0)) }),
+            state.nodes.values.count(where: { $0.presence == .up }) > 1, let problem = result.problems.first(where: { $0.kind == .quorum })
+        {
+            report.tolerance = problem.message
+        }
         for (_, facts) in facts.sorted(by: { $0.key < $1.key }) where state.nodes.count > 1 {
             // This node reports its own certificate also without quorum.
             report.warnings += [state.cpuWarning(about: facts), facts.node == node ? nil : facts.certificateWarning].compactMap(\.self)

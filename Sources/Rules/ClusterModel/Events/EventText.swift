@@ -110,7 +110,7 @@ struct EventText {
         case .vmSuperseded: "Site \(f.site) took over \(f.vm) in a failover. The VM cannot run in this cluster."
         case .vmLeftSite: "\(f.vm) was moved to site \(f.site)."
         case .vmArrivedAtSite: "\(f.vm) was moved from site \(f.site) to \(f.node)."
-        case .protectionLost: "Protection was lost: \(f.protections). See: apus cluster protection"
+        case .protectionLost: "Protection was lost: \(f.protections)."
         case .protectionRestored: "Protection was restored: \(f.protections)."
         case .vmBalancing: "Automatic balancing is migrating \(f.vm) from \(f.node) to \(f.destination)."
         case .balancingSet:
