@@ -5,6 +5,7 @@ import Synchronization
 /// Lets one program read and write a disk as if it were its own, by NBD, through a connection that only the two of them have.
 final class ImageServer: Sendable {
     private let image: any ImageBytes
+    private let offersBlockStatus: Bool
     private let state = Mutex(State())
 
     private struct State {
@@ -15,7 +16,10 @@ final class ImageServer: Sendable {
         var position: UInt64 = 0
     }
 
-    init(_ image: any ImageBytes) { self.image = image }
+    init(_ image: any ImageBytes, offersBlockStatus: Bool = true) {
+        self.image = image
+        self.offersBlockStatus = offersBlockStatus
+    }
 
     var problem: (any Error)? { state.withLock { $0.problem } }
     /// Rises as long as the program works.
@@ -45,6 +49,7 @@ final class ImageServer: Sendable {
 
     private func agree(_ input: inout Input) async -> NBDAgreement? {
         var handshake = NBDHandshake()
+        handshake.offersBlockStatus = offersBlockStatus
         let export = NBDExport(name: "", byteCount: image.byteCount, blockByteCount: UInt32(image.blockByteCount))
         while true {
             let taken = input.bytes.withUnsafeBytes { handshake.take($0, exports: { _ in [export] }) }

@@ -9,13 +9,16 @@ public enum ImageSocket {
     /// - Parameters:
     ///   - path: At most 107 bytes; gone afterwards.
     ///   - user: Who may connect, besides root.
+    ///   - offersBlockStatus: Must be false for the source of a `block-stream` job. If a block status request to it fails, QEMU completes
+    ///     the read without data and without an error.
     /// - Throws: What went wrong with the disk before anything that `body` throws.
     public static func serve<Result: Sendable>(
-        _ image: any ImageBytes, at path: String, for user: uid_t, _ body: @escaping @Sendable () async throws -> Result
+        _ image: any ImageBytes, at path: String, for user: uid_t, offersBlockStatus: Bool = true,
+        _ body: @escaping @Sendable () async throws -> Result
     ) async throws -> Result {
         let listener = try listen(at: path, for: user)
         defer { unlink(path) }
-        let server = ImageServer(image)
+        let server = ImageServer(image, offersBlockStatus: offersBlockStatus)
         do {
             return try await withThrowingTaskGroup(of: Result?.self) { group in
                 group.addTask { try await body() }
@@ -46,13 +49,13 @@ public enum ImageSocket {
     ///   - prefix: Of the paths of their sockets, which follow from the order of their names.
     ///   - body: Gets these paths, by the names of the disks.
     public static func serve<Result: Sendable>(
-        _ images: [String: any ImageBytes], at prefix: String, for user: uid_t,
+        _ images: [String: any ImageBytes], at prefix: String, for user: uid_t, offersBlockStatus: Bool = true,
         _ body: @escaping @Sendable ([String: String]) async throws -> Result
     ) async throws -> Result {
         @Sendable func serve(_ left: ArraySlice<(key: String, value: any ImageBytes)>, _ paths: [String: String]) async throws -> Result {
             guard let next = left.first else { return try await body(paths) }
             let path = "\(prefix)\(paths.count).sock"
-            return try await Self.serve(next.value, at: path, for: user) {
+            return try await Self.serve(next.value, at: path, for: user, offersBlockStatus: offersBlockStatus) {
                 try await serve(left.dropFirst(), paths.merging([next.key: path]) { $1 })
             }
         }

@@ -74,6 +74,9 @@ public struct NBDHandshake: Sendable {
     /// The export that block status was asked for.
     private var statusOf: String?
 
+    /// Whether the server offers the metadata context `base:allocation`. Without it, a client treats all blocks as data.
+    public var offersBlockStatus = true
+
     public init() {}
 
     /// Takes one message, if all of it is there.
@@ -158,7 +161,8 @@ public struct NBDHandshake: Sendable {
             while queries.count < count, let query = data.text() { queries.append(query) }
             guard queries.count == count else { return (reply(.invalid), nil) }
             let isList = number == Option.listMetaContext.rawValue
-            let isWanted = queries.contains("base:allocation") || isList && (queries.isEmpty || queries.contains("base:"))
+            let isQueried = queries.contains("base:allocation") || isList && (queries.isEmpty || queries.contains("base:"))
+            let isWanted = offersBlockStatus && isQueried
             if !isList { statusOf = isWanted ? name : nil }
             var context = [UInt8]()
             context.append(number: Self.allocationContext)
