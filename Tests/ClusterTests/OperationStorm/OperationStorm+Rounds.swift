@@ -144,7 +144,7 @@ extension OperationStorm {
         statistics.faults[fault.rawValue, default: 0] += 1
     }
 
-    /// The third failure within an hour quarantines a node, and a drain of the other node would then have no destination.
+    /// The third failure within an hour quarantines a node. Each round begins with a healthy cluster.
     private func releaseFromQuarantine(_ node: LabNode) async throws {
         let name = node.name
         let reports = try await sites.hq.stage.wait(until: "\(name) has quorum", of: [name], patience: 180) { @Sendable reports in

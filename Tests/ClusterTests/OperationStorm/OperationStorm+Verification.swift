@@ -50,6 +50,17 @@ extension OperationStorm {
         }
     }
 
+    /// In the repaired cluster, every running VM must be reported as able to fail over.
+    func verifyProtection() async throws {
+        try await wait(for: "the failover protection of all running VMs") {
+            let report = try await sites.hq.client().call(Endpoints.protection)
+            return vms.filter(\.isRunning).compactMap { vm in
+                let failover = report.machines.first { $0.name == vm.name }?.failover
+                return failover?.state == .protected ? nil : "\(vm): \(failover?.reason ?? "not listed")"
+            }
+        }
+    }
+
     /// Lists unfinished work, states that no command has requested, and leaked space.
     private func differences() async throws -> [String] {
         let client = try sites.hq.client()

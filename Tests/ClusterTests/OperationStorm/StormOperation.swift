@@ -172,6 +172,13 @@ struct StormOperation {
             call.storm.repairs.append("disk resume \(call.volume)")
             try await call.apus("disk drain \(call.volume)")
         },
+        Self("set-heartbeat-timeout") { call in
+            try await call.apus("cluster quorum set --heartbeat-timeout \(call.pick(["2.2s", "4s"])) --yes")
+        },
+        Self("forecast") { call in
+            try await call.apus("cluster what-if \(call.node.name)")
+            call.afterRound { try await call.storm.verifyProtection() }
+        },
         Self("shut-down-cluster") { call in
             for vm in call.storm.vms { vm.allow(vm.isStopped ? [.reboots] : [.starts, .reboots]) }
             call.storm.repairs += call.storm.lab.nodes.map { "node resume \($0.name)" }
