@@ -72,7 +72,7 @@ struct ReleaseUpdateTests {
             if problem == nil {
                 try stage.signal(ClusterStage.n1, SIGTERM, "apusd")
             }
-            #expect(try await client.wait(for: task.id).task.outcome == (problem == nil ? .done : .failed))
+            #expect(try await client.waiting(.seconds(90)).wait(for: task.id).task.outcome == (problem == nil ? .done : .failed))
             let hasEnded = try await eventually(within: 90, every: 200) {
                 status = try await client.call(Endpoints.updateStatus)
                 return !status.isUnderWay
@@ -88,6 +88,6 @@ struct ReleaseUpdateTests {
         _ = try await client.call(Endpoints.updateCluster, body: request)
         let task = try #require(try await client.tasks().first { $0.title == "Updating the hosts" && $0.outcome == nil })
         try await client.call(Endpoints.cancelTask, task.id)
-        #expect(try await client.wait(for: task.id).task.outcome == .cancelled)
+        #expect(try await client.waiting(.seconds(90)).wait(for: task.id).task.outcome == .cancelled)
     }
 }

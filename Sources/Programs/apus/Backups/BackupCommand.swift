@@ -98,7 +98,7 @@ struct RunPlan: RemoteCommand {
             try await Task.sleep(for: .seconds(1))
             // The node that is asked may restart: the others go on.
             do {
-                plans = try await client.call(Endpoints.backupPlans)
+                plans = try await currentPlans(client)
                 silentSince = nil
             } catch {
                 guard [.unreachable, .timeout].contains(error.code), ContinuousClock.now - (silentSince ?? .now) < .seconds(120) else {
@@ -107,6 +107,16 @@ struct RunPlan: RemoteCommand {
                 silentSince = silentSince ?? .now
             }
         }
+    }
+
+    /// A restarted node can lack a new plan until it has quorum.
+    private func currentPlans(_ client: NodeClient) async throws(APIError) -> [BackupPlanStatus] {
+        let plans = try await client.call(Endpoints.backupPlans)
+        if plans.contains(where: { $0.plan.name == name }) { return plans }
+        guard try await client.clusterStatus().isOpen else {
+            throw APIError(.unreachable, "The state of the run is unknown until the node has quorum. See: apus backup show \(name)")
+        }
+        return try await client.call(Endpoints.backupPlans)
     }
 
     private func end(_ status: BackupPlanStatus) throws {

@@ -78,7 +78,9 @@ struct UpdateCluster: RemoteCommand {
                     if !connection.json { Console.progress("  \(event.sentence)\n") }
                 }
                 guard status.isUnderWay else { break }
-                status = try await client.call(Endpoints.updateStatus)
+                let latest = try await client.call(Endpoints.updateStatus)
+                // A restarted node can report the previous update until it has caught up.
+                if latest.lastEvent > first.lastEvent, latest.lastEvent >= shown { status = latest }
                 giveUp = .now + .seconds(600)
             } catch {
                 guard [.unreachable, .timeout].contains(error.code), ContinuousClock.now < giveUp else { throw error }
