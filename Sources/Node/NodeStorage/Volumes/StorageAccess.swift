@@ -26,6 +26,8 @@ package actor StorageAccess {
     private let authority: RecordAuthority
     private var link: Link?
     private var opening: Task<Link, any Error>?
+    /// When ``visibleDisks()`` stops waiting for a new session. It waits once for each outage.
+    private var reconnectDeadline: ContinuousClock.Instant?
     /// One for each disk, as long as this process lives: whoever changes a volume's metadata passes it, through whichever session.
     private var gates: [DiskID: SerialGate] = [:]
     /// Two disks must not get one label.
@@ -86,6 +88,7 @@ package actor StorageAccess {
         defer { opening = nil }
         let new = try await task.value
         link = new
+        reconnectDeadline = nil
         return new
     }
 
@@ -190,12 +193,13 @@ package actor StorageAccess {
     /// Whoever asks has other questions too: a SAN that does not answer must not keep a node from answering. A session that was just lost
     /// is waited for, because it is usually back at once.
     package func visibleDisks() async -> [DiskID] {
-        let end = ContinuousClock.now + .seconds(1)
-        while ContinuousClock.now < end, !Task.isCancelled {
+        let limit = ContinuousClock.now + .seconds(1)
+        while true {
             if let link, link.session.loss == nil { return link.inventory.items.map(\.disk.id) }
-            await pause(for: .milliseconds(20))
+            let end = reconnectDeadline ?? limit
+            reconnectDeadline = end
+            guard ContinuousClock.now < min(end, limit), await pause(for: .milliseconds(20)) else { return [] }
         }
-        return []
     }
 
     func initialize(_ id: DiskID, label: String, cluster: String, force: Bool) async throws -> SharedDiskStatus {
