@@ -230,6 +230,8 @@ public final class Job: Sendable {
             state.status.node = state.status.node ?? node
             state.work = Task {
                 do { self.finish(.success(try await Self.$inherited.withValue(self) { try await work() }), on: node) } catch {
+                    // This error explains nothing, so the job reports who canceled it.
+                    if error is CancellationError { self.state.withLock { if $0.canceledBy != nil { $0.isMarkedCanceled = false } } }
                     self.finish(.failure(error as? APIError ?? APIError(.failed, "\(error)", node: node)), on: node)
                 }
             }
