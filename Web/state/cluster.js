@@ -16,13 +16,15 @@ export function fold(cluster, changes) {
   const status = changes.cluster ?? cluster.status
   const members = changes.cluster && new Set(changes.cluster.nodes.map(node => node.name))
   const evicted = members ? [...cluster.nodes.keys()].filter(name => !members.has(name)) : []
+  // The last measurement of an unreachable node must not appear as current.
+  const absent = status?.nodes.filter(node => !node.isPresent && cluster.load.has(node.name)).map(node => node.name) ?? []
   return {
     status,
     nodes: merge(cluster.nodes, changes.nodes, node => node.name, evicted),
     machines: merge(cluster.machines, changes.machines, machine => machine.machine.definition.name, gone.machines),
     disks: merge(cluster.disks, changes.disks, disk => disk.id, gone.disks),
     tasks: merge(cluster.tasks, changes.tasks, task => task.id, gone.tasks),
-    load: merge(cluster.load, changes.load, load => load.node, evicted),
+    load: merge(cluster.load, changes.load, load => load.node, [...evicted, ...absent]),
     events: changes.events ? withEvents(cluster.events, changes.events) : cluster.events,
   }
 }

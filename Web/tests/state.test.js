@@ -30,6 +30,12 @@ test('A node that is no member any more is gone', () => {
   assert.deepEqual([...fold(both, { cluster: status() }).nodes.keys()], ['n1'])
 })
 
+test('The usage of an unreachable node is discarded', () => {
+  const measured = fold(emptyCluster, { cluster: status(), load: [{ node: 'n1' }, { node: 'n2' }] })
+  const nodes = status().nodes.map(node => ({ ...node, isPresent: node.name !== 'n2' }))
+  assert.deepEqual([...fold(measured, { cluster: status({ nodes }) }).load.keys()], ['n1'])
+})
+
 test('A volume is its extents and the room between', () => {
   const extent = (name, byteOffset, byteCount) => ({ name, extent: { byteOffset, byteCount } })
   const found = pieces({ byteCount: 100, extents: [extent('b/data', 50, 20), extent('a/system', 10, 20)] })

@@ -21,7 +21,6 @@ export function Nodes() {
   const nodes = [...cluster.nodes.values()]
   const chosen = cluster.nodes.get(name)
   const up = nodes.filter(node => node.facts)
-  const taking = up.filter(node => node.state === 'up').length
   return h(Page, {
     title: 'Nodes', subject: chosen?.name ?? 'Nodes', note: chosen ? undefined : 'Select a node to see its actions.',
     actions: [
@@ -30,7 +29,7 @@ export function Nodes() {
     ],
     shell: 'apus node list',
   },
-    h(Heading, { title: 'Nodes', note: `${up.length} of ${nodes.length} online, ${taking} accepting VMs.` }),
+    h(Heading, { title: 'Nodes', note: `${up.length} of ${nodes.length} online.` }),
     h('table.tall.choose',
       heads({ '': '', Node: '', State: '', VMs: 'number', 'CPU (last hour)': 'less', Memory: 'less', 'Failure tolerance': '' }),
       h('tbody', nodes.map(node =>

@@ -16,7 +16,7 @@ const off = word => ({ sign: 'dash', tone: 'quiet', word })
 /** @param {ProtectionReport | undefined} report @returns {Condition} */
 export function reportCondition(report) {
   if (!report) return unknown('The protection of the VMs is unknown.')
-  return { sign: verdictTones[report.verdict], tone: verdictTones[report.verdict], word: report.summary }
+  return { sign: verdictTones[report.verdict], tone: verdictTones[report.verdict], word: `Protection: ${report.summary}` }
 }
 
 const impacts = {
