@@ -35,6 +35,7 @@ struct ConsoleCoverageTests {
         "vm snapshot revert": "Revert", "vm start": "Start", "vm stop": "Shut down…",
         "task show": "Task history", "task follow": "Recent tasks", "task cancel": "Cancel",
         "tasks": "Task history", "apply": "Apply YAML…", "export": "Export as YAML", "cluster what-if": "What if nodes fail…",
+        "cluster protection": "Failure not tolerated",
         "vm restart": "Restart…", "vm reset": "Reset…", "vm pause": "Pause", "vm resume": "Resume", "vm save": "Save state…",
         "vm convert-disks": "Convert disks…",
         "site token": "Create pairing token…", "site add": "Pair with a site…", "site list": "Paired sites", "site set": "Edit site…",
