@@ -28,7 +28,7 @@ extension FailoverCoordinator {
         let running = known.filter { $0.runs(on: node) }
         guard !running.isEmpty else {
             // What arrives yet is sent on when it is there.
-            guard !known.contains(where: { $0.state == .incoming }) else { return }
+            guard !known.contains(where: { $0.state == .incoming || $0.mightRun(on: node, in: state) }) else { return }
             _ = await log.submit(.nodeDrained(node: node.id))
             return
         }
@@ -83,4 +83,10 @@ extension FailoverCoordinator {
 extension VMStatus {
     /// Whether it is a machine of that node, and not off.
     func runs(on node: ClusterNode) -> Bool { owner == node.name && processID != nil }
+
+    /// Whether the guest might be running although a restarted node service has not read its ownership record yet.
+    func mightRun(on node: ClusterNode, in cluster: ClusterState) -> Bool {
+        guard owner == nil, let entry = cluster.machines[machine.name], entry.owner == node.id else { return false }
+        return processID != nil || state == .unknown && entry.desired == .running
+    }
 }

@@ -19,7 +19,7 @@ extension FailoverCoordinator {
         let isReachable = node.name == self.node || node.presence == .up
         let progress = isReachable ? try? await nodes.hostUpdate(of: node.name) : nil
         var step = UpdateStep(
-            for: node, progress, hasMachines: await hasMachines(node), in: update,
+            for: node, progress, hasMachines: await hasMachines(node, state), in: update,
             isReturning: state.machines.values.contains { $0.isReturning == true && $0.desired == .running })
         if step == .finish, let trouble = await trouble(with: node, state) { step = .wait(for: trouble) }
         if updating?.step != step { updating = (step, clock.now) }
@@ -54,9 +54,9 @@ extension FailoverCoordinator {
     }
 
     /// Also when it does not say: draining a node that has none is soon over.
-    private func hasMachines(_ node: ClusterNode) async -> Bool {
+    private func hasMachines(_ node: ClusterNode, _ state: ClusterState) async -> Bool {
         guard node.presence == .up, let known = try? await nodes.machines(on: node.name) else { return true }
-        return known.contains { $0.runs(on: node) }
+        return known.contains { $0.runs(on: node) || $0.mightRun(on: node, in: state) }
     }
 
     /// What keeps a node from being as good as before it was updated; nil for nothing.
