@@ -49,6 +49,11 @@ actor ProbeTraces {
 
     private static func read<Trace: ProbeTrace>(_ type: Trace.Type, _ folder: String, _ logger: Logger) -> [any ProbeTrace] {
         let names = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
+        // The service was killed while it wrote this record, so the test has not done what the record describes.
+        for name in names where name.hasPrefix(Trace.prefix + "-") && name.hasSuffix(".json.new") {
+            guard unlink("\(folder)/\(name)") != 0 else { continue }
+            logger.warning("failed to delete an incomplete validation cleanup record", metadata: ["file": "\(folder)/\(name)"])
+        }
         return names.sorted().filter { $0.hasPrefix(Trace.prefix + "-") && $0.hasSuffix(".json") }.compactMap { name in
             let path = "\(folder)/\(name)"
             guard let data = FileManager.default.contents(atPath: path) else { return nil }
