@@ -87,7 +87,7 @@ extension ConsoleTests {
                 try await browser.see("Paused, ")
                 // No node has room for web1 if the other one is lost, and more memory is not what is missing.
                 try await stage.open("")
-                try await browser.see("Resume \(node), which currently accepts no VMs")
+                try await browser.see("\(node) accepts no VMs. Resume it")
                 try await stage.open("nodes/\(node)")
                 try await browser.click(.button, "Resume")
                 try await browser.see("Up, ")
