@@ -97,6 +97,22 @@ extension VMControllerTests {
         }
     }
 
+    @Test("reconciliation repeats the failed cleanup of a copy, and leaves a running copy alone")
+    func failedCleanup() async throws {
+        try await withController { rig in
+            let qemu = try await rig.boot()
+            let local = try #require(await rig.controller.local)
+            await local.note(.endOfCopies, isMet: false)
+            await rig.reconcile()
+            #expect(await local.mayNeed(.endOfCopies))
+            qemu.failingCommand = "query-jobs"
+            await #expect(throws: (any Error).self) { try await local.clearAwayCopies() }
+            qemu.failingCommand = nil
+            await rig.reconcile()
+            #expect(await !local.mayNeed(.endOfCopies))
+        }
+    }
+
     @Test("an overdue cluster shutdown powers off a guest that cannot shut down")
     func overdueShutdown() async throws {
         try await withController { rig in

@@ -81,8 +81,7 @@ extension LocalMachine {
             }
             try await awaitCopies(copies, progress)
         } catch {
-            // Also when somebody else has cleared away in the middle. The first error says more; what is left does not hold the guest up, and goes
-            // before anything else is done to the machine.
+            // Another operation may have cleaned up halfway. The first error explains more, and ``retryCleanup()`` repeats a failed cleanup.
             note(.endOfCopies, isMet: false)
             try? await clearAwayCopies()
             throw error
@@ -133,7 +132,7 @@ extension LocalMachine {
     ) async throws -> Value {
         let outcome: Result<Value, any Error>
         do { outcome = .success(try await body()) } catch { outcome = .failure(error) }
-        // The first error explains more. The next operation on the VM repeats a failed cleanup.
+        // The first error explains more. ``retryCleanup()`` repeats a failed cleanup.
         do { try await endExport(id) } catch { if case .success = outcome { throw error } }
         return try outcome.get()
     }
@@ -203,7 +202,8 @@ extension LocalMachine {
     private func awaitCopies(_ copies: [DiskCopy], _ progress: @Sendable (Double) -> Void) async throws {
         let ids = Set(copies.map(\.target))
         while true {
-            let jobs = try await monitor.execute(.queryJobs).filter { ids.contains($0.id) }
+            // Pausing the guest blocks the monitor until the pending requests of the copy have completed.
+            let jobs = try await monitor.execute(.queryJobs, within: .seconds(60)).filter { ids.contains($0.id) }
             guard jobs.count == ids.count else { throw CopyFailure(reason: "another operation canceled the copy job") }
             let (done, all) = jobs.reduce((0.0, 0.0)) { ($0.0 + Double($1.current), $0.1 + Double($1.total)) }
             if all > 0 { progress(done / all) }
@@ -226,8 +226,16 @@ extension LocalMachine {
         try await Task { try await copyGate.run { () async throws in try await self.removeCopies() } }.value
     }
 
+    /// Repeats a cleanup that has failed. Until it succeeds, QEMU has the targets open, so their space cannot be reused.
+    package func retryCleanup() async throws {
+        guard isCleanupPending else { return }
+        // A new copy can begin while this waits for the gate.
+        try await copyGate.run { () async throws in if await self.isCleanupPending { try await self.removeCopies() } }
+    }
+
     private func removeCopies() async throws {
         guard mayNeed(.endOfCopies) else { return }
+        isCleanupPending = true
         exportID = nil
         try await endJobs()
         let nodes = Set(try await monitor.execute(.queryNamedBlockNodes).compactMap(\.nodeName))
@@ -266,6 +274,7 @@ extension LocalMachine {
             try await removeBackends(of: copy.target)
         }
         note(.endOfCopies, isMet: true)
+        isCleanupPending = false
     }
 
     private func endJobs() async throws {

@@ -34,6 +34,8 @@ package actor LocalMachine {
     package let copyGate = SerialGate()
     /// Identifies the current export. ``clearAwayCopies()`` revokes it.
     package internal(set) var exportID: UUID?
+    /// Whether the last cleanup of disk copies has not completed.
+    var isCleanupPending = false
 
     /// What it may need of its node. Of a QEMU that was found nobody knows it.
     package enum Need: CaseIterable {

@@ -13,6 +13,7 @@ final class MemoryQEMU: Sendable {
     private struct State {
         var runState = "prelaunch"
         var resumeCount = 0
+        var failingCommand: String?
     }
 
     let process: MachineProcess
@@ -25,6 +26,11 @@ final class MemoryQEMU: Sendable {
     var runState: String {
         get { state.withLock { $0.runState } }
         set { state.withLock { $0.runState = newValue } }
+    }
+    /// A command that returns an error.
+    var failingCommand: String? {
+        get { state.withLock { $0.failingCommand } }
+        set { state.withLock { $0.failingCommand = newValue } }
     }
     /// How often the guest was told to run.
     var resumeCount: Int { state.withLock { $0.resumeCount } }
@@ -86,6 +92,7 @@ final class MemoryQEMU: Sendable {
     }
 
     private func reply(to command: String) -> String {
+        if command == failingCommand { return #""error": {"class": "GenericError", "desc": "injected failure"}"# }
         switch command {
         case "cont": state.withLock { ($0.runState, $0.resumeCount) = ("running", $0.resumeCount + 1) }
         // A migration that was canceled at the switchover, and that only `migrate-continue` ends.
