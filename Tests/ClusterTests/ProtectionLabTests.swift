@@ -30,14 +30,15 @@ struct ProtectionLabTests {
     @Test("A failed link and a failed storage connection have one event at each end, and a migration has none")
     func events() async throws {
         try await withProtectedVM { stage, shell in
+            try await stage.setQuorum { $0.usesMigrationNetwork = true }
             try await shell.run("apus vm migrate web --to n2; apus vm migrate web --to n1")
             for (network, code, kind) in [(LabNetwork.migration, 1, "cluster-link"), (.storage, 2, "failover")] {
                 try await stage.node(n2).cut(network)
                 try await wait(forEvents: ["protection-lost"], about: kind, in: stage)
                 try await wait(forExitCode: code, in: shell)
                 if network == .storage {
-_ = try await stage.wait(n1, until: "n1 is essential") { $0.tolerance == "The cluster loses quorum if n1 fails." }
-}
+                    _ = try await stage.wait(n1, until: "n1 is essential") { $0.tolerance == "The cluster loses quorum if n1 fails." }
+                }
                 try await stage.node(n2).restore(network)
                 try await wait(forEvents: ["protection-lost", "protection-restored"], about: kind, in: stage)
                 try await wait(forExitCode: 0, in: shell)

@@ -76,7 +76,8 @@ actor RepositoryChecker: NodeComponent {
                 BackupFallback(vm: vm, plan: plan, backups: backups.map { (WallTime($0.date), damage.snapshots.contains($0.id)) })
             }
         }
-        check.fallbacks = fallbacks.isEmpty ? nil : Array(fallbacks.sorted { $0.damagedAt > $1.damagedAt }.prefix(RepositoryCheck.mostDamaged))
+        check.fallbacks =
+            fallbacks.isEmpty ? nil : Array(fallbacks.sorted { $0.damagedAt > $1.damagedAt }.prefix(RepositoryCheck.mostDamaged))
         return check
     }
 }

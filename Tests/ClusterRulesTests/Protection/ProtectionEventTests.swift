@@ -100,6 +100,9 @@ struct ProtectionEventTests {
         }
         #expect(cluster.assess().report.problems.map(\.severity) == [.warning])
         #expect(try cluster.advance() == ["Protection was lost: \(subject)."])
+        var withoutThirdNode = cluster
+        withoutThirdNode.state.nodes[StateFixture.id(3)]?.presence = .fenced
+        #expect(withoutThirdNode.assess().sample.faults.keys.compactMap(\.node) == [n2])
         // The failure of the node has its own event, and repairs nothing.
         cluster.state.nodes[n2]?.presence = .fenced
         #expect(try cluster.advance().allSatisfy { !$0.contains("node2") })

@@ -54,7 +54,7 @@ extension ClusterState {
             if let madeAt = record?.madeAt {
                 // A check from before level 17 has not corrected the record. The repository stores whole seconds.
                 let damaged = backups?.repositories?[plan.repository]?.check?.damaged ?? []
-                if damaged.contains(where: { $0.machine == vm.name && $0.madeAt.rawValue > madeAt.rawValue - 1_000 }) {
+                if damaged.contains(where: { $0.machine == vm.name && abs($0.madeAt.rawValue - madeAt.rawValue) < 1_000 }) {
                     reasons.append("The newest backup in plan \(plan.name) is damaged.")
                 } else {
                     times.append(madeAt)

@@ -133,7 +133,10 @@ struct NodeFindings {
         while !remaining.isEmpty {
             let counts = Dictionary(remaining.joined().map { ($0, 1) }, uniquingKeysWith: +)
             let most = counts.values.max()
-            suspects.formUnion(counts.filter { $0.value == most }.keys)
+            let worst = Set(counts.filter { $0.value == most }.keys)
+            // In a tie, such as after the third node has failed, the node that was already reported explains the fault.
+            let known = worst.filter { cluster.protectionAlerts?.contains(ProtectionAlert(.clusterLink, node: $0, item: network)) == true }
+            suspects.formUnion(known.isEmpty ? worst : known)
             remaining = remaining.filter { $0.isDisjoint(with: suspects) }
         }
         let names = suspects.sorted().compactMap { cluster.nodes[$0]?.name }
