@@ -7,14 +7,14 @@ public func pause(for duration: Duration) async -> Bool {
     return true
 }
 
-/// Waits about as long, for loops that look at something again and again: to the nearest tenth of a second by a clock that all of them share.
-/// So the processor wakes once for all, which is most of what a service costs that has nothing to do.
+/// Pauses a polling loop until the nearest quarter of a second on a clock that all loops share.
+/// The process then wakes up once for all of them. Wakeups account for most of the CPU time of an idle service.
 ///
-/// - Parameter duration: At least a tenth of a second.
+/// - Parameter duration: At least a quarter of a second.
 /// - Returns: False when the task was cancelled.
 @discardableResult
 public func pause(about duration: Duration) async -> Bool {
-    let grid = Duration.milliseconds(100)
+    let grid = Duration.milliseconds(250)
     let beats = ((ContinuousClock.now - sharedStart + duration) / grid).rounded()
     do { try await Task.sleep(until: sharedStart + grid * beats, clock: .continuous) } catch { return false }
     return true

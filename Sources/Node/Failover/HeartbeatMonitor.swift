@@ -44,7 +44,7 @@ actor HeartbeatMonitor: StorageHeartbeats {
                 watched = nodesToWatch(in: view)
                 observations = observations.filter { watched[$0.key] != nil }
                 for disk in watched.keys where active.insert(disk).inserted { group.addTask { await self.watch(disk) } }
-            } while await pause(about: .milliseconds(200))
+            } while await pause(about: HeartbeatTiming.interval)
         }
     }
 

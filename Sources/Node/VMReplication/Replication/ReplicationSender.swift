@@ -45,7 +45,7 @@ actor ReplicationSender {
             await refresh()
             startDueCycles()
             listLongCycles(in: tools.environment.jobs)
-        } while await pause(about: .milliseconds(jobs.isEmpty ? 1_000 : 300))
+        } while await pause(about: .milliseconds(jobs.isEmpty ? 1_000 : 250))
         self.tools = nil
         let tasks = jobs.values.compactMap(\.task) + cleanups.values
         for task in tasks { task.cancel() }

@@ -32,7 +32,7 @@ actor HeartbeatSupervisor: MachinePart {
     /// Runs until it is cancelled.
     func run() async {
         await withTaskGroup(of: Void.self) { group in
-            group.addTask { repeat { await self.supervise() } while await pause(about: .milliseconds(300)) }
+            group.addTask { repeat { await self.supervise() } while await pause(about: .milliseconds(250)) }
             group.addTask { repeat { await self.assessVMs() } while await pause(about: .seconds(1)) }
         }
     }
