@@ -4,6 +4,7 @@ here=$(dirname "$(realpath "$0")")
 hosts=$here/hosts.sh
 share=/var/tmp/apus-hosts/share
 nodes=(n1 n2)
+slowdown=$(cat "${share%/*}/slowdown" 2>/dev/null || echo "${APUS_HOSTS_SLOWDOWN:-1}")
 step() { echo "== $*, after $SECONDS s"; }
 die() {
   echo "Lab/hosts/${0##*/}: $*" >&2
@@ -13,7 +14,7 @@ die() {
 run() { "$hosts" run "$@"; }
 # eventually SECONDS WHAT COMMAND... - until the command succeeds.
 eventually() {
-  local end=$((SECONDS + $1)) what=$2 output; shift 2
+  local end=$((SECONDS + $1 * slowdown)) what=$2 output; shift 2
   until output=$("$@" 2>&1); do [ $SECONDS -lt $end ] || die "$what: not in time${output:+. Last output: $output}"; sleep 1; done
 }
 
@@ -69,7 +70,7 @@ YAML
 # ticks HOST [VM] - the counter of tick, or of that VM, on the host. The last line can be incomplete.
 ticks() { deadline=20 run "$1" "tail -n 2 /run/apus/machines/${2:-tick}/serial.log" | head -n 1 | tr -cd 0-9 | sed 's/^0*//'; }
 goes_on() {
-  local before; before=$(ticks "$@"); sleep 3
+  local before; before=$(ticks "$@"); sleep $((3 * slowdown))
   [ "$(ticks "$@")" -gt "$before" ]
 }
 # written_once HOST - by the guest's journal, with its disk as that host sees it.

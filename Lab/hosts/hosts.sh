@@ -21,6 +21,7 @@
 #
 # Needs root and what `make setup` installs. DEBIAN=trixie starts hosts with Debian 13. APUS_HOSTS_MEMORY is the memory of a node in MiB, 1536 unless told otherwise.
 # APUS_HOSTS_CPUS is the number of CPUs of a node (default: 1). APUS_HOSTS_LUN_MIB is the size of data1 and data2 (default: 4096).
+# APUS_HOSTS_SLOWDOWN makes the clocks of the hosts run that many times slower (default: 1), so that default timeouts suit emulated CPUs.
 set -euo pipefail
 here=$(dirname "$(realpath "$0")")
 . "$here/archive.sh"
@@ -31,13 +32,15 @@ hosts=("${nodes[@]}" san)
 networks=(cluster0 storage0 storage1 machine0)
 disks=(witness data1 data2)       # of the SAN
 target=iqn.2025-01.io.apus.lab:hosts.san
+slowdown=$(cat "$state/slowdown" 2>/dev/null || echo "${APUS_HOSTS_SLOWDOWN:-1}")
 # TCG emulates AMD's SVM with nested paging. It lacks vme and the mitigation flags, which guests expect; x-force-features reports them anyway.
 svm_cpu=EPYC,+svm,+npt,+vme,+ibpb,+amd-ssbd,+amd-stibp,+virt-ssbd
 svm_cpu+=,-rdseed,-sha-ni,-fxsr-opt,-misalignsse,-3dnowprefetch,-osvw,-topoext,-nrip-save,-xsavec,x-force-features=on
 
 die() { echo "Lab/hosts/hosts.sh: $*" >&2; exit 1; }
-usage() { sed -n 2,23p "$0" >&2; exit 64; }
+usage() { sed -n 2,24p "$0" >&2; exit 64; }
 inside() { ip netns exec $space "$@"; }
+[[ $slowdown =~ ^[1-9][0-9]?$ ]] || die "APUS_HOSTS_SLOWDOWN must be a number from 1 to 99, not \"$slowdown\""
 
 # number HOST - its place in the addresses.
 number() {
@@ -53,10 +56,10 @@ pid() {
 running_nodes() { local node; for node in "${nodes[@]}"; do ! pid "$node" >/dev/null || echo "$node"; done; }
 # eventually SECONDS COMMAND... - until the command succeeds.
 eventually() {
-  local end=$((SECONDS + $1)); shift
+  local end=$((SECONDS + $1 * slowdown)); shift
   until "$@"; do [ $SECONDS -lt $end ] || return 1; sleep 0.5; done
 }
-remote() { timeout "${deadline:-120}" ip netns exec $space ssh -F "$state/ssh" "$@" </dev/null; }
+remote() { timeout $((${deadline:-120} * slowdown)) ip netns exec $space ssh -F "$state/ssh" "$@" </dev/null; }
 
 make_networks() {
   local network host
@@ -82,6 +85,7 @@ make_state() {
   image=$("$here/image.sh" "${DEBIAN:-bookworm}" "$([ "$1" != kvm ] || echo kvm)")
   mkdir -m 700 "$state" "$state/share"
   chmod 755 "$state/share"
+  echo "$slowdown" >"$state/slowdown"
   cp --sparse=always "$image"/{disk.img,id} "$state/"
   if [ "$1" = nvme ]; then cp -r "$("$here/nvme.sh")" "$state/nvme"; fi
   [ "$1" != kvm ] || touch "$state/kvm"
@@ -127,6 +131,16 @@ CONF
     --modules='biosdisk ext2' "boot/grub/grub.cfg=$state/$1.grub" || die "cannot make a boot loader; \`make setup\` installs GRUB"
 }
 
+# with_host_clock COMMAND... - runs a command in the namespace. A host that boots later gets the same slowed time as the others.
+with_host_clock() {
+  local start now library=(/usr/lib/*/faketime/libfaketimeMT.so.1)
+  [ "$slowdown" != 1 ] || { inside "$@"; return; }
+  [ -e "${library[0]}" ] || die "APUS_HOSTS_SLOWDOWN needs libfaketime. Run: make setup"
+  start=$(stat -c %Y "$state/slowdown")
+  now=$(date -u -d "@$((start + (EPOCHSECONDS - start) / slowdown))" '+%F %T')
+  inside env TZ=UTC LD_PRELOAD="${library[0]}" FAKETIME="@$now x$(awk "BEGIN {print 1 / $slowdown}")" FAKETIME_DONT_FAKE_MONOTONIC=0 "$@"
+}
+
 # boot HOST - starts its machine and returns.
 boot() {
   local host=$1 n memory i=0 network device=() disk unit words cpu=Nehalem cpus=${APUS_HOSTS_CPUS:-1}
@@ -159,7 +173,7 @@ boot() {
     i=$((i + 1))
   done
   # A raw disk: what the host has written is in this machine's memory when the process is killed, as if the disk had taken it.
-  inside nice -n 19 qemu-system-x86_64 -daemonize -pidfile "$state/$host.pid" -name "$host" \
+  with_host_clock nice -n 19 qemu-system-x86_64 -daemonize -pidfile "$state/$host.pid" -name "$host" \
     -machine q35 -accel tcg,tb-size=1024 -cpu "$cpu" -smp "$cpus" -m "$memory" -D "$state/$host.qemu" -nodefaults -no-user-config -display none \
     -drive "file=$state/$host.disk,if=virtio,format=raw,cache=unsafe,discard=unmap" -device virtio-rng-pci \
     -virtfs "local,path=$state/share,mount_tag=share,security_model=none,readonly=on" \

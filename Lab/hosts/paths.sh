@@ -67,7 +67,7 @@ cut_switch() {
   "$hosts" split cluster0
   "$hosts" cut "$1" "$2"
   # The fault outlasts the path failover and the timeout for an isolated node.
-  sleep 20
+  sleep $((20 * slowdown))
   eventually 60 "a node is isolated" is_split
   await_guests
   step_repair
