@@ -138,19 +138,10 @@ extension OperationStorm {
             try await Task.sleep(for: .seconds(call.pick([1, 8, 20])))
             try await node.powerOn()
             log("\(node.name) is on")
-            try await releaseFromQuarantine(node)
+            let name = node.name
+            try await sites.hq.stage.wait(until: "\(name) has quorum", of: [name], patience: 180) { @Sendable in $0[name]?.isOpen == true }
             poweredOffNode = nil
         }
         statistics.faults[fault.rawValue, default: 0] += 1
-    }
-
-    /// The third failure within an hour quarantines a node. Each round begins with a healthy cluster.
-    private func releaseFromQuarantine(_ node: LabNode) async throws {
-        let name = node.name
-        let reports = try await sites.hq.stage.wait(until: "\(name) has quorum", of: [name], patience: 180) { @Sendable reports in
-            reports[name]?.isOpen == true
-        }
-        guard reports[name]?.nodes.first(where: { $0.name == name })?.state == .quarantined else { return }
-        _ = try await attempt("node resume \(name)", on: node)
     }
 }
