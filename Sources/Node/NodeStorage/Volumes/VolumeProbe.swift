@@ -10,6 +10,7 @@ import SharedDisks
 /// Tracks whether this node can use each volume.
 ///
 /// A node sends nothing to a volume without local VMs, so the probe reads one sector of each volume every 5 seconds.
+/// It also sends INQUIRY through each SCSI path, because the kernel reports a path as running even if its port lacks the LUN.
 package actor VolumeProbe {
     private static let interval = Duration.seconds(5)
     /// A volume has failed when no read has succeeded for this long. A LUN reset or a short stall is over sooner.
@@ -23,6 +24,9 @@ package actor VolumeProbe {
     /// The start of each unfinished probe.
     private var pending: [DiskID: ContinuousClock.Instant] = [:]
     private var paths: [DiskID: [String: Bool]] = [:]
+    /// The devices whose last response was an error.
+    private var rejectingPaths: Set<String> = []
+    private var pendingPaths: Set<String> = []
 
     package init(context: ClusterContext, storage: StorageAccess, access: VolumeAccess) {
         (self.context, self.storage, self.access) = (context, storage, access)
@@ -34,8 +38,10 @@ package actor VolumeProbe {
             while await pause(about: Self.interval) {
                 let volumes = await context.engine.view?.state.volumes ?? [:]
                 paths = paths.filter { volumes[$0.key] != nil }
+                rejectingPaths.formIntersection(paths.values.flatMap(\.keys))
                 for disk in volumes.keys {
                     await readPaths(of: disk)
+                    await inquirePaths(of: disk, in: &group)
                     guard pending[disk] == nil else { continue }
                     pending[disk] = .now
                     group.addTask { await self.probe(disk) }
@@ -52,7 +58,8 @@ package actor VolumeProbe {
         let registrations = await access.registrations()
         var (conditions, links): ([VolumeCondition], [LinkCondition]) = ([], [])
         for (disk, label) in volumes.sorted(by: { $0.key < $1.key }) {
-            let states = paths[disk] ?? [:]
+            var states = paths[disk] ?? [:]
+            for name in states.keys where rejectingPaths.contains(name) { states[name] = false }
             let timeout = states.count > 1 && states.values.contains(true) ? Self.multipathTimeout : Self.timeout
             let hasFailed = !connected.contains(disk) || pending[disk].map { ContinuousClock.now - $0 >= timeout } == true
             conditions.append(VolumeCondition(disk: disk, label: label, access: hasFailed ? .failed : registrations[disk] ?? .pending))
@@ -78,6 +85,31 @@ package actor VolumeProbe {
     private func readPaths(of id: DiskID) async {
         guard storage.usesKernelDisks, let lun = await storage.connectedDisk(id)?.lun else { return }
         paths[id] = Self.merge(storage.kernelDisk(lun.number)?.pathStates() ?? [:], into: paths[id] ?? [:])
+    }
+
+    private func inquirePaths(of id: DiskID, in group: inout DiscardingTaskGroup) async {
+        guard let disk = await storage.connectedDisk(id) else { return }
+        for path in disk.transport.redundantPaths(to: disk.lun) {
+            let name = String(path.name.trimmingPrefix("/dev/"))
+            guard paths[id]?[name] == true, pendingPaths.insert(name).inserted else { continue }
+            group.addTask { await self.record(Self.isMapped(disk.lun, on: path), for: name) }
+        }
+    }
+
+    private func record(_ isMapped: Bool?, for path: String) {
+        pendingPaths.remove(path)
+        if isMapped == true { rejectingPaths.remove(path) }
+        if isMapped == false { rejectingPaths.insert(path) }
+    }
+
+    /// Whether a path leads to the LUN; nil if it is busy or does not respond, in which case the kernel's state applies.
+    ///
+    /// Unlike TEST UNIT READY, INQUIRY succeeds on a standby port and does not consume the unit attention that reports a fence.
+    static func isMapped(_ lun: LogicalUnitNumber, on path: any SCSITransport) async -> Bool? {
+        guard let reply = try? await path.execute(.inquiry, on: lun, within: DiskPatience.question) else { return nil }
+        if reply.status == .checkCondition, reply.sense?.key != .unitAttention { return false }
+        // The peripheral qualifier is zero if the LUN is connected (SPC-4 6.6.2).
+        return reply.status == .good ? reply.data.first.map { $0 >> 5 == 0 } : nil
     }
 
     /// The kernel can remove a failed path and add it again under another name, so a path counts as failed until it is replaced.
