@@ -190,6 +190,28 @@ struct ProtectionEventTests {
         #expect(status() == ProtectionStatus(.protected, newestAt: fourth.date))
     }
 
+    @Test("The warnings of a repository are problems while a plan uses it")
+    func repositoryWarnings() throws {
+        var cluster = try ProtectedCluster()
+        let plan = BackupPlan(name: .init(unchecked: "daily"), repository: "/srv", minute: 0, timeZone: "UTC", keep: .init(days: 7))
+        func report(after change: BackupChange) throws -> ProtectionReport {
+            try cluster.commit(.changeBackups(change: change))
+            cluster.second += 61
+            return cluster.assess().report
+        }
+        let local = BackupRepository(id: "1", warnings: ["The repository is on a local file system of node1."])
+        #expect(try report(after: .setKey(key: Secret("key"))).verdict == .ok)
+        #expect(try report(after: .setRepository(location: "/srv", repository: local, login: nil)).verdict == .ok)
+        let used = try report(after: .setPlan(plan: plan))
+        #expect(used.verdict == .warning && used.problems.map { $0.message.contains("local file system") } == [true])
+        #expect(try report(after: .setRepository(location: "/srv", repository: BackupRepository(id: "1"), login: nil)).verdict == .ok)
+
+        _ = try report(after: .recordConfiguration(plan: plan.name, problem: "The repository is full."))
+        let now = WallTime(milliseconds: cluster.second * 1_000)
+        let problems = try report(after: .recordCheck(location: "/srv", check: RepositoryCheck(at: now, problem: "No index."))).problems
+        #expect(cluster.state.backupWarnings(at: now).map { warning in problems.count { warning.hasPrefix($0.message) } } == [1, 1])
+    }
+
     @Test("A replica protects only while its lag is known and within the limit")
     func replicas() throws {
         var cluster = try ProtectedCluster()

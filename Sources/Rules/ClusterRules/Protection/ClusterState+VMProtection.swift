@@ -73,6 +73,36 @@ extension ClusterState {
         return ProtectionStatus(.protected, newestAt: newest.date)
     }
 
+    /// The problems of the backup plans and their repositories that are not specific to a VM.
+    ///
+    /// The cluster status omits each of its own warnings that begins with one of these messages.
+    var backupPlanProblems: [ProtectionProblem] {
+        guard let backups else { return [] }
+        var problems: [ProtectionProblem] = []
+        func add(_ message: String, remedy: String) { problems.append(ProtectionProblem(.backup, .warning, message, remedy: remedy)) }
+        for location in Set(backups.plans.values.map(\.plan.repository)) {
+            guard let repository = backups.repositories?[location] else { continue }
+            if !repository.warnings.isEmpty {
+                add(
+                    "Backup repository \(location) needs attention. \(repository.warnings.joined(separator: " "))",
+                    remedy:
+                        "Use a share or a server that all nodes can access. To repeat the test, run: apus backup repository add \(location)"
+                )
+            }
+            if let findings = repository.check?.findings {
+                add("Backup repository \(location) failed its integrity check. \(findings)", remedy: "See: apus backup repository list")
+            }
+        }
+        for (name, record) in backups.plans {
+            let remedy = "See: apus backup show \(name)"
+            if record.configuration?.problem != nil {
+                add("The cluster configuration has no recent backup in plan \(name).", remedy: remedy)
+            }
+            if let problem = record.run?.problem { add("Plan \(name) could not remove expired backups. \(problem)", remedy: remedy) }
+        }
+        return problems
+    }
+
     /// Whether a backup is late although no attempt has failed, as when a run does not end.
     func isBackupOverdue(of vm: ClusterMachine, at now: WallTime) -> Bool {
         backupPlans(of: vm).contains { vm.backups?[$0.name]?.problem == nil && isBackupLate(of: vm, by: $0.name, at: now) }
