@@ -45,7 +45,7 @@ struct ModelCluster {
         return plan.steps.map { ApplyStep($0).summary }
     }
 
-    private mutating func perform(_ action: ApplyPlan.Action) throws {
+    mutating func perform(_ action: ApplyPlan.Action) throws {
         switch action {
         case .setNetwork(let network, let old): inventory.networks = inventory.networks.filter { $0 != old } + [network]
         case .removeNetwork(let network): inventory.networks.removeAll { $0 == network }

@@ -72,19 +72,6 @@ struct Planner {
         networks.values.first { $0.name != network.name && $0.uplink != nil && $0.uplink == network.uplink && $0.vlan == network.vlan }
     }
 
-    private mutating func planBackups() {
-        for desired in manifest.backupPlans {
-            guard var backup = desired.value else { continue }
-            let old = inventory.backupPlans.first { $0.name == desired.name }
-            if backup.timeZone.isEmpty { backup.timeZone = old?.timeZone ?? "" }
-            // A plan keeps the name of a deleted VM, which can be restored.
-            for name in backup.machines ?? [] where definitions[name] == nil && old?.machines?.contains(name) != true {
-                reject(desired.source, "vms", "There is no VM \(name). Add it to the files, or remove it from the list.")
-            }
-            if backup != old { add(.setBackupPlan(backup, from: old), desired.source) }
-        }
-    }
-
     private mutating func planRemovals() {
         for backup in inventory.backupPlans where isObsolete(backup.name, in: manifest.backupPlans) {
             add(.removeBackupPlan(backup), manifest.backupPlans.first { $0.name == backup.name }?.source)

@@ -1,0 +1,78 @@
+import ClusterModel
+
+/// Orders the changes of backup plans, so that a VM joins its new plan before it leaves the old one.
+extension Planner {
+    private struct PlanChange {
+        var new: BackupPlan
+        var old: BackupPlan?
+        var source: DocumentSource
+    }
+
+    mutating func planBackups() {
+        var waiting = changedPlans()
+        var current = plansAfterRenames
+        for change in waiting {
+            guard let index = firstRetagging(thatNeeds: change) else { continue }
+            plan.steps.insert(.init(action: .setBackupPlan(change.new, from: change.old), source: change.source), at: index)
+            current[change.new.name] = change.new
+            waiting.removeAll { $0.new.name == change.new.name }
+        }
+        // The VMs that would be in no plan between this change and a later one.
+        func uncovered(by change: PlanChange) -> [VMDefinition] {
+            definitions.values.filter { vm in
+                !change.new.includes(vm) && current.values.filter { $0.includes(vm) }.map(\.name) == [change.new.name]
+                    && waiting.contains { $0.new.includes(vm) }
+            }
+        }
+        while !waiting.isEmpty {
+            var change = waiting.remove(at: waiting.firstIndex { uncovered(by: $0).isEmpty } ?? 0)
+            let kept = uncovered(by: change)
+            if !kept.isEmpty {
+                // The plans exchange VMs. This one lists both groups until the others have changed.
+                var interim = change.new
+                (interim.machines, interim.tag) = ((kept + definitions.values.filter(change.new.includes)).map(\.name).sorted(), nil)
+                waiting.append(PlanChange(new: change.new, old: interim, source: change.source))
+                change.new = interim
+            }
+            add(.setBackupPlan(change.new, from: change.old), change.source)
+            current[change.new.name] = change.new
+        }
+    }
+
+    private mutating func changedPlans() -> [PlanChange] {
+        var changes: [PlanChange] = []
+        for desired in manifest.backupPlans {
+            guard var backup = desired.value else { continue }
+            let old = inventory.backupPlans.first { $0.name == desired.name }
+            if backup.timeZone.isEmpty { backup.timeZone = old?.timeZone ?? "" }
+            // A plan keeps the name of a deleted VM, which can be restored.
+            for name in backup.machines ?? [] where definitions[name] == nil && old?.machines?.contains(name) != true {
+                reject(desired.source, "vms", "There is no VM \(name). Add it to the files, or remove it from the list.")
+            }
+            if backup != old { changes.append(PlanChange(new: backup, old: old, source: desired.source)) }
+        }
+        return changes
+    }
+
+    /// Renaming a VM updates the plans that list it.
+    private var plansAfterRenames: [BackupPlanName: BackupPlan] {
+        var names: [VMName: VMName] = [:]
+        for case .changeVM(let new, let old, _) in plan.steps.map(\.action) { names[old.name] = new.name }
+        return inventory.backupPlans.reduce(into: [:]) { plans, backup in
+            plans[backup.name] = backup
+            plans[backup.name]?.machines = backup.machines?.map { names[$0] ?? $0 }
+        }
+    }
+
+    /// The index of the first step whose new tags move a VM to the changed plan; nil if the change cannot precede that step.
+    private func firstRetagging(thatNeeds change: PlanChange) -> Int? {
+        let existing = inventory.vms.map(\.latestDefinition)
+        guard (change.new.machines ?? []).allSatisfy({ name in existing.contains { $0.name == name && $0.id == definitions[name]?.id } }),
+            (existing + definitions.values).allSatisfy({ change.old?.includes($0) != true || change.new.includes($0) })
+        else { return nil }
+        return plan.steps.firstIndex { step in
+            guard case .changeVM(let new, let old, _) = step.action, new.tags != old.tags else { return false }
+            return change.new.includes(new) && inventory.backupPlans.contains { $0.includes(old) && !$0.includes(new) }
+        }
+    }
+}
