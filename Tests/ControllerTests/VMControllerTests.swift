@@ -5,6 +5,7 @@ import Executors
 import Foundation
 import MachineRules
 import NodeContext
+import NodeStorage
 import QEMU
 import Testing
 import VMMigration
@@ -26,6 +27,16 @@ struct VMControllerTests {
             #expect(await rig.node.launched.map(\.isRunning) == [true])
             #expect(await rig.controller.status.state == .running)
             await #expect { try await rig.controller.start() } throws: { "\($0)".contains("already running") }
+        }
+    }
+
+    @Test("the backup catalog waits for the key while the cluster engine starts")
+    func catalogDuringRestart() async throws {
+        try await withController { rig in
+            _ = await rig.node.order(.changeBackups(change: .setKey(key: Secret("key"))))
+            await rig.node.restartEngine(lastingReads: 3)
+            let catalog = BackupCatalog(environment: rig.controller.environment)
+            await #expect(throws: Never.self) { _ = try await catalog.repository(at: "/mnt/nas") }
         }
     }
 

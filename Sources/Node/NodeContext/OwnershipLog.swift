@@ -82,6 +82,16 @@ extension MachineRegistry {
     /// The configuration in ``view``.
     package var state: ClusterState? { get async { await view?.state } }
 
+    /// Returns the configuration. It waits for a cluster engine that is starting.
+    package func loadedState(on node: NodeName) async throws(APIError) -> ClusterState {
+        let end = ContinuousClock.now + .seconds(30)
+        repeat {
+            try requireCluster()
+            if let state = await state, state.identity != nil { return state }
+        } while await pause(for: .milliseconds(100)) && ContinuousClock.now < end
+        throw APIError(.unreachable, "The cluster configuration is not available on \(node). See: apus cluster status", node: node)
+    }
+
     package func wasReturned(_ machine: VirtualMachine, by destination: NodeName, after epoch: UInt64) async -> Bool {
         // A static node list has no failover.
         guard needsQuorum else { return true }

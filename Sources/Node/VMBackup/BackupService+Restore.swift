@@ -21,7 +21,7 @@ extension BackupService {
             async let former = protectionSettings(of: found, in: state)
             let text = try await found.repository.definition(in: found.backup)
             var vm = try VMDefinitionFile.parse(text, fileName: "The definition in the backup")
-            (vm.name, vm.id) = (name, state.knownMachines.contains { $0.id == found.original.id } ? UUID() : found.original.id)
+            (vm.name, vm.id) = (name, found.restoredID(among: state.knownMachines))
             kept.warnings = await RestoredProtection(of: vm, original: found.original, former: former, in: state).warnings
         } catch { kept.warnings = ["The protection of the restored VM cannot be predicted: \(error)"] }
         return kept

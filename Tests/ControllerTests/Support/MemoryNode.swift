@@ -15,6 +15,8 @@ actor MemoryNode: MemoryRuntime {
     private var epoch: UInt64? = 1
     /// The record on the shared disk, if it differs from the log.
     private var diskRecord: OwnershipRecord?
+    /// The number of reads of the view that still find no cluster engine.
+    private var startupReads = 0
     private var duringLaunch: @Sendable () async throws -> Void = {}
     private var afterLaunch: @Sendable () async -> Void = {}
     /// Every QEMU that was started, oldest first.
@@ -24,6 +26,7 @@ actor MemoryNode: MemoryRuntime {
     init(log: MemoryLog) { self.log = log }
 
     func setEpoch(_ epoch: UInt64?) { self.epoch = epoch }
+    func restartEngine(lastingReads count: Int) { startupReads = count }
     func setDiskRecord(_ record: OwnershipRecord?) { diskRecord = record }
     func setDuringLaunch(_ body: @escaping @Sendable () async throws -> Void) { duringLaunch = body }
     /// Runs `body` when the process exists, and before the controller has connected to it.
@@ -47,6 +50,10 @@ actor MemoryNode: MemoryRuntime {
 
     var view: ClusterMember.View? {
         get async {
+            if startupReads > 0 {
+                startupReads -= 1
+                return nil
+            }
             var view = ClusterMember.View()
             view.state = await log.state
             (view.standing.isRingDecided, view.standing.hasQuorum) = (true, epoch != nil)

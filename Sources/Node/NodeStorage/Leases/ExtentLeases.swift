@@ -40,7 +40,7 @@ package actor ExtentLeases {
         // The entry comes first, so that a lease that appears during this call is not released.
         entries.removeAll { $0.handle == nil }
         entries.append(Entry(handle: handle))
-        var state = try await state(of: registry)
+        var state = try await registry.loadedState(on: node)
         guard state.hasLevel(ClusterState.concurrencyLevel), let own = registry.nodeID else { return handle }
         let id = UUID()
         if state.ownedVM(with: extents, on: own) == nil {
@@ -48,20 +48,10 @@ package actor ExtentLeases {
                 $0.protects(extents, for: own, under: id)
             }
             // The earlier state may have lacked an allocation that the coordinator has just made.
-            state = try await self.state(of: registry)
+            state = try await registry.loadedState(on: node)
         }
         handle.grant(under: state.ownedVM(with: extents, on: own) ?? id, isWritable: state.allowsWrites(to: extents, by: own))
         return handle
-    }
-
-    /// Waits for a cluster engine that is restarting.
-    private func state(of registry: any MachineRegistry) async throws(APIError) -> ClusterState {
-        let end = ContinuousClock.now + .seconds(30)
-        repeat {
-            try registry.requireCluster()
-            if let state = await registry.state, state.identity != nil { return state }
-        } while await pause(for: .milliseconds(100)) && ContinuousClock.now < end
-        throw APIError(.unreachable, "The cluster configuration is not available on \(node). See: apus cluster status", node: node)
     }
 
     // MARK: Revoking and releasing

@@ -19,6 +19,11 @@ package struct FoundBackup: Sendable {
         self.isDamaged = isDamaged
     }
 
+    /// The UUID of the restored VM: that of the original, unless an existing or deleted VM has it.
+    package func restoredID(among known: [VMDefinition]) -> UUID {
+        known.contains { $0.id == backup.machineID } ? UUID() : backup.machineID
+    }
+
     package var kept: KeptBackup {
         var kept = KeptBackup(id: backup.id, date: backup.date, machine: backup.machine, plan: backup.plan)
         (kept.machineID, kept.repository, kept.isDamaged) = (backup.machineID, repository.location, isDamaged ? true : nil)
@@ -34,9 +39,14 @@ package struct BackupCatalog: NodeComponent {
         self.environment = environment
     }
 
+    /// A restarted service adopts its VMs before it has loaded the plans and keys. Returns nil on a node without a cluster.
+    private func loadedState() async throws(APIError) -> ClusterState? {
+        registry.nodeID == nil ? nil : try await registry.loadedState(on: node)
+    }
+
     /// The repository that a plan writes to. Refuses another repository at its location, such as one below an unmounted share.
     package func repository(of plan: BackupPlanName) async throws(APIError) -> ResticRepository {
-        guard let location = await registry.state?.backups?.plans[plan]?.plan.repository else {
+        guard let location = try await loadedState()?.backups?.plans[plan]?.plan.repository else {
             throw error(.notFound, "There is no backup plan \(plan). See: apus backup list")
         }
         return try await identifiedRepository(at: location)
@@ -76,7 +86,7 @@ package struct BackupCatalog: NodeComponent {
     package func repository(
         at location: String, key: Secret? = nil, login: BackupLogin? = nil
     ) async throws(APIError) -> ResticRepository {
-        let state = await registry.state
+        let state = try await loadedState()
         guard let key = key ?? state?.backups?.key(of: location) else {
             throw error(.notFound, "The cluster has no key for \(location). Add it: apus backup repository add \(location) --key-file -")
         }

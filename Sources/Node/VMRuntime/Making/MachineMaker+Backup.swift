@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import ClusterRules
 import Foundation
 import NodeContext
 import NodeStorage
@@ -27,8 +28,8 @@ extension MachineMaker {
     /// - Parameter isLazy: Its disks are thin, and get what the backup has while it runs.
     func create(_ name: VMName, from found: FoundBackup, volume: String?, isLazy: Bool) async throws(APIError) -> VMStatus {
         let others = await machineStatuses().map(\.machine)
-        let deleted = await registry.state?.deletedMachines?.map(\.machine) ?? []
-        let id = (others + deleted).contains { $0.definition.id == found.backup.machineID } ? UUID() : found.backup.machineID
+        let stored = await registry.state?.knownMachines ?? []
+        let id = found.restoredID(among: stored + others.map(\.definition))
         return try await begin(name, id) { (progress) async throws(APIError) in
             do {
                 return try await found.repository.reading(found.backup, at: self.configuration.restoringPlace(of: id)) { open in

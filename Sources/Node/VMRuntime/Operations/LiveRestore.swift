@@ -63,9 +63,6 @@ enum LiveRestore {
         let told = Inbox<Result<[String: String], any Error>>()
         vm.copies.restoring.showing = Task {
             do {
-                // A restarted service adopts the VM before it has loaded the configuration, which has the repository's key.
-                let deadline = ContinuousClock.now + .seconds(30)
-                while await vm.registry.state?.backups == nil, .now < deadline { try await Task.sleep(for: .milliseconds(100)) }
                 let repository = try await vm.catalog.repository(at: origin.repository)
                 guard let backup = try await repository.backups().first(where: { $0.id == origin.id }) else {
                     throw vm.error(.notFound, "\(origin.repository) no longer contains the backup \(origin.id.prefix(8)).")
