@@ -47,6 +47,9 @@ actor FakeNode {
     private var holdsEvents = false
     func holdEvents() { holdsEvents = true }
 
+    private var endpointFailures: [String: APIError] = [:]
+    /// Makes the calls of one endpoint fail.
+    func fail(_ endpoint: EndpointDescription, with error: APIError) { endpointFailures[endpoint.description] = error }
     /// The error for requests that create a VM.
     private var refusal: APIError?
     func refuseMachines(with error: APIError?) { refusal = error }
@@ -94,6 +97,7 @@ actor FakeNode {
     ]
 
     private func answer(_ call: APICall<any Sendable>) async throws -> any Sendable {
+        if let error = endpointFailures[call.endpoint.description] { throw error }
         if call.body is CreateMachineRequest, let refusal { throw refusal }
         if call.body is UserRequest { requesters.append(Requester.name) }
         if let note = call.body as? NoteEventRequest { notes.append("\(note.sentence) By: \(Requester.name ?? "root").") }

@@ -45,9 +45,11 @@ extension MonitoringService {
             do throws(APIError) {
                 switch try await verdict(for: task, in: state) {
                 case .done:
-                    // Frees the remaining space.
-                    if task.isCall(of: Endpoints.discardMachine), let id = UUID(uuidString: task.subject) {
-                        try await machines.discardMachine(id)
+                    if task.isCall(of: Endpoints.discardMachine) || task.isCall(of: Endpoints.purgeMachine) {
+                        // Frees the remaining space.
+                        for deleted in state.deletedMachines ?? [] where deleted.isDiscarded == true {
+                            try await machines.discardMachine(deleted.machine.definition.id)
+                        }
                     }
                     return try await response(to: task, in: state)
                 case .running: deadline = .now + Self.recoveryTimeout

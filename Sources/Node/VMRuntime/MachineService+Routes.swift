@@ -31,6 +31,7 @@ extension MachineService {
         Route(Endpoints.changeMachine) { try await $0.changeMachine($1.name(), $1.body) },
         Route(Endpoints.backUpMachine) { try await $0.backUpMachine($1.name(), $1.body) },
         Route(Endpoints.restoreMachine) { try await $0.restoreMachine($1.uuid("id"), $1.body) },
+        Route(Endpoints.purgeMachine) { try await $0.deleteMachine($1.name(), purges: true) },
         Route(Endpoints.discardMachine) { try await $0.discardMachine($1.uuid("id")) },
         Route(Endpoints.addImage) { try await $0.addImage($1.body) },
         Route(Endpoints.startMachine) { try await $0.startMachine($1.name()) },

@@ -132,16 +132,19 @@ extension MachineService: MachineOperations {
         return try await machine(request.definition.name)
     }
 
-    public func deleteMachine(_ name: VMName) async throws(APIError) {
+    public func deleteMachine(_ name: VMName, purges: Bool = false) async throws(APIError) {
         try await requireQuorum(to: "delete a VM")
+        if purges, await registry.state?.hasLevel(ClusterState.protectionLevel) != true {
+            throw error(.notFound, "This request needs configuration level \(ClusterState.protectionLevel). Delete the VM, then purge it.")
+        }
         // Nobody wants it any more.
         if await maker.cancel(name), roster[name] == nil { return }
         guard let owner = try await remoteOwner(of: name) else {
-            return try await Deletion.delete(controller(of: name))
+            return try await Deletion.delete(controller(of: name), purges: purges)
         }
         let id = await registry.state?.machines[name]?.machine.definition.id
-        try await owner.deleteMachine(name)
-        // The owner can apply the deletion before this node does. `vm delete --purge` looks for it here next.
+        try await owner.call(purges ? Endpoints.purgeMachine : Endpoints.deleteMachine, name)
+        // The owner can apply the deletion before this node does. The next request of the client must see it.
         let deadline = ContinuousClock.now + .seconds(10)
         while let id, await registry.state?.machine(withID: id) != nil {
             guard ContinuousClock.now < deadline, await pause(for: .milliseconds(10)) else {

@@ -81,6 +81,10 @@ public enum Endpoints {
     public static let deleteMachine = Endpoint<NoContent, NoContent>(
         .delete, "/v1/machines/{name}", "Delete a stopped VM (its disks are kept until their space is needed)", for: .operators,
         deadline: .seconds(60), task: { "Deleting \($1)" })
+    /// Responds with HTTP 404 until all nodes support it.
+    public static let purgeMachine = Endpoint<NoContent, NoContent>(
+        .post, "/v1/machines/{name}/purge", "Permanently delete a stopped VM and free its space", for: .operators,
+        deadline: .seconds(120), task: { "Permanently deleting \($1)" })
     public static let startMachine = Endpoint<NoContent, VMStatus>(
         .post, "/v1/machines/{name}/start", "Start a VM on its owner node", for: .operators, allowsTagLimitedUsers: true,
         deadline: .seconds(36_000), task: { "Starting \($1)" })

@@ -20,6 +20,19 @@ extension VolumeAllocator {
         }
     }
 
+    /// Frees the space of a VM whose purge is committed. If that fails, the space is freed when an allocation needs it.
+    package func finishPurge(of id: UUID) async {
+        let deadline = ContinuousClock.now + .seconds(30)
+        var reason = "The coordinator has not received the deletion."
+        repeat {
+            do { try await purge(id) } catch { reason = error.message }
+            if let state = await registry.state, state.deletedMachines?.contains(where: { $0.machine.definition.id == id }) != true {
+                return
+            }
+        } while await pause(for: .milliseconds(200)) && ContinuousClock.now < deadline
+        logger.warning("the space of a purged VM will be freed later", metadata: ["reason": "\(reason)"])
+    }
+
     /// Removes an object. If a node fails in the meantime, it waits for quorum and completes a removal that was committed.
     func remove(_ request: RoomOrder, stage: (ClusterState) -> RemovalStage) async throws(APIError) {
         try await requireQuorum(to: "write volume metadata")

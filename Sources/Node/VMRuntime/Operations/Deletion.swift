@@ -13,14 +13,15 @@ package enum Deletion {
     /// The number of deleted VMs that are kept. They are part of the configuration, which every node and the witness store.
     private static let deletedLimit = 64
 
-    package static func delete(_ vm: isolated some VMHandle) async throws(APIError) {
+    /// - Parameter purges: Whether the same log entry makes the deletion permanent.
+    package static func delete(_ vm: isolated some VMHandle, purges: Bool = false) async throws(APIError) {
         try await vm.withOperationLock(for: .delete) { () async throws(APIError) in
             guard vm.local == nil else {
                 throw vm.error(.refused, "\(vm.name) is not stopped. Stop it first with: apus vm stop \(vm.name)")
             }
             vm.copies.revision += 1
             do {
-                try await vm.suspendingReplica { if try await !shelve(vm) { try await destroy(vm) } }
+                try await vm.suspendingReplica { if try await !shelve(vm, purges: purges) { try await destroy(vm) } }
             } catch {
                 let cause = vm.translate(error, while: "Deleting \(vm.name)")
                 guard vm.stored.machine.isIncomplete == true else { throw cause }
@@ -29,23 +30,25 @@ package enum Deletion {
                     "\(cause.message) \(vm.name) can no longer be started. The deletion completes automatically as soon as possible.")
             }
         }
+        if purges { await vm.allocator.finishPurge(of: vm.stored.machine.definition.id) }
     }
 
-    /// Deletes the VM so that it can be undeleted.
+    /// Deletes the VM and keeps its space.
     ///
     /// - Returns: false if the cluster cannot keep deleted VMs.
-    private static func shelve(_ vm: isolated some VMHandle) async throws -> Bool {
+    private static func shelve(_ vm: isolated some VMHandle, purges: Bool) async throws -> Bool {
         let (name, id) = (vm.name, vm.stored.machine.definition.id)
         guard vm.stored.machine.isIncomplete != true, let state = await vm.registry.state, state.hasLevel(4),
             let inLog = state.machines[name],
             inLog.machine.definition.id == id
         else { return false }
-        if let oldest = state.deletedMachines?.first, (state.deletedMachines ?? []).count >= Self.deletedLimit {
+        if !purges, let oldest = state.deletedMachines?.first, (state.deletedMachines ?? []).count >= Self.deletedLimit {
             try await vm.allocator.change(.discard(machine: oldest.machine.definition.id))
         }
         if inLog.desired == .running { try await vm.registry.want(.stopped, of: name, requestedBy: vm.requester) }
-        try await Job.completing(Endpoints.deleteMachine.description, subject: name) {
-            try await vm.registry.settle(.shelveMachine(machine: name, epoch: inLog.epoch), requestedBy: vm.requester) {
+        let commands: [ClusterCommand] = [.shelveMachine(machine: name, epoch: inLog.epoch)] + (purges ? [.discardMachine(id: id)] : [])
+        try await Job.completing(Endpoints.deleteMachine.description, Endpoints.purgeMachine.description, subject: name) {
+            try await vm.registry.settle(commands, if: [], requestedBy: vm.requester) {
                 $0.machines[name]?.machine.definition.id != id
             }
         }

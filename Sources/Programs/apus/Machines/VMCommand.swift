@@ -252,13 +252,25 @@ struct VMCommand: AsyncParsableCommand {
         func run(asking client: NodeClient) async throws {
             await client.warn(about: ProtectionImpactRequest(deletedVMs: [name]))
             if !yes { try Question(text: "Delete \(name) and all data on its disks?", refusal: "\(name) was not deleted.").confirm() }
-            let id = purge ? try await client.machine(name).machine.definition.id : nil
-            try await client.deleteMachine(name)
-            // Older nodes, and those with a fixed list, have given it back already.
-            if let id, try await client.call(Endpoints.deletedMachines).contains(where: { $0.definition.id == id }) {
-                try await client.call(Endpoints.discardMachine, id)
+            do throws(APIError) { try await client.call(purge ? Endpoints.purgeMachine : Endpoints.deleteMachine, name) } catch {
+                guard purge, error.code == .notFound else { throw error }
+                try await purgeInTwoSteps(client)
             }
             try show(["deleted": name.rawValue]) { "\(name) was deleted." }
+        }
+
+        /// For a cluster with older nodes, and for a fixed list of nodes, which keeps no deleted VMs.
+        private func purgeInTwoSteps(_ client: NodeClient) async throws {
+            let id = try await client.machine(name).machine.definition.id
+            try await client.deleteMachine(name)
+            do {
+                guard try await client.call(Endpoints.deletedMachines).contains(where: { $0.definition.id == id }) else { return }
+                try await client.call(Endpoints.discardMachine, id)
+            } catch {
+                throw CommandFailure(
+                    message: "\(name) was deleted, but the purge of its disks failed. \(error) Apus frees their space when it is needed. "
+                        + "To free it now, run `apus vm restore \(name)` and repeat this command.")
+            }
         }
     }
 }
