@@ -57,10 +57,11 @@ extension ClusterComponent {
     /// Starts a cluster operation as a job. A node runs one at a time.
     ///
     /// - Parameters:
+    ///   - goal: Decides the outcome if the node service restarts.
     ///   - isUrgent: Whether it starts even during another operation, as a shutdown must.
     ///   - cancel: Makes the work end early; nil if the operation cannot be canceled.
     package nonisolated func begin(
-        _ kind: ClusterChange.Kind, of subject: String, title: String? = nil, isUrgent: Bool = false,
+        _ kind: ClusterChange.Kind, of subject: String, title: String? = nil, goal: TaskGoal? = nil, isUrgent: Bool = false,
         cancel: (@Sendable (Job) async throws(APIError) -> Void)? = nil,
         work: @escaping @Sendable (_ report: @escaping @Sendable (String) async -> Void) async throws -> String
     ) async throws(APIError) -> ClusterChange {
@@ -70,6 +71,7 @@ extension ClusterComponent {
             .clusterChange, id: first.id, kind: kind == .drainNode ? .drain : .change, subject: subject,
             title: title ?? kind.title(of: subject), operation: kind.operation,
             isCancelable: cancel != nil, detail: feed)
+        job.goal = goal
         if let cancel { job.onCancel { () async throws(APIError) in try await cancel(job) } }
         let isStarted = jobs.start(job, isExclusive: !isUrgent) {
             let message = try await work { text in

@@ -8,7 +8,7 @@ import VMRuntime
 /// Determines the outcome of the tasks that were running when a node service stopped.
 extension MonitoringService {
     /// How long a recovery waits for quorum, or for a VM to start or stop.
-    private static let recoveryTimeout = Duration.seconds(90)
+    static let recoveryTimeout = Duration.seconds(90)
 
     /// The configuration, if it contains everything that the previous node service committed.
     var currentState: ClusterState? {
@@ -19,7 +19,9 @@ extension MonitoringService {
     func recoverTasks() {
         guard context?.member != nil else { return }
         // Migrations have their own recovery, and another node has the outcome of a forwarded request.
-        for task in taskLog.unfinished where [.change, .drain].contains(task.kind) && task.canCancel != nil && task.operation != nil {
+        for task in taskLog.unfinished where [.change, .drain].contains(task.kind) && task.canCancel != nil {
+            let goal = taskLog.unfinishedGoals[task.id]
+            guard task.operation != nil || goal != nil else { continue }
             if task.isCall(of: Endpoints.updateCluster) {
                 followUpdate(task.id, startedAt: task.startedAt, by: task.requestedBy)
                 continue
@@ -30,9 +32,12 @@ extension MonitoringService {
                 status.canCancel = false
                 status.cancelRefusal = task.kind == .drain ? "To end the drain, run: apus node resume \(task.subject)" : nil
             }
-            job.isDetached = true
+            (job.isDetached, job.goal) = (true, goal)
             job.report(JobProgress(step: "Recovering after a restart of the node service"))
-            jobs.start(job) { try await recover(task) }
+            jobs.start(job) {
+                if let goal { return try await recover(goal, as: job) }
+                return try await recover(task)
+            }
         }
     }
 

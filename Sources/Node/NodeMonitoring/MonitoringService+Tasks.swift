@@ -76,7 +76,8 @@ extension MonitoringService {
             if task.outcome == .failed, interrupted.contains(task.id) { (task.outcome, task.problem, task.endedAt) = (nil, nil, nil) }
             return task
         }
-        await taskLog.record(tasks, results: results, at: Date())
+        let goals = Dictionary(jobs.all.compactMap { job in job.goal.map { (job.id, $0) } }) { newest, _ in newest }
+        await taskLog.record(tasks, results: results, goals: goals, at: Date())
     }
 
     /// The jobs of this node. The migration history comes first, because it also has the outcomes of recovered migrations.

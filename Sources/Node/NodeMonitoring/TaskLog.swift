@@ -14,6 +14,7 @@ actor TaskLog {
         var savedAt: Date
         var tasks: [ClusterTask]
         var results: [UUID: TaskResult]?
+        var goals: [UUID: TaskGoal]?
     }
     /// The number of results that are kept for clients that were waiting during a restart.
     private static let resultLimit = 20
@@ -28,6 +29,9 @@ actor TaskLog {
     private nonisolated let stored: Mutex<[ClusterTask]>
     /// The tasks that were running when the previous node service stopped.
     nonisolated let unfinished: [ClusterTask]
+    /// The goals of the ``unfinished`` tasks.
+    nonisolated let unfinishedGoals: [UUID: TaskGoal]
+    private var savedGoals: [UUID: TaskGoal] = [:]
     private var savedAt = Date.distantPast
     private var results: [UUID: TaskResult]
     private var hasFailed = false
@@ -43,6 +47,7 @@ actor TaskLog {
         }
         stored = Mutex(contents.map { TaskList.interrupted($0.tasks, on: node, lastSeen: $0.savedAt) } ?? [])
         unfinished = contents?.tasks.filter { $0.outcome == nil } ?? []
+        unfinishedGoals = contents?.goals ?? [:]
         results = contents?.results ?? [:]
     }
 
@@ -53,7 +58,7 @@ actor TaskLog {
     func result(of id: UUID) -> TaskResult? { results[id] }
 
     /// Records the tasks that the node's components report. A failed write is logged and repeated at the next call.
-    func record(_ live: [ClusterTask], results added: [UUID: TaskResult] = [:], at now: Date) {
+    func record(_ live: [ClusterTask], results added: [UUID: TaskResult] = [:], goals: [UUID: TaskGoal] = [:], at now: Date) {
         let old = tasks
         // A creation entry only reports the progress of a request, which has its own entry.
         let new = TaskList.updated(old, with: live.filter { $0.kind != .creation })
@@ -62,10 +67,12 @@ actor TaskLog {
         let newest = new.filter { results[$0.id] != nil }.sorted { ($0.endedAt ?? now) > ($1.endedAt ?? now) }.prefix(Self.resultLimit)
         results = results.filter { result in newest.contains { $0.id == result.key } }
         let isProgressDue = new.contains { $0.outcome == nil } && abs(now.timeIntervalSince(savedAt)) >= Self.progressInterval
-        guard hasFailed || isProgressDue || TaskList.outcomes(of: new) != TaskList.outcomes(of: old) else { return }
+        let goals = goals.filter { goal in new.contains { $0.id == goal.key && $0.outcome == nil } }
+        guard hasFailed || isProgressDue || goals != savedGoals || TaskList.outcomes(of: new) != TaskList.outcomes(of: old) else { return }
         do {
-            try DurableFile.replace(path, with: [UInt8](APICoding.encoder.encode(Contents(savedAt: now, tasks: new, results: results))))
-            savedAt = now
+            let contents = Contents(savedAt: now, tasks: new, results: results, goals: goals)
+            try DurableFile.replace(path, with: [UInt8](APICoding.encoder.encode(contents)))
+            (savedAt, savedGoals) = (now, goals)
             hasFailed = false
         } catch {
             if !hasFailed { logger.warning("failed to save the task history", metadata: ["reason": "\(error)"]) }

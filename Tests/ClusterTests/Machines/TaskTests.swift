@@ -31,6 +31,7 @@ struct TaskTests {
         try await ShellLab.with(in: folder) { shell in
             try await shell.createMachine("web", mebibytes: 8)
             try await backupRun(shell)
+            try await fileBackup(shell)
 
             // n2 reports the result while n1 is off.
             let converted = try hold("disk-converted", shell)
@@ -66,6 +67,18 @@ struct TaskTests {
         try #require(shell.lab.nodes[1].signal(SIGKILL, processesNamed: "apusd") == 1)
         _ = try await run
         try await awaitQuorum(shell.lab.nodes[1])
+    }
+
+    private func fileBackup(_ shell: ShellLab) async throws {
+        try await shell.lab.throttleStorage(megabitsPerSecond: 8)
+        async let output = shell.run("apus vm backup web interrupted", succeeds: false)
+        let history = shell.lab.nodes[0].stateFolder + "/tasks.json"
+        let hasGoal = try await eventually(within: 60) { try String(contentsOfFile: history, encoding: .utf8).contains("backupFiles") }
+        try #require(hasGoal)
+        try #require(shell.lab.nodes[0].signal(SIGKILL, processesNamed: "apusd") == 1)
+        try await shell.lab.throttleStorage(megabitsPerSecond: nil)
+        #expect(try await output.contains("web.yaml was not created"))
+        try await awaitQuorum(shell.lab.nodes[0])
     }
 
     private func powerOn(_ shell: ShellLab) async throws {

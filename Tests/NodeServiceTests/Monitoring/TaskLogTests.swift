@@ -34,6 +34,14 @@ import Testing
         #expect(tasks[1] == done)
     }
 
+    @Test("a goal that a running task declares later survives a restart")
+    func goals() async {
+        let (log, done, running, goal) = (open(), task(at: 0, .done), task(at: 5, nil), TaskGoal.evicted(name: node))
+        await log.record([done, running], at: time(6))
+        await log.record([done, running], goals: [done.id: goal, running.id: goal], at: time(7))
+        #expect(open().unfinishedGoals == [running.id: goal])
+    }
+
     @Test("format version 1 opens")
     func version1() throws {
         let text = """

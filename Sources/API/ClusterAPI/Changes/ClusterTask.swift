@@ -75,8 +75,8 @@ public struct ClusterTask: Hashable, Sendable, Codable, Identifiable {
 
 extension ClusterTask {
     /// The problem of a task that was running when its node service stopped.
-    public static func interruption(on node: NodeName?) -> String {
-        "The node service\(node.map { " on \($0)" } ?? "") stopped during this task. Check the event log for the result."
+    public static func interruption(on node: NodeName?, result: String = "Check the event log for the result.") -> String {
+        "The node service\(node.map { " on \($0)" } ?? "") stopped during this task. \(result)"
     }
 
     /// Throws the reason if the task cannot be canceled.

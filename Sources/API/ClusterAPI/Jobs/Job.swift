@@ -19,6 +19,7 @@ public final class Job: Sendable {
     private struct State {
         var status: ClusterTask
         var detail: (any Sendable)?
+        var goal: TaskGoal?
         var work: Task<Void, Never>?
         var result: Result<any Sendable, APIError>?
         var progress: (@Sendable () async -> JobProgress)?
@@ -84,6 +85,11 @@ public final class Job: Sendable {
     public var detail: (any Sendable)? {
         get { state.withLock { $0.detail } }
         set { state.withLock { $0.detail = newValue } }
+    }
+    /// What the next node service checks if this one stops. Running work sets it with ``JobRegistry/declare(_:)``.
+    public var goal: TaskGoal? {
+        get { state.withLock { $0.goal } }
+        set { state.withLock { $0.goal = newValue } }
     }
     /// Whether another node does the work under the same ID.
     public var isForwarded: Bool {

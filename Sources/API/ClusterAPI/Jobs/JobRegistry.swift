@@ -23,8 +23,14 @@ public final class JobRegistry: Sendable {
         all.filter { $0.category == category && !$0.isFinished && (subject == nil || $0.summary.subject == subject) }
     }
 
-    /// Sets the function that is called when a job starts or finishes.
+    /// Sets the function that is called when a job starts, declares its goal or finishes.
     public func onChange(_ handler: @escaping @Sendable () -> Void) { observer.withLock { $0 = handler } }
+
+    /// Sets the goal of the request that the calling code belongs to.
+    public func declare(_ goal: TaskGoal) {
+        Job.current?.request?.goal = goal
+        observer.withLock { $0 }?()
+    }
 
     /// Runs the work of a job in the background.
     ///

@@ -12,7 +12,7 @@ import NodeContext
 extension MembershipService {
     public func addNode(_ request: AddNodeRequest) async throws(APIError) -> ClusterChange {
         let member = try requireMember()
-        guard await context.engine.configuration() != nil else {
+        guard let state = await context.engine.configuration() else {
             throw error(.refused, "The configuration of cluster \(member.cluster) is not available on \(node). Use another node.")
         }
         let operation = UUID()
@@ -21,7 +21,8 @@ extension MembershipService {
             requestedBy: requester, operation: operation)
         let (engine, by) = (context.engine, requester)
         let note = note(of: request.validation, before: "\(addition.node) was added")
-        return try await begin(.addNode, of: addition.node.rawValue) { report in
+        let goal = TaskGoal.member(name: addition.node, highestID: state.highestNodeID)
+        return try await begin(.addNode, of: addition.node.rawValue, goal: goal) { report in
             let sentence = try await self.drive(operation) { try await addition.run(report) }
             await Self.remember(note, engine, by, report)
             guard let warning = await self.cpuWarning(about: addition.node) else { return sentence }
@@ -66,7 +67,7 @@ extension MembershipService {
             throw error(.refused, "\(CommandRejection.nodeOwnsMachines(target, owned)) Nothing was changed.")
         }
         let (engine, by) = (context.engine, requester)
-        return try await begin(.evictNode, of: target.rawValue) { report in
+        return try await begin(.evictNode, of: target.rawValue, goal: .evicted(name: target)) { report in
             var silence: String?
             do throws(APIError) {
                 // One that is off would keep an order waiting for minutes.

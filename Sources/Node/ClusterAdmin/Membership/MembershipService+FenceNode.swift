@@ -22,7 +22,7 @@ extension MembershipService {
         let request = ClusterCommand.requestFence(node: node.id)
         if let obstacle = try await memberView().state.obstacle(to: request) { throw error(.refused, obstacle) }
         let (engine, by) = (context.engine, requester)
-        return try await begin(.fenceNode, of: target.rawValue) { report in
+        return try await begin(.fenceNode, of: target.rawValue, goal: .presence(name: target, presence: .fenced)) { report in
             var lastEvent = await engine.configuration()?.lastEventID ?? 0
             try await engine.propose(request, requestedBy: by)
             await report("fencing \(target)")

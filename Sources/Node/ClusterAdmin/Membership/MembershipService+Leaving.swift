@@ -82,7 +82,7 @@ extension MembershipService {
     ) async throws(APIError) -> ClusterChange {
         let member = try requireMember()
         let operations = try operations(of: target)
-        return try await begin(kind, of: target.rawValue) { _ in
+        return try await begin(kind, of: target.rawValue, goal: .presence(name: target, presence: action == .stop ? .stopped : .up)) { _ in
             try await operations.changeMembership(MemberOrder(action: action, clusterID: member.clusterID, force: force))
             return done
         }

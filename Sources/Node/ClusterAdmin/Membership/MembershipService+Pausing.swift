@@ -15,8 +15,8 @@ extension MembershipService {
             _ = try await self.resumeNode(target, ResumeNodeRequest(failback: false))
         }
         return try await begin(
-            request.drain ? .drainNode : .pauseNode, of: target.rawValue, isUrgent: request.untilUp == true,
-            cancel: request.drain ? resume : nil
+            request.drain ? .drainNode : .pauseNode, of: target.rawValue, goal: request.drain ? nil : .paused(name: target),
+            isUrgent: request.untilUp == true, cancel: request.drain ? resume : nil
         ) { report in
             let from = await engine.configuration()?.lastEventID ?? 0
             try await engine.propose(
@@ -64,7 +64,7 @@ extension MembershipService {
             while runningChanges.contains(where: { $0.kind == .drainNode }), ContinuousClock.now < end, await pause(for: .milliseconds(20))
             {}
         }
-        return try await begin(.resumeNode, of: target.rawValue) { report in
+        return try await begin(.resumeNode, of: target.rawValue, goal: .resumed(name: target)) { report in
             if !endsDraining { try await engine.propose(resume, requestedBy: by) }
             guard request.failback else { return "\(target) is resumed and accepts VMs again." }
             return try await Self.following(node, since: from, engine, report) { state in
@@ -105,7 +105,7 @@ extension MembershipService {
             throw error(.refused, "\(target) \(what), so there is nothing to confirm.")
         }
         let (engine, by) = (context.engine, requester)
-        return try await begin(.confirmNodeOff, of: target.rawValue) { report in
+        return try await begin(.confirmNodeOff, of: target.rawValue, goal: .presence(name: target, presence: .fenced)) { report in
             await report("checking for heartbeats from \(target)")
             let silence = try await Self.silence(of: node, engine)
             guard let state = await engine.configuration() else {

@@ -31,7 +31,7 @@ extension MembershipService {
         let replacement = WitnessReplacement(
             wanted, force: request.force, member: member, engine: context.engine, preparation: storage, requestedBy: requester,
             operation: operation)
-        return try await begin(.setWitness, of: "\(request.witness)") { report in
+        return try await begin(.setWitness, of: "\(request.witness)", goal: .witness(witness: wanted)) { report in
             try await self.drive(operation) { try await replacement.run(report) }
         }
     }

@@ -21,6 +21,7 @@ extension VolumeService {
         guard drains.insert(disk.id).inserted else { throw error(.busy, "\(node) is already draining \(label). See: apus disk list") }
         defer { drains.remove(disk.id) }
         try await setDraining(true, disk.id)
+        jobs.declare(.emptyVolume(disk: disk.id))
         var problems: [VolumeContent: String] = [:]
         for pass in 1...Self.passCount {
             if pass > 1, !problems.isEmpty { await pause(for: .seconds(2)) }

@@ -19,9 +19,7 @@ struct SiteFailover: SitePart {
     static let routes: [Route<SiteFailover>] = [
         Route(Endpoints.planSiteFailover) { try await $0.plan($0.select($1.body, role: .replica), $1.body) },
         Route(Endpoints.failOverReplicas) { site, call in try await toItsEnd { try await site.failOver(call.body) } },
-        Route(Endpoints.failBackReplicas) { site, call in
-            try await toItsEnd { try await site.performUnlessCanceled(.failBack, on: site.select(call.body, role: .superseded)) }
-        },
+        Route(Endpoints.failBackReplicas) { site, call in try await toItsEnd { try await site.failBack(call.body) } },
         Route(Endpoints.confirmReplicas) { try await $0.perform(.confirm, on: $0.select($1.body, role: .primary)) },
         Route(Endpoints.startTestFailover) { site, call in try await toItsEnd { try await site.startTest(call.body) } },
         Route(Endpoints.stopTestFailover) { try await $0.stopTest($1.body) },
@@ -72,6 +70,7 @@ struct SiteFailover: SitePart {
 
     private func failOver(_ request: SiteFailoverRequest) async throws -> [SiteFailoverResult] {
         let entries = try await select(request, role: .replica)
+        jobs.declare(.failover(vms: entries.map(\.name)))
         let plans = try await plan(entries, request)
         // A site that runs one of the VMs has had no disaster, so none of them fails over.
         if request.force != true, let problem = plans.first(where: { $0.primary == .running })?.problem { throw error(.refused, problem) }
@@ -86,6 +85,12 @@ struct SiteFailover: SitePart {
         }
         return try await startInOrder(promoted)
             + plans.filter { $0.problem != nil }.map { SiteFailoverResult(vm: $0.vm, problem: $0.problem) }
+    }
+
+    private func failBack(_ request: SiteFailoverRequest) async throws -> [SiteFailoverResult] {
+        let entries = try await select(request, role: .superseded)
+        jobs.declare(.failback(vms: entries.map(\.name)))
+        return await performUnlessCanceled(.failBack, on: entries)
     }
 
     // MARK: Selection

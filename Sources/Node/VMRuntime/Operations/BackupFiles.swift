@@ -36,6 +36,11 @@ final class BackupFiles: Sendable {
 
     var images: [String: NewImageFile] { state.withLock { $0.images } }
 
+    /// The final paths of the files. Call it after ``make()``.
+    func backup(on node: NodeName) -> MachineBackup {
+        MachineBackup(node: node, definition: path(of: nil), images: images.mapValues(\.path))
+    }
+
     /// Makes them, and the folder if it is not there.
     ///
     /// - Throws: Also when it has a backup of this machine.
@@ -58,8 +63,7 @@ final class BackupFiles: Sendable {
     /// Gives all of them their names, once the images are written.
     ///
     /// - Parameter date: When the machine was as they have it.
-    /// - Returns: The paths of the definition, and of the images by disk.
-    func complete(asOf date: Date) async throws -> (definition: String, images: [String: String]) {
+    func complete(asOf date: Date) async throws {
         let (file, images) = state.withLock { ($0.definition, $0.images) }
         guard let definition = file else { preconditionFailure("the files in \(folder) were not made") }
         for image in images.values { try await image.settle() }
@@ -76,7 +80,6 @@ final class BackupFiles: Sendable {
         try await definition.complete()
         // Names are on the disk only when the folder is.
         try await calls.run { [folder] in try DurableFile.synchronize(folder: folder) }
-        return (definition.path, images.mapValues(\.path))
     }
 
     /// Removes them. What cannot be removed keeps the ending that says what it is, and goes with the next backup in this folder.
@@ -96,4 +99,9 @@ final class BackupFiles: Sendable {
             return access(definition, F_OK) == 0
         }
     }
+}
+
+extension MachineBackup {
+    /// Whether the definition has its final name, which it gets last.
+    package func isComplete() async throws -> Bool { try await FileCalls(about: definition).run { access(definition, F_OK) == 0 } }
 }

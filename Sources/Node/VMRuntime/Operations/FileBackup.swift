@@ -114,6 +114,7 @@ enum FileBackup {
                 progress.begin(total: machine.definition.disks.reduce(0) { $0 + $1.byteCount })
                 let local = vm.local
                 try await files.make()
+                vm.jobs.declare(.backupFiles(backup: files.backup(on: vm.node)))
                 if let local {
                     try Task.checkCancellation()
                     try await copy(local, to: files.images, progress)
@@ -128,8 +129,8 @@ enum FileBackup {
         }
         // The machine is free again: a slow server takes its time until all of it is on its disks.
         do {
-            let (definition, images) = try await files.complete(asOf: date)
-            return MachineBackup(node: vm.node, definition: definition, images: images)
+            try await files.complete(asOf: date)
+            return files.backup(on: vm.node)
         } catch {
             await files.discard()
             throw vm.translate(error, while: "Backing up \(vm.name)")

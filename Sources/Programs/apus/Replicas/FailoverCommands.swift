@@ -112,7 +112,8 @@ struct FailBackReplicas: RemoteCommand {
 
     func run(asking client: NodeClient) async throws {
         try await perform(Endpoints.failBackReplicas, selection.request(), on: client) {
-            "\($0.vm) is now a replica. Its previous content is kept in the pinned recovery point \($0.point?.short ?? "")."
+            "\($0.vm) is now a replica. Its previous content is kept in "
+                + ($0.point.map { "the pinned recovery point \($0.short)." } ?? "a pinned recovery point.")
         }
     }
 }
@@ -174,7 +175,8 @@ extension RemoteCommand {
 
 extension SiteFailoverResult {
     fileprivate var startText: String {
-        "\(vm) started on \(node?.rawValue ?? "its node") from recovery point \(point?.short ?? "") (\(dataLossSeconds ?? 0) s old)."
+        "\(vm) started on \(node?.rawValue ?? "its node")"
+            + (point.map { " from recovery point \($0.short) (\(dataLossSeconds ?? 0) s old)." } ?? ".")
     }
 }
 
