@@ -22,6 +22,7 @@
 /// - 15: paired sites and replicated VMs
 /// - 16: extent leases, transactions
 /// - 17: task receipts, protection events, the heartbeat timeout, quarantine that ends automatically
+/// - 18: the lean PCI layout, pause limits for drains, moves of stopped VMs
 extension ClusterState {
     /// From here on what is written to the witness is encrypted.
     public static let sealingLevel = 7
@@ -41,6 +42,8 @@ extension ClusterState {
     public static let concurrencyLevel = 16
     /// From here on the cluster records the loss of a protection, and a quarantined node is the last choice for a VM.
     public static let protectionLevel = 17
+    /// From here on new VMs get the lean PCI layout, a VM can limit its pause during a drain, and stopped VMs can be moved.
+    public static let migrationLevel = 18
     /// How many extents a volume of this cluster can hold.
     public var extentLimit: Int { hasLevel(Self.volumeLevel) ? VolumeLimits.extentCount : VolumeLimits.legacyExtentCount }
     /// How long, in milliseconds, a new cluster writes nothing in clear to the witness although not all nodes have said what they understand.
