@@ -37,19 +37,23 @@ extension ClusterMember {
         var stamp: FileStamp?
     }
 
+    /// The content of `corosync.conf` for the current configuration.
+    private func wantedCorosyncFile() -> CorosyncConfiguration? {
+        // Comparing an unchanged state is cheap, because its collections share their storage.
+        let state = configuration
+        if corosyncFileCache?.state != state { corosyncFileCache = (state, CorosyncConfiguration(of: state)) }
+        return corosyncFileCache?.file
+    }
+
     func followCorosync() async {
         var wrote: UInt64 = 0
         var checked: CheckedFile?
         var reload = Reload()
         var complaint: String?
         var allFollowedAt = ContinuousClock.now
-        var derived: (state: ClusterState, file: CorosyncConfiguration?)?
         for await _ in turns(of: .corosync) {
-            // Comparing an unchanged state is cheap, because its collections share their storage.
-            let state = configuration
-            if derived?.state != state { derived = (state, CorosyncConfiguration(of: state)) }
             do {
-                if let wanted = derived?.file {
+                if let wanted = wantedCorosyncFile() {
                     note(corosyncVersions.behind(wanted.version, among: standing.members), &allFollowedAt)
                     let files = CorosyncFiles(folder: settings.corosyncFolder)
                     if try checked?.content != wanted || checked?.stamp != files.stamp() {
@@ -126,7 +130,7 @@ extension ClusterMember {
     /// (measured with 3.1.7, two nodes: nearly always).
     private func countAnew(_ wanted: CorosyncConfiguration) async {
         // By a newer configuration, which another node may have had them read, they are told by that one.
-        guard CorosyncConfiguration(of: configuration)?.version == wanted.version else { return }
+        guard wantedCorosyncFile()?.version == wanted.version else { return }
         do throws(CorosyncError) { try await votequorum?.setExpectedVotes(UInt32(clamping: wanted.expectedVotes)) } catch {
             // How they count is looked at again, and they are to read the file once more then.
             logger.debug("failed to set the expected votes in Corosync", metadata: ["reason": "\(error)"])
@@ -177,7 +181,7 @@ extension ClusterMember {
     /// One reload is for all members, but its answer speaks for one: each tells with which version it runs.
     func isSettled() async -> Bool {
         guard standing.mayAct, VoteRules.change(due: configuration, present: votersPresent) == nil,
-            let wanted = CorosyncConfiguration(of: configuration)
+            let wanted = wantedCorosyncFile()
         else { return false }
         do {
             guard try await runningVersion() == wanted.version,

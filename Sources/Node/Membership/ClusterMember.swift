@@ -83,6 +83,7 @@ public actor ClusterMember {
     var peerLease: PeerLease
     var holdsMessages = false
     var corosyncVersions = CorosyncVersions()
+    var corosyncFileCache: (state: ClusterState, file: CorosyncConfiguration?)?
     /// Which commands each member understands; see ``ClusterCommand/level``.
     var levels: [NodeID: Int] = [:]
     /// Members that have not been part of an open cluster since they booted. An older version does not say so of itself.

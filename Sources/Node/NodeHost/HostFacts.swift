@@ -25,7 +25,8 @@ package enum HostFacts {
     /// proc(5): MemTotal, MemAvailable.
     package static func memoryBytes() throws -> (total: UInt64, available: UInt64) {
         let text = try String(contentsOfFile: "/proc/meminfo", encoding: .utf8)
-        let lines = text.utf8.split(separator: UInt8(ascii: "\n")).lazy.map { Substring($0) }
+        // Both values are in the first three lines, and the load meter reads them every two seconds.
+        let lines = text.utf8.split(separator: UInt8(ascii: "\n"), maxSplits: 3).lazy.map { Substring($0) }
         func bytes(_ key: String) throws -> UInt64 {
             for line in lines where line.hasPrefix(key + ":") {
                 if let value = line.split(separator: " ").dropFirst().first.flatMap({ UInt64($0) }) { return value * 1_024 }
