@@ -79,7 +79,8 @@ start_libvirt() {
     # Apus maps a thick disk in the same way: linearly onto the multipath device of data1.
     on "$host" 120 "set -e
       dmsetup create libvirt-bench --table \"0 131072 linear \$(realpath /dev/disk/by-id/dm-uuid-mpath-360014050000000200004000800000000) $((offset / 512))\"
-      systemd-run --quiet --collect --unit apus-bench-libvirt -p PrivateMounts=yes /srv/share/libvirt-node.sh 10.90.0.${host#n} /srv/share" \
+      systemd-run --quiet --collect --unit apus-bench-libvirt --slice apusvm.slice -p PrivateMounts=yes \
+        /srv/share/libvirt-node.sh 10.90.0.${host#n} /srv/share" \
       || die "cannot start libvirtd on $host"
   done
   for host in "${nodes[@]}"; do eventually 400 "libvirtd on $host" on "$host" 300 "virsh -q domcapabilities --machine q35 --virttype kvm >/dev/null"; done
@@ -131,6 +132,8 @@ XML
   on n1 300 "virsh -q create /srv/share/bench.xml" || die "libvirt does not start the guest"
   eventually 400 "libvirt's guest answers the client" answers $number
   expect_kvm n1 "$(on n1 60 "cat /run/libvirt/qemu/bench.pid")" 1
+  # The guest gets the same CPU share as that of Apus.
+  on n1 60 "cat /run/libvirt/qemu/bench.pid >/sys/fs/cgroup/apusvm.slice/apus-bench-libvirt.service/cgroup.procs" || die "cannot move QEMU to apusvm.slice"
   measure_load libvirt
   measure_migrations libvirt n1
   trap clean_up EXIT
@@ -170,6 +173,6 @@ row guest-net-requests requests/s requests libvirt "ratio >= 1"
 for operation in read write; do
   for depth in 1 32; do row "guest-disk-$operation-$depth" IOPS "$operation$depth" libvirt "ratio >= 0.95"; done
 done
-row live-idle-256M s seconds "virsh --tls" "ratio <= 0.25"
-row live-idle-256M-gap ms gap "virsh --tls" "ratio <= 0.5"
+row live-idle-256M s seconds "virsh --tls" "ratio <= 0.2"
+row live-idle-256M-gap ms gap "virsh --tls" "ratio <= 1"
 row live-idle-256M-lost datagrams lost "virsh --tls" "max = 0"

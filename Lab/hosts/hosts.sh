@@ -40,7 +40,7 @@ svm_cpu+=,-rdseed,-sha-ni,-fxsr-opt,-misalignsse,-3dnowprefetch,-osvw,-topoext,-
 die() { echo "Lab/hosts/hosts.sh: $*" >&2; exit 1; }
 usage() { sed -n 2,24p "$0" >&2; exit 64; }
 inside() { ip netns exec $space "$@"; }
-[[ $slowdown =~ ^[1-9][0-9]?$ ]] || die "APUS_HOSTS_SLOWDOWN must be a number from 1 to 99, not \"$slowdown\""
+[[ $slowdown =~ ^[1-9]$ ]] || die "APUS_HOSTS_SLOWDOWN must be a number from 1 to 9, not \"$slowdown\""
 
 # number HOST - its place in the addresses.
 number() {

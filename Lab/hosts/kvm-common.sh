@@ -7,7 +7,7 @@ client=$share/apus-lab-client
 probes=() servers=()
 
 # on HOST SECONDS COMMAND - runs a command on a host, with a timeout.
-on() { timeout "$2" "$hosts" run "$1" "$3" </dev/null; }
+on() { timeout $(($2 * slowdown)) "$hosts" run "$1" "$3" </dev/null; }
 # at_client COMMAND... - runs a command on this machine, at the hosts' switches.
 at_client() { ip netns exec apus-hosts "$@"; }
 # field NAME - prints the first value of a field in the JSON on standard input.
@@ -33,7 +33,7 @@ connect_client() {
 }
 # answers NUMBER [PORT] - whether the guest echoes datagrams.
 answers() {
-  [ "$(at_client "$client" udp "$(address_of "$1")" --port "${2:-7}" --interval-ms 500 --seconds 1 --linger-ms 2000 | field answered)" -gt 0 ]
+  [ "$(at_client "$client" udp "$(address_of "$1")" --port "${2:-7}" --interval-ms 500 --seconds 1 --linger-ms $((2000 * slowdown)) | field answered)" -gt 0 ]
 }
 
 # remove_vm VM - deletes a VM that an earlier run has left.
@@ -62,8 +62,8 @@ start_probes() {
   local directory=$1 number=$2 port; shift 2
   rm -rf "$directory"; mkdir -p "$directory"
   for port in "$@"; do
-    ip netns exec apus-hosts "$client" udp "$(address_of "$number")" --port "$port" --interval-ms $((50 * $#)) --seconds 1200 --linger-ms 30000 \
-      >"$directory/probe-$port.json" & probes+=($!)
+    ip netns exec apus-hosts "$client" udp "$(address_of "$number")" --port "$port" --interval-ms $((50 * $# * slowdown)) \
+      --seconds $((1200 * slowdown)) --linger-ms $((120000 * slowdown)) >"$directory/probe-$port.json" & probes+=($!)
   done
 }
 # stop_probes - ends the probes. They wait for late answers and then write their results.
@@ -80,7 +80,7 @@ start_captures() {
   local host dump="tcpdump -i any -l -nn -tt -x udp and net 10.77.0.0/16"
   rm -rf "$1"; mkdir -p "$1"
   # shellcheck disable=SC2086
-  ip netns exec apus-hosts timeout 1500 $dump >"$1/switch.txt" 2>"$1/switch.log" & servers+=($!)
+  ip netns exec apus-hosts timeout $((1500 * slowdown)) $dump >"$1/switch.txt" 2>"$1/switch.log" & servers+=($!)
   for host in "${nodes[@]}"; do
     on "$host" 60 "systemctl stop apus-capture 2>/dev/null; rm -f /run/capture.*
       systemd-run --quiet --collect --unit apus-capture -p RuntimeMaxSec=1500 -p StandardOutput=file:/run/capture.txt \

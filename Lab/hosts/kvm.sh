@@ -15,6 +15,7 @@
 # Without steps it runs all of them, and then removes the hosts unless KEEP=1 is set. With steps it keeps the hosts, so you can repeat a step.
 # `hosts.sh up` starts the cluster again after `lab`. Without packages it takes apus, apus-node and apus-lab from build-packages. They must be
 # release builds, because debug builds miss timeouts on these hosts. VM_CPU sets the guests' CPU model (default: best). Needs root.
+# On a slow computer, set APUS_HOSTS_SLOWDOWN=3 (see hosts.sh).
 # shellcheck source=Lab/hosts/kvm-common.sh
 . "$(dirname "$(realpath "$0")")/kvm-common.sh"
 export APUS_HOSTS_MEMORY=${APUS_HOSTS_MEMORY:-2560}
@@ -160,7 +161,7 @@ step_backup() {
   host=$(owner linux)
   # Both nodes need the repository: the leader stores the configuration in it.
   rm -rf "$share/../backups"
-  ip netns exec apus-hosts timeout 1800 rclone serve restic --quiet --addr 10.90.0.254:8000 "$share/../backups" & servers+=($!)
+  ip netns exec apus-hosts timeout $((1800 * slowdown)) rclone serve restic --quiet --addr 10.90.0.254:8000 "$share/../backups" & servers+=($!)
   on "$host" 400 "apus backup add kvm linux --to rest:http://10.90.0.254:8000/apus --no-verify >/dev/null" || die "cannot add a backup plan"
   on "$host" 900 "apus backup run kvm" || die "the backup failed"
   on "$host" 300 "apus backup list linux" || die "cannot list the backups"
@@ -245,7 +246,7 @@ steps=() given=() node_packages=() lab_package=
 for word in "$@"; do
   if [[ $word == *.deb ]]; then given+=("$word")
   elif [[ " ${all_steps[*]} " == *" $word "* ]]; then steps+=("$word")
-  else sed -n 2,17p "$0" >&2; exit 64; fi
+  else sed -n 2,18p "$0" >&2; exit 64; fi
 done
 [ ${#given[@]} != 0 ] || given=("$here/../../build-packages/${DEBIAN:+$DEBIAN/}"{,lab/}*.deb)
 for package in "${given[@]}"; do

@@ -5,6 +5,7 @@ struct Tally {
     private(set) var answered = 0
     private(set) var duplicated = 0
     private(set) var reordered = 0
+    private var late = 0
     private(set) var roundTripMaxNanoseconds: UInt64 = 0
 
     var sent: Int { answers.count }
@@ -26,13 +27,15 @@ struct Tally {
         answered += 1
         if let highest, index < highest { reordered += 1 }
         highest = max(highest ?? 0, index)
+        if now > sentAt, now - sentAt > 1_000_000_000 { late += 1 }
         if now >= sentAt { roundTripMaxNanoseconds = max(roundTripMaxNanoseconds, now - sentAt) }
         return true
     }
 
     func summary(_ gaps: GapSummary) -> TallySummary {
         TallySummary(
-            sent: sent, answered: answered, lost: sent - answered, duplicated: duplicated, reordered: reordered,
+            sent: sent, answered: answered, lost: sent - answered, lostAtEnd: sent - 1 - (highest ?? -1), late: late,
+            duplicated: duplicated, reordered: reordered,
             roundTripMaxMs: (Double(roundTripMaxNanoseconds) / 1e4).rounded() / 100, gapMaxMs: gaps.gapMaxMs, gap2Ms: gaps.gap2Ms,
             gapMedianMs: gaps.gapMedianMs)
     }
@@ -42,6 +45,10 @@ struct TallySummary: Encodable {
     var sent: Int
     var answered: Int
     var lost: Int
+    /// The lost requests after the last one that was answered. The guest may still have them queued.
+    var lostAtEnd: Int
+    /// The replies that took longer than a second.
+    var late: Int
     var duplicated: Int
     var reordered: Int
     var roundTripMaxMs: Double

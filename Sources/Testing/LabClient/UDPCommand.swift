@@ -6,8 +6,8 @@ struct UDPCommand: ParsableCommand {
         commandName: "udp",
         abstract: "Send numbered datagrams to the UDP echo service of a VM at a constant rate.",
         discussion: """
-            Prints {"sent", "answered", "lost", "duplicated", "reordered", "roundTripMaxMs", "gapMaxMs", "gap2Ms", "gapMedianMs",
-            "sendErrors"}. Datagrams are not retransmitted, so a loss in either direction counts.
+            Prints {"sent", "answered", "lost", "lostAtEnd", "late", "duplicated", "reordered", "roundTripMaxMs", "gapMaxMs", "gap2Ms",
+            "gapMedianMs", "sendErrors"}. Datagrams are not retransmitted, so a loss in either direction counts.
             """)
 
     @Argument(help: "IPv4 or IPv6 address.") var address: String
@@ -20,7 +20,7 @@ struct UDPCommand: ParsableCommand {
     func validate() throws {
         if let seconds, !(seconds > 0 && seconds <= 86_400) { throw ValidationError("--seconds must be greater than 0 and at most 86400") }
         guard intervalMs >= 0.01, intervalMs <= 60_000 else { throw ValidationError("--interval-ms must be 0.01 to 60000") }
-        guard lingerMs >= 0, lingerMs <= 60_000 else { throw ValidationError("--linger-ms must be 0 to 60000") }
+        guard lingerMs >= 0, lingerMs <= 3_600_000 else { throw ValidationError("--linger-ms must be 0 to 3600000") }
     }
 
     func run() throws {
