@@ -5,10 +5,12 @@ import NodeClient
 
 /// Something that can be measured by itself: `apus-bench --only NAME`.
 enum Benchmark: String, CaseIterable, Sendable {
+    case liveEcho = "live-echo"
     case liveIdle = "live-idle-512M"
     case liveCalm = "live-1G-200M-at-50"
     case liveBusy = "live-1G-200M-at-400"
     case liveQueues = "live-2-queues"
+    case devicePause = "pause-with-devices"
     case guestLoad = "guest-load"
     case quick = "quick-8G-1G-active"
     case drain = "drain-8-machines"
@@ -34,14 +36,15 @@ enum Benchmark: String, CaseIterable, Sendable {
     /// What it is compared with runs in a lab of its own.
     var needsVirsh: Bool {
         switch self {
-        case .liveIdle, .liveCalm, .liveBusy, .liveQueues, .guestLoad: true
+        case .liveEcho, .liveIdle, .liveCalm, .liveBusy, .liveQueues, .guestLoad: true
         default: false
         }
     }
 
     var stage: Stage {
         switch self {
-        case .liveIdle, .liveCalm, .liveBusy, .liveQueues, .guestLoad, .quick, .drain, .serviceMemory, .diskPath, .thinDisk, .backup:
+        case .liveEcho, .liveIdle, .liveCalm, .liveBusy, .liveQueues, .devicePause, .guestLoad, .quick, .drain, .serviceMemory, .diskPath,
+            .thinDisk, .backup:
             .machines
         case .memoryStream: .stream
         case .commit, .commitMany: .commit
@@ -139,13 +142,18 @@ struct Bench: Sendable {
 
     func rows(of benchmark: Benchmark) async throws -> [Row] {
         switch benchmark {
-        case .liveIdle: try await liveMigration(benchmark, GuestShape(memoryMiB: 512, dirty: nil), ratio: 0.25)
-        case .liveCalm: try await liveMigration(benchmark, GuestShape(memoryMiB: 1_024, dirty: (200, 50)), ratio: 0.4)
+        case .liveEcho:
+            try await EchoGuest.withKernel(apus.lab.tools) {
+                try await liveMigration(benchmark, GuestShape(memoryMiB: 64, dirty: nil, echoKernel: $0), gap: 0.35)
+            }
+        case .liveIdle: try await liveMigration(benchmark, GuestShape(memoryMiB: 512, dirty: nil), total: 0.2, gap: 1)
+        case .liveCalm: try await liveMigration(benchmark, GuestShape(memoryMiB: 1_024, dirty: (200, 50)), total: 0.33, gap: 1)
         case .liveBusy:
             // What is rewritten meanwhile is all of the 200 MB, and TLS carries about 250 MB/s.
             try await liveMigration(
-                benchmark, GuestShape(memoryMiB: 1_024, dirty: (200, 400), maxDowntimeMilliseconds: 1_500), ratio: 0.4)
-        case .liveQueues: try await multiqueueMigration(benchmark)
+                benchmark, GuestShape(memoryMiB: 1_024, dirty: (200, 400), maxDowntimeMilliseconds: 1_500), total: 0.4)
+        case .liveQueues: try await liveMigration(benchmark, GuestShape(memoryMiB: 512, dirty: nil, queues: 2))
+        case .devicePause: try await devicePause(benchmark)
         case .guestLoad: try await guestLoad(benchmark)
         case .quick: try await quickMigration(benchmark)
         case .drain: try await drain(benchmark)

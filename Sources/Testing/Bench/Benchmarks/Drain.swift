@@ -13,9 +13,9 @@ extension Bench {
         return try await overLimitedLink {
             do {
                 for (number, name) in names.enumerated() { try await bootIdle(name, number: number + 1) }
-                let row = try await drains(benchmark, names)
+                let rows = try await drains(benchmark, names)
                 for name in names { try await removeIdle(name) }
-                return [row]
+                return rows
             } catch {
                 // What went wrong first is what matters; a machine that stays behind ends with its lab.
                 for name in names { try? await removeIdle(name) }
@@ -24,17 +24,18 @@ extension Bench {
         }
     }
 
-    private func drains(_ benchmark: Benchmark, _ names: [VMName]) async throws -> Row {
-        var (ours, link): ([Double], [Double]) = ([], [])
+    private func drains(_ benchmark: Benchmark, _ names: [VMName]) async throws -> [Row] {
+        var (ours, link, cpu): ([Double], [Double], [Double]) = ([], [], [])
         for run in 1...runs {
             let (source, destination) = run % 2 == 1 ? ("n1", "n2") : ("n2", "n1")
             let rate = try await lineRate(from: source, to: destination)
             let client = try apus.client(source)
             let node = try apus.lab.node(source).name
             let known = Set(try await client.ownMigrations().map(\.id))
-            let began = ContinuousClock.now
+            let (began, cpuBefore) = (ContinuousClock.now, try CPUTimes())
             try await client.awaitEnd(of: try await client.call(Endpoints.pauseNode, node, body: PauseNodeRequest(drain: true)))
             let seconds = (ContinuousClock.now - began) / .seconds(1)
+            cpu.append(try CPUTimes().usage(since: cpuBefore))
             let records = try await client.ownMigrations().filter { !known.contains($0.id) }.compactMap(\.record)
             guard records.count(where: { $0.outcome == .completed }) == names.count else {
                 throw BenchError("Not all VMs were live migrated off \(source): \(records.map(\.message).joined(separator: " "))")
@@ -49,7 +50,10 @@ extension Bench {
             // The source lets go of a machine a moment after the move.
             try await Task.sleep(for: .seconds(2))
         }
-        return try Row(benchmark.rawValue, unit: "s", ours: ours, peer: "their bytes at line rate", peers: link, goal: .ratioAtMost(1.3))
+        return [
+            try Row(benchmark.rawValue, unit: "s", ours: ours, peer: "their bytes at line rate", peers: link, goal: .ratioAtMost(1.2)),
+            try Row(benchmark.rawValue + "-cpu", unit: "% of all cores", ours: cpu, peer: "saturated", peers: [100]),
+        ]
     }
 
     private func bootIdle(_ name: VMName, number: Int) async throws {

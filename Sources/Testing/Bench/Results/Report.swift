@@ -6,14 +6,14 @@ struct Report {
 
     /// A table that is Markdown and reads well in a terminal too.
     var table: String {
-        let head = ["name", "unit", "runs", "ours: min / median / max", "peer", "peer: min / median / max", "ratio", "goal", "met"]
+        let head = ["name", "unit", "runs", "ours: min / quartiles / max", "peer", "peer: min / quartiles / max", "ratio", "goal", "met"]
         let lines =
             [head]
             + rows.map { row in
                 let (ours, peer) = (row.ours, row.peer)
                 return [
-                    row.name, row.unit, String(row.runs), spread(ours.min, ours.median, ours.max), peer.name,
-                    spread(peer.min, peer.median, peer.max), row.ratio.map(shortNumber) ?? "-", row.goal ?? "-",
+                    row.name, row.unit, String(row.runs), cell(ours), peer.name,
+                    cell(peer.spread), row.ratio.map(shortNumber) ?? "-", row.goal ?? "-",
                     row.met.map { $0 ? "yes" : "**no**" } ?? "-",
                 ]
             }
@@ -25,8 +25,9 @@ struct Report {
         return text.joined(separator: "\n")
     }
 
-    private func spread(_ min: Double, _ median: Double, _ max: Double) -> String {
-        min == max ? shortNumber(median) : [min, median, max].map(shortNumber).joined(separator: " / ")
+    private func cell(_ spread: Spread) -> String {
+        spread.min == spread.max
+            ? shortNumber(spread.median) : Spread.fields.map { shortNumber(spread[keyPath: $0]) }.joined(separator: " / ")
     }
 
     /// Writes the rows as a JSON array, in one step.
@@ -44,8 +45,10 @@ extension Row {
     fileprivate var rounded: Row {
         func round(_ value: Double) -> Double { (value * 1_000).rounded() / 1_000 }
         var row = self
-        (row.ours.min, row.ours.median, row.ours.max) = (round(ours.min), round(ours.median), round(ours.max))
-        row.peer = Peer(name: peer.name, min: round(peer.min), median: round(peer.median), max: round(peer.max))
+        for field in Spread.fields {
+            row.ours[keyPath: field] = round(ours[keyPath: field])
+            row.peer.spread[keyPath: field] = round(peer.spread[keyPath: field])
+        }
         row.ratio = ratio.map(round)
         return row
     }

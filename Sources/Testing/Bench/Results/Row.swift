@@ -1,20 +1,27 @@
 import Foundation
 
-/// The least, the middle and the most of some measurements.
+/// The range and the quartiles of some measurements.
 struct Spread: Hashable, Sendable, Codable {
     var min: Double
+    var lowerQuartile: Double
     var median: Double
+    var upperQuartile: Double
     var max: Double
 
     /// - Returns: nil when there are no values.
     init?(_ values: [Double]) {
         let sorted = values.sorted()
-        guard let first = sorted.first, let last = sorted.last else { return nil }
-        let middle = sorted.count / 2
-        min = first
-        median = sorted.count % 2 == 1 ? sorted[middle] : (sorted[middle - 1] + sorted[middle]) / 2
-        max = last
+        guard !sorted.isEmpty else { return nil }
+        func quantile(_ fraction: Double) -> Double {
+            let rank = fraction * Double(sorted.count - 1)
+            let (below, above) = (sorted[Int(rank)], sorted[Int(rank.rounded(.up))])
+            return below + (above - below) * (rank - rank.rounded(.down))
+        }
+        (min, lowerQuartile, median, upperQuartile, max) = (quantile(0), quantile(0.25), quantile(0.5), quantile(0.75), quantile(1))
     }
+
+    /// The five values, in ascending order.
+    static var fields: [WritableKeyPath<Spread, Double>] { [\.min, \.lowerQuartile, \.median, \.upperQuartile, \.max] }
 }
 
 /// What a row is held against.
@@ -69,9 +76,15 @@ struct Row: Hashable, Sendable, Encodable {
 
     struct Peer: Hashable, Sendable, Encodable {
         var name: String
-        var min: Double
-        var median: Double
-        var max: Double
+        var spread: Spread
+
+        private enum CodingKeys: CodingKey { case name }
+
+        func encode(to encoder: any Encoder) throws {
+            try spread.encode(to: encoder)
+            var container = encoder.container(keyedBy: CodingKeys.self)
+            try container.encode(name, forKey: .name)
+        }
     }
 
     /// - Throws: ``BenchError`` when there is nothing to compare.
@@ -81,7 +94,7 @@ struct Row: Hashable, Sendable, Encodable {
         self.unit = unit
         runs = ours.count
         self.ours = mine
-        self.peer = Peer(name: peer, min: theirs.min, median: theirs.median, max: theirs.max)
+        self.peer = Peer(name: peer, spread: theirs)
         ratio = theirs.median == 0 ? nil : mine.median / theirs.median
         self.goal = goal?.text
         met = goal?.isMet(ours: mine, peer: theirs, ratio: ratio)

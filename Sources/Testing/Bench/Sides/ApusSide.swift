@@ -37,7 +37,9 @@ struct ApusSide: Side {
         return VMDefinition(
             name: try VMName(name), id: UUID(), memoryMiB: shape.memoryMiB, vcpus: shape.queues, cpuModel: GuestShape.cpuModel,
             machineType: GuestShape.machineType,
-            firmware: .kernel(path: guest.kernel, initrd: guest.initrd, commandLine: LabGuest.commandLine(options: shape.options)),
+            firmware: .kernel(
+                path: shape.echoKernel ?? guest.kernel, initrd: shape.echoKernel == nil ? guest.initrd : nil,
+                commandLine: LabGuest.commandLine(options: shape.options)),
             disks: [VMDisk(name: "root", byteCount: UInt64(GuestShape.diskMiB) << 20)],
             interfaces: [adapter])
     }
@@ -65,8 +67,8 @@ struct ApusSide: Side {
         try await move(from: "n1", to: "n2", ["--max-blackout", "\(guest.maxDowntimeMilliseconds)ms"])
     }
 
-    func move(from source: String, to destination: String, _ options: [String]) async throws -> Move {
-        let words = [command, "vm", "migrate", GuestShape.name, "--to", destination, "--json"] + options
+    func move(_ vm: String = GuestShape.name, from source: String, to destination: String, _ options: [String]) async throws -> Move {
+        let words = [command, "vm", "migrate", vm, "--to", destination, "--json"] + options
         let start = ContinuousClock.now
         let result = try await lab.node(source).exec(words, seconds: 120)
         let took = ContinuousClock.now - start
@@ -78,6 +80,14 @@ struct ApusSide: Side {
         return Move(
             seconds: took / .seconds(1), blackoutMilliseconds: status.record?.blackoutMilliseconds,
             transferredBytes: status.record?.transferredBytes)
+    }
+
+    func setPaused(_ isPaused: Bool) async throws { try await run(["vm", isPaused ? "pause" : "resume", GuestShape.name]) }
+
+    /// Runs `apus` on the first node.
+    func run(_ arguments: [String]) async throws {
+        let result = try await lab.node("n1").exec([command] + arguments, seconds: 120)
+        guard result.isSuccess else { throw BenchError("apus \(arguments.joined(separator: " ")) failed: \(result.errors)") }
     }
 
     func remove() async throws {

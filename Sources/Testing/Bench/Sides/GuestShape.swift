@@ -13,6 +13,11 @@ struct GuestShape: Sendable {
     var maxDowntimeMilliseconds = 300
     /// Kernel options that make the guest write to its disks.
     var diskWorkloads: [String] = []
+    /// The kernel of ``EchoGuest``; nil boots Linux.
+    var echoKernel: String?
+
+    /// The time between two requests of the client. At 2 ms, an emulated Linux guest falls behind.
+    var probeMilliseconds: Int { echoKernel == nil ? 10 : 2 }
 
     /// Words for the guest on its kernel's command line (Docs/testing.md).
     var options: [String] {
@@ -38,15 +43,18 @@ struct Move: Hashable, Sendable {
     /// The guest's pause as the tool itself tells it.
     var blackoutMilliseconds: Double?
     var transferredBytes: UInt64?
+
+    /// The pause in milliseconds.
+    func pause() throws(BenchError) -> Double {
+        guard let blackoutMilliseconds else { throw BenchError("The migration reported no downtime.") }
+        return blackoutMilliseconds
+    }
 }
 
 /// A move, and what the client saw of it.
 struct Trial: Hashable, Sendable {
     var move: Move
-    /// Longest time between two answers over TCP.
-    var gapMilliseconds: Double
-    /// Datagrams that were never answered.
-    var lostDatagrams: Double
+    var traffic: Traffic.Summary
 }
 
 /// A tool that moves machines, with a lab of its own to do it in.
@@ -60,6 +68,8 @@ protocol Side: Sendable {
     func scanMemory() async throws
     /// Moves it to the second node.
     func move(_ guest: GuestShape) async throws -> Move
+    /// Pauses or resumes the guest on the first node.
+    func setPaused(_ isPaused: Bool) async throws
     /// Ends the guest wherever it is.
     func remove() async throws
 }
@@ -72,13 +82,12 @@ extension Side {
             try await scanMemory()
             // The guest's start has side effects of its own, on the machine and on its clock.
             try await Task.sleep(for: .seconds(1))
-            let traffic = try Traffic(from: lab, ports: guest.echoPorts)
+            let traffic = try Traffic(from: lab, to: guest)
             try await Task.sleep(for: .seconds(1))
             let move = try await self.move(guest)
             // A late retransmission belongs to the move that caused it.
             try await Task.sleep(for: .seconds(1.5))
-            let seen = try await traffic.end()
-            return Trial(move: move, gapMilliseconds: seen.gapMilliseconds, lostDatagrams: seen.lostDatagrams)
+            return Trial(move: move, traffic: try await traffic.end())
         }
     }
 

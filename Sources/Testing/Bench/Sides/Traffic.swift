@@ -1,17 +1,26 @@
 import Foundation
 import Lab
 
-/// The client's probes while a machine moves: a TCP question 2 ms after every answer, and a datagram every 2 ms to each port.
+/// The client's probes during a migration: one TCP connection, and a flow of datagrams to each network queue.
 struct Traffic: Sendable {
+    /// What the client saw. The gaps are the longest times between two replies, in milliseconds.
+    struct Summary: Hashable, Sendable {
+        var tcpGap: Double
+        var udpGap: Double
+        var lostDatagrams: Double
+        var lateDatagrams: Double
+    }
+
     private let echo: RunningCommand
     private let datagrams: [RunningCommand]
 
-    init(from lab: Lab, ports: [Int]) throws {
-        echo = try lab.client.start([lab.tools.client, "echo", GuestShape.address], seconds: 180)
-        datagrams = try ports.map { try lab.client.start([lab.tools.client, "udp", GuestShape.address, "--port", "\($0)"], seconds: 180) }
+    init(from lab: Lab, to guest: GuestShape) throws {
+        let target = [GuestShape.address, "--interval-ms", "\(guest.probeMilliseconds)"]
+        echo = try lab.client.start([lab.tools.client, "echo"] + target, seconds: 180)
+        datagrams = try guest.echoPorts.map { try lab.client.start([lab.tools.client, "udp", "--port", "\($0)"] + target, seconds: 180) }
     }
 
-    func end() async throws -> (gapMilliseconds: Double, lostDatagrams: Double) {
+    func end() async throws -> Summary {
         echo.terminate()
         for probe in datagrams { probe.terminate() }
         let answers: Echo = try decode(try await echo.result(), "apus-lab-client echo")
@@ -23,7 +32,9 @@ struct Traffic: Sendable {
         guard answers.answers > 100, counts.allSatisfy({ $0.answered > 100 }) else {
             throw BenchError("The guest answered only \(answers.answers) TCP requests and \(counts.map(\.answered)) datagrams.")
         }
-        return (answers.gapMaxMs, Double(counts.map(\.lost).reduce(0, +)))
+        return Summary(
+            tcpGap: answers.gapMaxMs, udpGap: counts.map(\.gapMaxMs).reduce(0, max), lostDatagrams: Double(counts.map(\.lost).reduce(0, +)),
+            lateDatagrams: Double(counts.map(\.late).reduce(0, +)))
     }
 
     private struct Echo: Decodable {
@@ -35,6 +46,8 @@ struct Traffic: Sendable {
     private struct Datagrams: Decodable {
         var answered: Int
         var lost: Int
+        var late: Int
+        var gapMaxMs: Double
     }
 }
 

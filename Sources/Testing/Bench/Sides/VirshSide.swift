@@ -142,7 +142,14 @@ struct VirshSide: Side {
         let start = ContinuousClock.now
         try await Self.virsh(source, migrateArguments(), seconds: 120)
         let took = ContinuousClock.now - start
-        return Move(seconds: took / .seconds(1))
+        // At the destination, libvirt reports the time from the source's STOP event until it has resumed the guest.
+        let statistics = try await Self.virsh(try lab.node("n2"), ["domjobinfo", GuestShape.name, "--completed", "--rawstats"])
+        let downtime = statistics.firstMatch(of: #/downtime: *(\d+)/#).flatMap { Double($0.1) }
+        return Move(seconds: took / .seconds(1), blackoutMilliseconds: downtime)
+    }
+
+    func setPaused(_ isPaused: Bool) async throws {
+        try await Self.virsh(try lab.node("n1"), [isPaused ? "suspend" : "resume", GuestShape.name])
     }
 
     /// Migrates the guest and copies its disk from LUN 2 to LUN 3, as between hosts without shared storage.
@@ -174,8 +181,8 @@ struct VirshSide: Side {
               <vcpu>\(shape.queues)</vcpu>
               <os>
                 <type arch='x86_64' machine='\(GuestShape.machineType)'>hvm</type>
-                <kernel>\(guest.kernel)</kernel>
-                <initrd>\(guest.initrd)</initrd>
+                <kernel>\(shape.echoKernel ?? guest.kernel)</kernel>
+                \(shape.echoKernel == nil ? "<initrd>\(guest.initrd)</initrd>" : "")
                 <cmdline>\(LabGuest.commandLine(options: shape.options))</cmdline>
               </os>
               <features><acpi/>\(hypervisor.features)</features>

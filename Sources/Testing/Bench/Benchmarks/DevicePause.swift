@@ -1,0 +1,57 @@
+import Foundation
+import Lab
+
+extension Bench {
+    /// Compares the pause of a VM with two thin disks, a VLAN, a TPM and a writing neighbor with that of a plain VM.
+    ///
+    /// Both VMs wait in their UEFI firmware. Only Windows VMs have a TPM, so the result includes their other devices too.
+    func devicePause(_ benchmark: Benchmark) async throws -> [Row] {
+        let hasVLANs = try await addTaggedNetwork()
+        let definitions = [
+            "plain": "disks: [{ name: root, size: 64 MiB }]\nnetworks: [{ name: lan, bridge: br0 }]",
+            "devices": """
+            guest: windows
+            disks: [{ name: root, size: 1 GiB, thin: true }, { name: data, size: 1 GiB, thin: true }]
+            networks: [{ name: lan, \(hasVLANs ? "network: tagged" : "bridge: br0") }]
+            """,
+        ]
+        for (name, devices) in definitions {
+            try "name: \(name)\nmemory: 256 MiB\nfirmware: uefi\n\(devices)\n"
+                .write(toFile: try apus.lab.node("n1").runtimeFolder + "/vm.yaml", atomically: true, encoding: .utf8)
+            try await apus.run(["vm", "create", "/run/apus/vm.yaml"])
+            try await apus.run(["vm", "start", name, "--on", "n1"])
+        }
+        var (devices, plain): ([Double], [Double]) = ([], [])
+        try await apus.withGuest(GuestShape(memoryMiB: 256, dirty: nil, diskWorkloads: ["apus.churn=/dev/vda:5000"])) {
+            // The firmware must have finished its search for a boot device.
+            try await Task.sleep(for: .seconds(20))
+            for run in 1...runs {
+                let (source, destination) = run % 2 == 1 ? ("n1", "n2") : ("n2", "n1")
+                devices.append(try await apus.move("devices", from: source, to: destination, []).pause())
+                try await apus.setPaused(true)
+                plain.append(try await apus.move("plain", from: source, to: destination, []).pause())
+                try await apus.setPaused(false)
+                progress(
+                    "\(benchmark.rawValue) \(run)/\(runs)  \(shortNumber(devices[run - 1])) ms, plain \(shortNumber(plain[run - 1])) ms")
+            }
+        }
+        for name in definitions.keys {
+            try await apus.run(["vm", "stop", name, "--force"])
+            try await apus.run(["vm", "delete", name, "--purge", "--yes"])
+        }
+        let name = benchmark.rawValue + (hasVLANs ? "" : " without a VLAN")
+        return [try Row(name, unit: "ms", ours: devices, peer: "plain VM", peers: plain, goal: .ratioAtMost(1.5))]
+    }
+
+    /// - Returns: false if the kernel's bridges cannot filter VLANs.
+    private func addTaggedNetwork() async throws -> Bool {
+        let probe = ["unshare", "--net", "ip", "link", "add", "name", "probe", "type", "bridge", "vlan_filtering", "1"]
+        guard try await apus.lab.client.exec(probe).isSuccess else { return false }
+        for node in apus.lab.nodes {
+            let result = try await node.exec(["sh", "-c", "ip link add name bench0 up type veth peer name bench1 && ip link set bench1 up"])
+            guard result.isSuccess else { throw BenchError("Failed to create an uplink on \(node.name): \(result.errors)") }
+        }
+        try await apus.run(["network", "add", "tagged", "--uplink", "bench0", "--vlan", "5"])
+        return true
+    }
+}
