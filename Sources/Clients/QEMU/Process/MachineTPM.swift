@@ -35,8 +35,11 @@ public struct MachineTPM: Hashable, Sendable {
 
     /// For the storage daemon: what it opens on the volume, and what it shows of it. JSON, for `blockdev-add` and `blockdev-reopen`.
     public var nodesOnVolume: (opened: [String], shown: String) {
-        (variables.blockNodes(node: Self.extentNode, secretID: nil).map(\.json), Self.shown(of: Self.extentNode).json)
+        (variables.blockNodes(node: Self.extentNode, secretID: nil).map(\.json), Self.stateOnVolume)
     }
+
+    /// The options for `blockdev-reopen` that move the state to ``extentNode``.
+    public static var stateOnVolume: String { shown(of: extentNode).json }
 
     private static func shown(of node: String) -> OptionValue {
         [

@@ -16,35 +16,43 @@ package enum TPMTransfer {
     package static func settleTPM(_ vm: isolated some VMHandle, _ local: LocalMachine) async {
         guard local.machine.definition.isTrusted, await local.mayNeed(.settledTPM) else { return }
         do {
-            try await bringTPMState(vm, of: local)
+            try await bringTPMState(vm, of: local, isOwner: true)
             await local.note(.settledTPM, isMet: true)
         } catch {
             vm.logger.error("failed to save the TPM state to the volume", metadata: ["vm": "\(vm.name)", "reason": "\(error)"])
         }
     }
 
-    private static func bringTPMState(_ vm: isolated some VMHandle, of local: LocalMachine) async throws {
+    /// Connects the TPM's storage daemon to the volume before the guest is paused. It writes nothing. `settleTPM` repeats it after a failure.
+    static func openVolume(_ vm: isolated some VMHandle, _ local: LocalMachine) async {
+        do { try await bringTPMState(vm, of: local, isOwner: false) } catch { vm.log("failed to open the volume for the TPM", error) }
+    }
+
+    private static func bringTPMState(_ vm: isolated some VMHandle, of local: LocalMachine, isOwner: Bool) async throws {
         let (machine, folder) = (local.machine, local.process.folder)
         let arrived = MachineTPM.arrivedState(in: folder)
         guard let variables = machine.firmwareVariables, FileManager.default.fileExists(atPath: arrived) else { return }
-        let attachments = try await vm.storage.attachments(
-            of: machine, for: local.process.user, images: vm.registry.state?.images ?? [:])
-        guard let attachment = attachments.firmwareVariables else { return }
-        let nodes = MachineTPM(beside: attachment, isIncoming: true).nodesOnVolume
         let monitor = try await QMPClient.connect(to: MachineTPM.storageSocket(in: folder), within: .seconds(2), logger: vm.logger)
         do {
             let known = try await monitor.execute(.queryNamedBlockNodes)
             // Done already, by a service that ended then: what is on the volume is newer.
             if known.contains(where: { $0.file.contains(arrived) }) {
+                if !known.contains(where: { $0.nodeName == MachineTPM.extentNode }) {
+                    let attachments = try await vm.storage.attachments(
+                        of: machine, for: local.process.user, images: vm.registry.state?.images ?? [:])
+                    guard let attachment = attachments.firmwareVariables else { return await monitor.close() }
+                    let nodes = MachineTPM(beside: attachment, isIncoming: true).nodesOnVolume
+                    for options in try nodes.opened.map(LocalMachine.members) {
+                        if known.contains(where: { .string($0.nodeName ?? "") == options["node-name"] }) { continue }
+                        try await monitor.execute(.blockdevAdd(options))
+                    }
+                }
+                guard isOwner else { return await monitor.close() }
                 let state = try Data(contentsOf: URL(filePath: arrived)).dropFirst(Int(MachineTPM.stateOffset))
                 let bytes = try await vm.storage.bytes(of: [variables])
                 try await bytes.write([UInt8](state), at: MachineTPM.stateOffset)
                 try await bytes.synchronize()
-                for options in try nodes.opened.map(LocalMachine.members) {
-                    if known.contains(where: { .string($0.nodeName ?? "") == options["node-name"] }) { continue }
-                    try await monitor.execute(.blockdevAdd(options))
-                }
-                try await monitor.execute(.blockdevReopen(LocalMachine.members(nodes.shown)))
+                try await monitor.execute(.blockdevReopen(LocalMachine.members(MachineTPM.stateOnVolume)))
                 try await monitor.execute(.blockdevDel(nodeName: "tpm-arrived"))
             }
             try FileManager.default.removeItem(atPath: arrived)
