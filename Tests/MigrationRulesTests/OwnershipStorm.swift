@@ -7,22 +7,38 @@ import Testing
 /// Goal: no order of crashes, lost messages and late writes lets two nodes run one machine, and none loses it for good.
 /// Method: the real rules drive two modelled QEMUs, whose behaviour was measured on QEMU 7.2: a source that fails or is cancelled before
 /// it is done resumes by itself, a destination started with `-S` never does.
-@Test("Two nodes never run one machine", arguments: UInt64(0)..<400)
-func neverTwoRunning(seed: UInt64) throws {
-    var world = MigrationWorld(seed: seed)
+@Test("Two nodes never run one machine", arguments: UInt64(0)..<400, [false, true])
+func neverTwoRunning(seed: UInt64, isOverlapped: Bool) throws {
+    var world = MigrationWorld(seed: seed, isOverlapped: isOverlapped)
     for _ in 0..<400 {
         world.step(faults: true)
-        try #require(world.runningCopies <= 1, "seed \(seed): \(world.trace.suffix(30).joined(separator: "\n"))")
+        // The macro is too slow to evaluate after every step.
+        if world.runningCopies > 1 {
+            try #require(world.runningCopies <= 1, "seed \(seed): \(world.trace.suffix(30).joined(separator: "\n"))")
+        }
     }
     world.heal()
     for _ in 0..<400 where !world.isSettled {
         world.step(faults: false)
-        try #require(world.runningCopies <= 1, "seed \(seed) while healing: \(world.trace.suffix(30).joined(separator: "\n"))")
+        if world.runningCopies > 1 {
+            try #require(world.runningCopies <= 1, "seed \(seed) while healing: \(world.trace.suffix(30).joined(separator: "\n"))")
+        }
     }
     #expect(world.isSettled, "seed \(seed): safe, but the machine does not run: \(world.trace.suffix(40).joined(separator: "\n"))")
     if !world.memoryWasDestroyed {
         #expect(world.boots == 1, "seed \(seed): no QEMU that held the memory was killed, yet the machine was booted again")
     }
+}
+
+@Test("The storm reaches both valid and outdated prepared takeovers")
+func stormCoversPreparedTakeovers() {
+    var seen: Set<Bool> = []
+    for seed in UInt64(0)..<400 where seen.count < 2 {
+        var world = MigrationWorld(seed: seed, isOverlapped: true)
+        for _ in 0..<400 { world.step(faults: true) }
+        seen.formUnion(world.preparationResults)
+    }
+    #expect(seen == [false, true])
 }
 
 /// One machine, two nodes, a shared disk, and everything that can go wrong between them.
@@ -60,7 +76,19 @@ struct MigrationWorld {
     private let vm = machine().definition.id
     private var patience = 0
 
-    init(seed: UInt64) {
+    /// The order of decision 0068. `records` then stands for the configuration log, which the shared disk follows.
+    private let isOverlapped: Bool
+    private let seed: UInt64
+    /// A change of the owner that the log has yet to commit or reject. It outlives the service that proposed it.
+    private var proposal: OwnershipRecord?
+    /// The record that the destination last wrote to the shared disk.
+    private var accepted: OwnershipRecord?
+    private var prepared: PreparedTakeover?
+    private(set) var preparationResults: Set<Bool> = []
+
+    init(seed: UInt64, isOverlapped: Bool) {
+        self.seed = seed
+        self.isOverlapped = isOverlapped
         random = SeededGenerator(seed: seed)
         records = [OwnershipRecord(vmID: machine().definition.id, owner: n1, epoch: 2), nil]
         begin()
@@ -73,7 +101,7 @@ struct MigrationWorld {
     }
     /// The owner runs it and nobody else has a copy.
     var isSettled: Bool {
-        rules == nil && lateWrites.isEmpty
+        rules == nil && lateWrites.isEmpty && proposal == nil
             && ((record.owner == n1 && source == .running && destination == .none)
                 || (record.owner == n2 && destination == .running && source == .none))
     }
@@ -105,7 +133,41 @@ struct MigrationWorld {
         case 10: supervise()
         default: if faults { fault() }
         }
+        guard isOverlapped else { return }
+        if chance(15) { decideProposal() }
+        if chance(25) { prepareTakeover() }
+        let isOwnerRunning = (source != .running || record.owner == n1) && (destination != .running || accepted == record)
+        if !isOwnerRunning { Issue.record("seed \(seed): \(trace.suffix(30).joined(separator: "\n"))") }
     }
+
+    private mutating func decideProposal() {
+        guard let change = proposal else { return }
+        proposal = nil
+        guard record.owner == n1, record.epoch + 1 == change.epoch, !chance(8) else { return feed(.ownershipNotWritten("rejected")) }
+        write(change)
+        feed(.ownershipWritten)
+    }
+
+    /// The destination sees the commit in its own log, before or after the source's request arrives.
+    private mutating func prepareTakeover() {
+        guard destinationService, destination == .received, record.owner == n2, record.epoch == sentUnder + 1, accepted != record else {
+            return
+        }
+        trace.append("destination prepares \(record.epoch)")
+        accepted = record
+        prepared = PreparedTakeover(record: record, writtenAt: now)
+    }
+
+    private mutating func takePreparedRecord(for epoch: UInt64) -> OwnershipRecord? {
+        guard let found = prepared else { return nil }
+        prepared = nil
+        let isValid = found.isValid(for: epoch, log: record, isCopyWaiting: destination == .received, at: now)
+        preparationResults.insert(isValid)
+        return isValid ? found.record : nil
+    }
+
+    /// Each read on the destination writes a record that is behind the log.
+    private mutating func writeForward() { if record.owner == n2 { accepted = record } }
 
     private mutating func chance(_ percentTimesTwo: Int) -> Bool { Int.random(in: 0..<50, using: &random) < percentTimesTwo }
 
@@ -135,6 +197,10 @@ struct MigrationWorld {
             }
         case .commitOwnership(let epoch):
             let successor = OwnershipRecord(vmID: vm, owner: n2, epoch: epoch)
+            if isOverlapped {
+                proposal = successor
+                return
+            }
             switch Int.random(in: 0..<6, using: &random) {
             case 0:
                 lateWrites.append(successor)
@@ -213,11 +279,15 @@ struct MigrationWorld {
                 case .received: .received
                 case .running: .running
                 }
+            let early = takePreparedRecord(for: epoch)
+            if early == nil { writeForward() }
             let decision = decideResume(
-                record: record, node: n2, source: n1, epoch: epoch, copy: copy, receivedUnder: destinationKnowsIncoming ? sentUnder : nil)
+                record: early ?? record, node: n2, source: n1, epoch: epoch, copy: early == nil ? copy : .received,
+                receivedUnder: destinationKnowsIncoming ? sentUnder : nil)
             trace.append("destination \(copy) resume \(epoch) -> \(decision)")
             switch decision {
             case .run:
+                #expect(copy == .received, "seed \(seed): the destination resumed a copy that it does not have")
                 destination = .running
                 destinationKnowsIncoming = false
                 toSource.append(.runs)
@@ -260,6 +330,7 @@ struct MigrationWorld {
     /// The destination reads the record by itself now and then: the source may have died after it committed.
     private mutating func destinationLooks() {
         guard destinationService, destination == .received, record.owner == n2 else { return }
+        writeForward()
         trace.append("destination reads \(record.epoch) and runs")
         destination = .running
         destinationKnowsIncoming = false
@@ -282,6 +353,7 @@ struct MigrationWorld {
             trace.append("source service dies")
         case 3:
             destinationService = false
+            prepared = nil
             toDestination = []
             trace.append("destination service dies")
         case 4: if !sourceService { restartSource() }
@@ -357,16 +429,20 @@ struct MigrationWorld {
                 source = .none
             }
         case .start:
+            // A restarted service renews its claim, so the log rejects what its predecessor proposed.
+            proposal = nil
             source = .running
             boots += 1
         default: break
         }
-        if record.owner == n1, source == .sent, awaitsResume == nil, rules == nil, destination == .none, lateWrites.isEmpty {
+        if record.owner == n1, source == .sent, awaitsResume == nil, rules == nil, destination == .none, lateWrites.isEmpty, proposal == nil
+        {
             source = .running
         }
     }
 
     private mutating func recoverDestination() {
+        writeForward()
         let condition: QEMUCondition? =
             switch destination {
             case .none: nil

@@ -77,6 +77,13 @@ extension MigrationTests {
             Case(.committing, .stopDestinationQEMU, .onDestination, healedAfter: 3),
             Case(.committing, .fullDestinationDisk, .onDestination),
 
+            Case(.accepting, .killSourceQEMU, .onDestination),
+            Case(.accepting, .killDestinationQEMU, .onSource),
+            Case(.accepting, .killSourceService, .onDestination),
+            Case(.accepting, .killDestinationService, .onDestination),
+            Case(.accepting, .cutClusterLink, .anywhere, healedAfter: 8),
+            Case(.accepting, .stopDestinationQEMU, .onDestination, healedAfter: 3),
+
             Case(.resuming, .killSourceQEMU, .onDestination),
             Case(.resuming, .killDestinationQEMU, .onSource),
             Case(.resuming, .killDestinationQEMUAndDelayReply, .onSource, healedAfter: 2),
@@ -94,7 +101,7 @@ extension MigrationTests {
         static let standard: [(Moment, Fault)] = [
             (.preparing, .killSourceService), (.firstPass, .breakMigrationConnections), (.preSwitchover, .killDestinationQEMU),
             (.committing, .killSourceQEMU), (.committing, .cutClusterLink), (.resuming, .killDestinationQEMU),
-            (.resuming, .killDestinationQEMUAndDelayReply),
+            (.resuming, .killDestinationQEMUAndDelayReply), (.accepting, .killDestinationQEMU),
         ]
         static let tested = TestPart.of(cases, standard: { test in standard.contains { $0.0 == test.moment && $0.1 == test.fault } })
 
@@ -107,7 +114,7 @@ extension MigrationTests {
             let destination = other(source)
             let process = try #require(try machine.processes(on: source).first)
 
-            let held = try test.moment.held.map { try stage.hold($0, on: source) }
+            let held = try test.moment.held.map { try stage.hold($0, on: test.moment == .accepting ? destination : source) }
             do {
                 // A node that is cut off learns a moment after the others that its machines run elsewhere.
                 try await RunWatcher.during(machine, overlapping: test.end == .anywhere ? .seconds(2) : .zero) {

@@ -48,6 +48,27 @@ extension MigrationTests {
             #expect((began...Int(Date().timeIntervalSince1970)).contains(try #require(time)))
         }
 
+        @Test("After a slow commit, the destination waits for the frames before it resumes the guest")
+        func slowCommit() async throws {
+            let stage = try Stage.get()
+            let machine = stage.machine
+            let source = try await machine.ready().node
+            let (commit, request) = try (stage.hold("committing", on: source), stage.hold("resuming", on: source))
+            defer { for held in [commit, request] { try? held.release() } }
+            try await withoutLoss(machine) {
+                let migration = try await machine.start(machine.order(to: other(source)))
+                try await machine.wait(for: .committing, of: migration, within: 40)
+                // By then, the destination checks the owner in each round of reconciliation.
+                try await Task.sleep(for: .seconds(3))
+                try commit.release()
+                try await machine.wait(for: .resuming, of: migration, within: 20)
+                try await Task.sleep(for: .milliseconds(1_500))
+                #expect(try #require(await machine.status(on: other(source))).state != .running)
+                try request.release()
+                #expect(try await machine.record(of: migration, within: 60).outcome == .completed)
+            }
+        }
+
         @Test("The source forwards frames until the switch has learned the guest's new port")
         func slowSwitch() async throws {
             let stage = try Stage.get()

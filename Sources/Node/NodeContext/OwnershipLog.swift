@@ -23,6 +23,12 @@ package protocol OwnershipLog: Sendable {
     /// Names the next owner; the caller owns the machine and has let go of it. Returns when the outcome is certain, or when it is certain
     /// that only forward is possible, which is what ``OwnershipWrite/unknown(_:)`` means.
     func handOver(_ machine: VirtualMachine, to successor: OwnershipRecord) async -> OwnershipWrite
+    /// Like ``handOver(_:to:)``, for a guest that is paused meanwhile. In a cluster, it leaves the record to the destination.
+    func commitSwitchover(of machine: VirtualMachine, to successor: OwnershipRecord) async -> OwnershipWrite
+    /// Waits until the configuration log assigns the VM to this node at `epoch`, and writes the record.
+    ///
+    /// - Returns: The record; nil if this call did not write it. The caller then uses ``read(_:orderedUnder:)``.
+    func acceptSwitchover(of machine: VirtualMachine, at epoch: UInt64) async throws -> OwnershipRecord?
     /// Names an owner so that no change that was ordered before can count any more.
     ///
     /// - Parameter record: Its epoch is the least that the new record gets.
@@ -30,6 +36,15 @@ package protocol OwnershipLog: Sendable {
     func outrank(_ current: OwnershipRecord, with record: OwnershipRecord, of machine: VirtualMachine) async throws -> OwnershipRecord
     /// What stands, after everything that an earlier process of this node may still be changing has ended.
     func resolve(_ machine: VirtualMachine) async throws -> OwnershipRecord
+}
+
+/// Without a configuration log, the source's write of the record is the commit.
+extension OwnershipLog {
+    package func commitSwitchover(of machine: VirtualMachine, to successor: OwnershipRecord) async -> OwnershipWrite {
+        await handOver(machine, to: successor)
+    }
+
+    package func acceptSwitchover(of machine: VirtualMachine, at epoch: UInt64) async throws -> OwnershipRecord? { nil }
 }
 
 /// What a node knows of all machines, and orders for them: ``ReplicatedOwnership`` in a cluster, ``DiskOwnership`` with a fixed list of nodes.

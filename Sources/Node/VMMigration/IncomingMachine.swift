@@ -4,6 +4,7 @@ import Executors
 import Foundation
 import Logging
 import MigrationRules
+import NodeContext
 import NodeHost
 import QEMU
 import QMP
@@ -21,6 +22,11 @@ package actor IncomingMachine {
     private var injectors: [String: FrameInjector] = [:]
     private var resumedAt: Int64?
     private var resumption: Task<Int64, any Error>?
+    private let createdAt = ContinuousClock.now
+    /// Starts `preparation` when QEMU has loaded the VM.
+    private var loadWatcher: Task<Void, Never>?
+    private var preparation: Task<PreparedTakeover?, Never>?
+    private var requestWait = ResumeRequestWait()
     private var announcement: Task<Void, Never>?
     /// Frames that wait their turn, because a guest takes only so many at once.
     private var backlog: ArraySlice<CapturedFrame> = []
@@ -155,9 +161,59 @@ package actor IncomingMachine {
         for (interface, injector) in made { injectors[interface] = injector }
     }
 
+    /// Prepares the takeover while the source commits it, starting when QEMU has loaded the VM (decision 0068). Safe to repeat.
+    package func prepareTakeover(with ownership: any OwnershipLog, pausePoint: MigrationPausePoint) async {
+        let events = await local.monitor.events()
+        guard loadWatcher == nil, !isClosed else { return }
+        loadWatcher = Task {
+            for await event in events {
+                guard case .migration(.completed) = event.kind else { continue }
+                if !Task.isCancelled, resumption == nil { preparation = Task { await self.prepare(ownership, pausePoint) } }
+                return
+            }
+        }
+    }
+
+    private func prepare(_ ownership: any OwnershipLog, _ pausePoint: MigrationPausePoint) async -> PreparedTakeover? {
+        do {
+            async let copy = local.arrival()
+            // Setting VLANs takes a process. An adapter on a plain bridge is quick to plug in, and waits for the resume.
+            async let plugged: Void = plugAdapters { $0.network != nil }
+            await pausePoint.wait(at: "accepting")
+            let record = try await ownership.acceptSwitchover(of: offer.machine, at: offer.epoch &+ 1)
+            let prepared = record.map { PreparedTakeover(record: $0, writtenAt: .now - createdAt) }
+            try await plugged
+            return try await copy == .received ? prepared : nil
+        } catch {
+            // The resume request repeats each step, and reports its errors.
+            logger.info("the takeover was not prepared", metadata: ["vm": "\(local.machine.name)", "reason": "\(error)"])
+            return nil
+        }
+    }
+
+    /// Queues the frames of a resume request, so that the guest gets them first even if reconciliation resumes it.
+    ///
+    /// - Returns: The ownership record, if it is written and the guest is ready to resume. With nil, the caller must check both.
+    package func receive(_ request: ResumeRequest, ownership: any OwnershipLog) async throws -> OwnershipRecord? {
+        accept(request.frames, at: 0)
+        loadWatcher?.cancel()
+        guard let prepared = await preparation?.value, preparation != nil else { return nil }
+        // A repeated request must ask QEMU whether the guest has run.
+        preparation = nil
+        // This reads only the log, and fails without quorum.
+        let log = try await ownership.readToLeave(offer.machine)
+        let isWaiting = !isClosed && resumption == nil && !local.process.hasEnded
+        return prepared.isValid(for: request.epoch, log: log, isCopyWaiting: isWaiting, at: .now - createdAt) ? prepared.record : nil
+    }
+
+    /// Whether to stop waiting for the source's resume request. Call it only after reading that this node owns the VM.
+    package func mayResumeWithoutRequest(isSourceOnline: Bool) -> Bool {
+        requestWait.isOver(expectsFrames: isSourceOnline && !offer.machine.definition.interfaces.isEmpty, at: .now - createdAt)
+    }
+
     /// Resumes the guest and delivers the frames that it missed. Safe to repeat.
     ///
-    /// The adapters are plugged in only now, so the first frames precede those from the network. After a long pause there are more frames
+    /// The adapters are plugged in late, so the first frames precede those from the network. After a long pause there are more frames
     /// than a guest takes at once, and the rest follows in bursts.
     /// - Returns: The time from the request to QEMU's RESUME.
     package func run(frames: [CapturedFrame]) async throws -> Duration {
@@ -236,15 +292,20 @@ package actor IncomingMachine {
         }
     }
 
-    private func resume() async throws -> Int64 {
+    private func plugAdapters(where isIncluded: @Sendable (VMInterface) -> Bool) async throws {
+        try Task.checkCancellation()
         try openAdapters()
         // Not earlier: QEMU 10 resets the steering when it loads the device state.
         await local.steerFrames(.firstQueue)
         let definition = offer.machine.definition
-        for (index, interface) in definition.interfaces.enumerated() {
+        for (index, interface) in definition.interfaces.enumerated() where isIncluded(interface) {
             try injectors[interface.name]?.arm()
             try await networks?.plug(index, of: definition, isUrgent: true)
         }
+    }
+
+    private func resume() async throws -> Int64 {
+        try await plugAdapters { _ in true }
         let events = await local.monitor.events()
         inject(next: Self.atOnce)
         try await local.run()
@@ -315,6 +376,8 @@ package actor IncomingMachine {
         }
         isClosed = true
         backlog = []
+        loadWatcher?.cancel()
+        preparation?.cancel()
         announcement?.cancel()
         drain?.cancel()
         for injector in injectors.values { injector.stop() }

@@ -363,7 +363,7 @@ package actor SourceRunner {
     private func commitOwnership(_ epoch: UInt64) async {
         await tools.pausePoint.wait(at: "committing")
         let successor = OwnershipRecord(vmID: local.machine.definition.id, owner: order.destination, epoch: epoch)
-        switch await tools.ownership.handOver(local.machine, to: successor) {
+        switch await tools.ownership.commitSwitchover(of: local.machine, to: successor) {
         case .written: tell(.ownershipWritten)
         case .notWritten(let reason): tell(.ownershipNotWritten(reason))
         case .unknown(let reason):

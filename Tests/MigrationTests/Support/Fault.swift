@@ -91,7 +91,10 @@ enum Fault: String, CaseIterable, Sendable, CustomTestStringConvertible {
 
 /// When in a migration something goes wrong.
 enum Moment: String, CaseIterable, Sendable, CustomTestStringConvertible {
-    case preparing, firstPass, preSwitchover, committing, resuming, after
+    case preparing, firstPass, preSwitchover, committing
+    /// The log has the new owner, and the destination has yet to write the record. This pause point is on the destination.
+    case accepting
+    case resuming, after
 
     var testDescription: String { rawValue }
 
@@ -101,6 +104,7 @@ enum Moment: String, CaseIterable, Sendable, CustomTestStringConvertible {
         case .preparing: "preparing"
         case .preSwitchover: "pre-switchover"
         case .committing: "committing"
+        case .accepting: "accepting"
         case .resuming: "resuming"
         case .firstPass, .after: nil
         }
@@ -112,7 +116,7 @@ enum Moment: String, CaseIterable, Sendable, CustomTestStringConvertible {
         case .firstPass: .transferring
         case .preSwitchover: .preSwitchover
         case .committing: .committing
-        case .resuming: .resuming
+        case .accepting, .resuming: .resuming
         case .after: .completed
         }
     }

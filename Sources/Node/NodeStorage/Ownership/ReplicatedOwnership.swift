@@ -92,17 +92,15 @@ package struct ReplicatedOwnership: MachineRegistry {
     package func read(_ machine: VirtualMachine, keptUnder epoch: UInt64?) async -> OwnershipRecord? { try? await read(machine) }
 
     package func read(_ machine: VirtualMachine, orderedUnder epoch: UInt64) async throws -> OwnershipRecord {
-        let end = ContinuousClock.now + Self.skew
-        while try await record(of: machine).epoch < epoch {
-            guard ContinuousClock.now < end else {
-                // Not a refusal: the source asks again, and goes on doing so.
-                throw APIError(
-                    .unreachable, "The cluster configuration on \(node) does not list that node as the owner of \(machine.name) yet.",
-                    node: node)
-            }
-            try await Task.sleep(for: .milliseconds(1))
-        }
+        try await awaitEpoch(epoch, of: machine)
         return try await read(machine)
+    }
+
+    private func awaitEpoch(_ epoch: UInt64, of machine: VirtualMachine) async throws {
+        if try await context.delegate.wait(within: Self.skew, until: { try await record(of: machine).epoch >= epoch }) { return }
+        // Not a refusal: the source repeats its request.
+        throw APIError(
+            .unreachable, "The cluster configuration on \(node) does not list that node as the owner of \(machine.name) yet.", node: node)
     }
 
     /// What the log says, if it is open and all of it is here.
@@ -128,6 +126,8 @@ package struct ReplicatedOwnership: MachineRegistry {
                     metadata: ["vm": "\(machine.name)", "epoch": "\(record.epoch)"])
                 return
             case .notWritten(let reason):
+                // A concurrent reader may have written it.
+                if (try? await findRecord(of: machine)) == record { return }
                 throw APIError(
                     .unreachable, "\(node) cannot write the ownership record of \(machine.name) on the shared disk: \(reason)", node: node)
             case .unknown(let reason):
@@ -188,6 +188,36 @@ package struct ReplicatedOwnership: MachineRegistry {
         // The log has the last word: its new owner writes the same record itself before it runs anything.
         case .notWritten(let reason), .unknown(let reason): return .unknown(reason)
         }
+    }
+
+    /// Whether the destination of a switchover writes the record. If the two nodes disagree, ``read(_:)`` still writes a missing record.
+    private var overlapsSwitchover: Bool {
+        get async { await (engine.view?.state.level ?? 0) >= ClusterState.migrationLevel }
+    }
+
+    package func commitSwitchover(of machine: VirtualMachine, to successor: OwnershipRecord) async -> OwnershipWrite {
+        guard await overlapsSwitchover else { return await handOver(machine, to: successor) }
+        return await change(machine, to: successor.owner, epoch: successor.epoch, .migration)
+    }
+
+    package func acceptSwitchover(of machine: VirtualMachine, at epoch: UInt64) async throws -> OwnershipRecord? {
+        guard await overlapsSwitchover else { return nil }
+        let began = ContinuousClock.now
+        try await awaitEpoch(epoch, of: machine)
+        let committed = ContinuousClock.now
+        let log = try await record(of: machine)
+        guard log.owner == node, log.epoch == epoch, let slot = await engine.view?.state.machines[machine.name]?.machine.ownershipSlot
+        else { return nil }
+        try await requireRunnable(machine)
+        // The write reads the slot first, and fails unless it holds this VM at a lower epoch.
+        guard await storage.writeOwnership(log, in: slot) == .written else { return nil }
+        logger.info(
+            "VM ownership changed",
+            metadata: [
+                "vm": "\(machine.name)", "to": "\(node)", "epoch": "\(epoch)", "log": "\(committed - began)",
+                "disk": "\(ContinuousClock.now - committed)",
+            ])
+        return log
     }
 
     package func outrank(

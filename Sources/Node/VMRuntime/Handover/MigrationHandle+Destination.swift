@@ -20,7 +20,9 @@ extension MigrationHandle {
     }
 
     func listen(_ machine: IncomingMachine) async throws -> IncomingReady {
-        try await machine.listen(on: migrationAddress, with: streams(of: machine.local))
+        await TPMTransfer.openVolume(self, machine.local)
+        await machine.prepareTakeover(with: registry, pausePoint: tools.departures.pausePoint)
+        return try await machine.listen(on: migrationAddress, with: streams(of: machine.local))
     }
 
     private nonisolated var migrationAddress: String { configuration.ownAddress.migration }
@@ -53,9 +55,10 @@ extension MigrationHandle {
     private func takeOver(_ request: ResumeRequest, from source: NodeName) async throws -> ResumeReply {
         try await find()
         let machine = stored.machine
+        let prepared = try await arrival?.receive(request, ownership: registry)
         // The source is done when the last byte was acknowledged; QEMU here may need a moment more to say so.
-        let copy = try await arrivedCopy()
-        let read = try await registry.read(machine, orderedUnder: request.epoch)
+        let copy = prepared == nil ? try await arrivedCopy() : .received
+        let read = if let prepared { prepared } else { try await registry.read(machine, orderedUnder: request.epoch) }
         setRecord(read)
         let expected = stored.incoming
         let decision = decideResume(

@@ -3,6 +3,7 @@ import ClusterModel
 import Foundation
 import Logging
 import MachineRules
+import Membership
 import MigrationRules
 import NodeClient
 import NodeContext
@@ -157,6 +158,8 @@ extension MigrationHandle {
 
     func runReceived() async throws {
         guard let expected = stored.incoming, let machine = arrival ?? adoptedArrival(expected.migration) else { return }
+        let isOnline = await registry.view.map { view in view.standing.ring.contains { view.state.nodes[$0]?.name == expected.source } }
+        guard await machine.mayResumeWithoutRequest(isSourceOnline: isOnline ?? true) else { return }
         await TPMTransfer.settleTPM(self, machine.local)
         _ = try await machine.run(frames: [])
         becomeOwner()
