@@ -85,6 +85,7 @@ let package = Package(
         .systemLibrary(
             name: "CCorosync", path: "Sources/Clients/C/CCorosync",
             providers: [.apt(["libcfg-dev", "libcmap-dev", "libcorosync-common-dev", "libcpg-dev", "libvotequorum-dev"])]),
+        .systemLibrary(name: "CEpoll", path: "Sources/Clients/C/CEpoll"),
         .systemLibrary(name: "CISCSI", path: "Sources/Clients/C/CISCSI", providers: [.apt(["libiscsi-dev"])]),
         .systemLibrary(name: "CNBD", path: "Sources/Clients/C/CNBD", providers: [.apt(["libnbd-dev"])]),
         .systemLibrary(name: "COpenSSL", path: "Sources/Clients/C/COpenSSL", providers: [.apt(["libssl-dev"])]),
@@ -177,7 +178,7 @@ let package = Package(
             ]),
 
         // The process that carries machines' reads and writes. It decides nothing, and outlives the node service.
-        library("Node/DataPathServer", ["ClusterModel", "DataPath", "ISCSI", "NBD", "SCSI", "UnixSockets"]),
+        library("Node/DataPathServer", ["CEpoll", "ClusterModel", "DataPath", "ISCSI", "NBD", "SCSI", "UnixSockets"]),
 
         // The process that carries a machine's memory to another node. It decides nothing, and outlives the node service.
         library("Node/MemoryRelay", ["COpenSSL", "UnixSockets"]),
@@ -407,7 +408,9 @@ let package = Package(
         tests("KernelDisksTests", ["ClusterModel", "KernelDisks", "SCSI", "SharedDisks"]),
         tests("QEMUTests", ["ClusterAPI", "ClusterModel", "QEMU", "QMP", "UnixSockets", "VMProcess", subprocess]),
         tests("SwitchoverFramesTests", ["SwitchoverFrames", subprocess]),
-        tests("SharedDisksTests", ["ClusterModel", "ClusterRules", "Executors", "ISCSI", "Membership", "SCSI", "SharedDisks", subprocess]),
+        tests(
+            "SharedDisksTests",
+            ["CISCSI", "ClusterModel", "ClusterRules", "Executors", "ISCSI", "Membership", "SCSI", "SharedDisks", subprocess]),
         .target(
             name: "LabTesting", dependencies: ["ClusterModel", "Lab", "QMP", logging], path: "Tests/LabTesting", swiftSettings: strict),
         .target(
@@ -432,7 +435,8 @@ let package = Package(
                 "BrowserTesting", "ClusterAPI", "ClusterModel", "ClusterStore", "Lab", "LabTesting", "NodeClient", "NodeMonitoring", crypto,
                 logging,
             ]),
-        tests("MigrationTests", ["ClusterAPI", "ClusterModel", "Lab", "LabTesting", "NodeClient", "Validation", subprocess]),
+        tests(
+            "MigrationTests", ["ClusterAPI", "ClusterModel", "Lab", "LabTesting", "NodeClient", "QMP", "Validation", logging, subprocess]),
     ]
 )
 

@@ -16,6 +16,11 @@ public enum ISCSILibrary {
         return [0, 8, -8].first { rest(of: task, at: $0).pointee.ptr == mark }
     }()
 
+    /// Whether the library answers a NOP-In correctly while it sends write data, so that it needs no ``SessionWire``.
+    ///
+    /// libiscsi reports no version at run time. This function is newer than the fix, and both were released in 1.20.
+    static let handlesNOPIn = dlsym(nil, "iscsi_force_reconnect") != nil
+
     /// What to read the members of a task from that lie behind its sense data: `datain`, `itt`, `cmdsn` and all after them. Read no other ones there,
     /// and not the task as a whole.
     static func rest(of task: UnsafeMutablePointer<scsi_task>) -> UnsafeMutablePointer<scsi_task> { rest(of: task, at: shift ?? 0) }

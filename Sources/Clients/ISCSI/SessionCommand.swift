@@ -161,8 +161,7 @@ private func commandCallback(_: OpaquePointer?, status: Int32, data: UnsafeMutab
     defer { if let task { scsi_free_scsi_task(task) } }
     guard !sent.command.isForgotten else { return }
     guard let task, let code = UInt8(exactly: status) else {
-        sent.connection.noticed(status: status)
-        return sent.command.end(nil)
+        return sent.connection.noticed(status: status) { sent.command.end(nil) }
     }
     sent.connection.heard()
     let missing = task.pointee.residual_status == SCSI_RESIDUAL_UNDERFLOW ? Int(clamping: task.pointee.residual) : 0
@@ -175,8 +174,7 @@ private func managementCallback(_: OpaquePointer?, status: Int32, data: UnsafeMu
     guard let box else { return }
     let sent = Unmanaged<ManagementOnWire>.fromOpaque(box).takeRetainedValue()
     guard status == SCSI_STATUS_GOOD.rawValue, let response = data?.loadUnaligned(as: UInt32.self) else {
-        sent.connection.noticed(status: status)
-        return sent.done(nil)
+        return sent.connection.noticed(status: status) { sent.done(nil) }
     }
     sent.connection.heard()
     sent.done(TaskManagementResponse(rawValue: response))

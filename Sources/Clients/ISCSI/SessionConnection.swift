@@ -12,8 +12,11 @@ public final class SessionConnection {
     private let answerLimit: Duration
     /// A lower bound for both limits that can change. It is evaluated only after a limit has passed.
     public var minimumTimeout: () -> Duration = { .zero }
-    /// nil until the login has succeeded.
+    private var isLoggedIn = false
+    /// nil during the login, and if libiscsi uses the connection directly.
     private var wire: SessionWire?
+    /// The completions of requests that libiscsi canceled. ``close()`` runs them.
+    private var canceled: [() -> Void] = []
     private var lastHeard = ContinuousClock.now
     /// For a sign of life that has not come.
     private var asked: (first: ContinuousClock.Instant, last: ContinuousClock.Instant)?
@@ -74,7 +77,7 @@ public final class SessionConnection {
 
     /// Whether the login has succeeded; nil while it goes on. To be asked after each turn until it says something.
     public func loginOutcome() -> Result<Void, ISCSIError>? {
-        if wire != nil { return .success(()) }
+        if isLoggedIn { return .success(()) }
         guard let status = login.status else { return loss.map { .failure(.loginFailed(target, reason: $0)) } }
         guard status == 0 else { return .failure(.loginFailed(target, reason: login.text)) }
         // Were this process killed, or the session given up, the kernel would go on sending what is queued, long after another
@@ -82,9 +85,23 @@ public final class SessionConnection {
         guard ciscsi_discard_on_close(iscsi_get_fd(context)) == 0 else {
             return .failure(.loginFailed(target, reason: "the socket does not support SO_LINGER"))
         }
-        wire = SessionWire(context: context)
+        if ISCSILibrary.handlesNOPIn {
+            // A child process must not keep the session open.
+            guard fcntl(iscsi_get_fd(context), F_SETFD, FD_CLOEXEC) == 0 else {
+                return .failure(.loginFailed(target, reason: "the socket does not support FD_CLOEXEC"))
+            }
+            // libiscsi sends data with writev(2), which raises SIGPIPE in this thread if the connection is broken.
+            var signals = sigset_t()
+            sigemptyset(&signals)
+            sigaddset(&signals, SIGPIPE)
+            pthread_sigmask(SIG_BLOCK, &signals, nil)
+        } else {
+            wire = SessionWire(context: context)
+            guard wire != nil else { return .failure(.noResources("file descriptors")) }
+        }
+        isLoggedIn = true
         lastHeard = .now
-        return wire == nil ? .failure(.noResources("file descriptors")) : .success(())
+        return .success(())
     }
 
     // MARK: A turn of the thread
@@ -101,13 +118,37 @@ public final class SessionConnection {
     /// - Parameter events: What poll(2) said of ``interest``. Once logged in also to be called after commands were sent, whatever that is.
     public func exchange(_ events: Int16) {
         if let wire {
-            if let end = wire.exchange() { loss = loss ?? end }
+            if let end = wire.exchange(isReadable: events & ~Int16(POLLOUT) != 0) { loss = loss ?? end }
             return
         }
+        if isLoggedIn { return exchangeDirectly(events) }
         if iscsi_service(context, Int32(events & ~ciscsi_peer_closed)) < 0 { loss = loss ?? lastError }
         // What had come before the end was read just now.
         if events & (ciscsi_peer_closed | Int16(POLLHUP) | Int16(POLLERR)) != 0 {
             loss = loss ?? (events & Int16(POLLERR) != 0 ? lastError : "the target closed the connection")
+        }
+    }
+
+    private func exchangeDirectly(_ events: Int16) {
+        // After it has canceled its requests, libiscsi can still hold a partly sent PDU of a task that no longer exists.
+        guard loss == nil else { return }
+        if events & Int16(POLLIN) != 0, iscsi_service(context, Int32(POLLIN)) < 0 { loss = loss ?? lastError }
+        if events & (ciscsi_peer_closed | Int16(POLLHUP) | Int16(POLLERR)) != 0 {
+            // libiscsi sets no error text at the end of the stream.
+            loss = events & Int16(POLLERR) != 0 ? "the connection was lost" : "the target closed the connection"
+        }
+        guard loss == nil, iscsi_which_events(context) & Int32(POLLOUT) != 0 else { return }
+        // libiscsi sends each header and each payload separately. TCP_CORK combines them into full segments.
+        let isBatch = iscsi_out_queue_length(context) > 1
+        if isBatch { setCork(1) }
+        if iscsi_service(context, Int32(POLLOUT)) < 0 { loss = loss ?? lastError }
+        if isBatch { setCork(0) }
+    }
+
+    private func setCork(_ value: Int32) {
+        var value = value
+        if setsockopt(iscsi_get_fd(context), Int32(IPPROTO_TCP), TCP_CORK, &value, socklen_t(MemoryLayout<Int32>.size)) != 0 {
+            loss = loss ?? "the socket does not support TCP_CORK"
         }
     }
 
@@ -122,8 +163,13 @@ public final class SessionConnection {
     }
 
     /// libiscsi ended a request by itself. It does so when the connection broke and it was told not to log in again.
-    func noticed(status: Int32) {
-        if status == SCSI_STATUS_CANCELLED.rawValue { loss = loss ?? lastError }
+    ///
+    /// The target may still execute such a request. Its completion therefore waits for ``close()``, so that the owner finds it in flight
+    /// when it handles the loss of the session.
+    func noticed(status: Int32, completion: @escaping () -> Void) {
+        guard status == SCSI_STATUS_CANCELLED.rawValue, !isClosed else { return completion() }
+        loss = loss ?? lastError
+        canceled.append(completion)
     }
 
     /// Whether the target's host has acknowledged something lately: then the network is whole, and who does not answer is busy.
@@ -191,5 +237,7 @@ public final class SessionConnection {
         loss = loss ?? "the session was closed"
         iscsi_destroy_context(context)
         wire?.close()
+        for completion in canceled { completion() }
+        canceled = []
     }
 }

@@ -20,6 +20,8 @@ final class SessionWire {
     private var incoming = ByteQueue(capacity: 256 << 10)
     private var outgoing = ByteQueue(capacity: 256 << 10)
     private var hasEnded = false
+    /// Whether the socket pair may contain output of libiscsi.
+    private var hasOutput = false
 
     /// Takes the connection over. Only between two PDUs: right after the login, when libiscsi waits for nothing.
     ///
@@ -48,7 +50,7 @@ final class SessionWire {
 
     /// What to wait for on the connection.
     var interest: pollfd {
-        let wantsOut = !outgoing.isEmpty || iscsi_which_events(context) & Int32(POLLOUT) != 0
+        let wantsOut = hasOutput || !outgoing.isEmpty || iscsi_which_events(context) & Int32(POLLOUT) != 0
         let events = (hasEnded || incoming.isFull ? 0 : POLLIN) | (wantsOut ? POLLOUT : 0)
         return pollfd(fd: connection, events: Int16(events), revents: 0)
     }
@@ -56,8 +58,8 @@ final class SessionWire {
     /// Carries over what there is, in both directions, as far as both sides take it.
     ///
     /// - Returns: Why the session is over, when it is. What came before the end has reached libiscsi.
-    func exchange() -> String? {
-        var end = receive()
+    func exchange(isReadable: Bool) -> String? {
+        var end = isReadable ? receive() : nil
         while true {
             let delivered = deliver()
             guard serve(hasNews: delivered > 0) else { return SessionConnection.errorText(of: context) }
@@ -111,16 +113,17 @@ final class SessionWire {
             guard left < unread else { break }
             unread = left
         }
-        return iscsi_service(context, iscsi_which_events(context) & Int32(POLLOUT)) >= 0
+        guard iscsi_which_events(context) & Int32(POLLOUT) != 0 else { return true }
+        hasOutput = true
+        return iscsi_service(context, Int32(POLLOUT)) >= 0
     }
 
     /// From libiscsi to the target.
     private func carryOut() -> (count: Int, failure: String?) {
-        var isMore = true
-        while isMore, !outgoing.isFull {
+        while hasOutput, !outgoing.isFull {
             _ = outgoing.fill { room in
                 let count = recv(near, room.baseAddress, room.count, 0)
-                isMore = count == room.count
+                hasOutput = count == room.count
                 return count
             }
         }

@@ -13,6 +13,10 @@ public final class DataPathServer {
     private let link: SessionLink
     private let machineListener: Int32
     private let controlListener: Int32
+    private let poller: EventPoller
+    /// The session whose socket the poller has, and the events for it.
+    private var watchedSession: UInt64 = 0
+    private var sessionEvents: Int16?
     private var machines: [MachineConnection] = []
     private var controls: [ControlConnection] = []
     private let exports = OpenExports()
@@ -46,6 +50,11 @@ public final class DataPathServer {
         try folder.create()
         controlListener = try LocalSocket.listen(at: folder.controlSocket, mode: 0o600)
         machineListener = try LocalSocket.listen(at: folder.machineSocket, mode: 0o666)
+        poller = try EventPoller()
+        for listener in [controlListener, machineListener] {
+            var registered: Int16?
+            try poller.watch(pollfd(fd: listener, events: Int16(POLLIN), revents: 0), registered: &registered)
+        }
     }
 
     /// Serves until the process ends.
@@ -63,30 +72,43 @@ public final class DataPathServer {
         try exchange(until: waits ? next : now)
     }
 
-    private func exchange(until end: ContinuousClock.Instant) throws {
-        var descriptors = [
-            pollfd(fd: controlListener, events: Int16(POLLIN), revents: 0), pollfd(fd: machineListener, events: Int16(POLLIN), revents: 0),
-            link.interest ?? pollfd(fd: -1, events: 0, revents: 0),
-        ]
-        descriptors.reserveCapacity(3 + controls.count + machines.count)
-        for control in controls { descriptors.append(control.interest) }
-        for machine in machines { descriptors.append(machine.interest) }
+    /// Waits until a socket is ready, and returns the events of the session's socket.
+    private func wait(until end: ContinuousClock.Instant) throws -> Int16 {
+        sendReplies()
+        for control in controls { watch(control.socket, for: control.interest) }
+        for machine in machines { watch(machine.socket, for: machine.interest) }
         let milliseconds = Int32(clamping: Int((max(end - link.now, .zero) / .milliseconds(1)).rounded(.up)))
-        guard poll(&descriptors, nfds_t(descriptors.count), milliseconds) >= 0 || errno == EINTR else {
-            throw DataPathServerError("poll failed: \(String(cString: strerror(errno))).")
+        let interest = link.interest ?? pollfd(fd: -1, events: 0, revents: 0)
+        // A login can replace the socket behind a descriptor, which epoll does not notice.
+        guard link.session != 0 else { return try poller.wait(milliseconds: milliseconds, alsoFor: interest) }
+        if watchedSession != link.session { (watchedSession, sessionEvents) = (link.session, nil) }
+        try poller.watch(interest, registered: &sessionEvents)
+        try poller.wait(milliseconds: milliseconds)
+        return poller.events(of: interest.fd)
+    }
+
+    private func watch(_ socket: LocalSocket, for interest: pollfd) {
+        do { try poller.watch(interest, registered: &socket.registeredEvents) } catch {
+            log("disconnected a client: \(error)")
+            socket.end()
         }
-        for (place, control) in controls.enumerated() where descriptors[3 + place].revents != 0 {
-            control.serve(descriptors[3 + place].revents)
-        }
-        let first = 3 + controls.count
-        for (place, machine) in machines.enumerated() where descriptors[first + place].revents != 0 {
-            machine.serve(descriptors[first + place].revents)
-        }
+    }
+
+    private func sendReplies() {
+        for control in controls { control.socket.sendBatch() }
+        for machine in machines { machine.socket.sendBatch() }
+    }
+
+    private func exchange(until end: ContinuousClock.Instant) throws {
+        let events = try wait(until: end)
+        for control in controls { control.serve(poller.events(of: control.socket.descriptor)) }
+        for machine in machines { machine.serve(poller.events(of: machine.socket.descriptor)) }
         // Also what the machines just asked for goes out now.
-        link.exchange(descriptors[2].revents)
+        link.exchange(events)
+        sendReplies()
         controls.removeAll { $0.socket.hasEnded }
         letGo { $0.socket.hasEnded }
-        if descriptors[0].revents != 0 {
+        if poller.events(of: controlListener) != 0 {
             while let socket = LocalSocket.accept(from: controlListener) {
                 let control = ControlConnection(socket, link) { [unowned self] in
                     // A machine that was given away meanwhile has lost its export; what it still wanted must not be written.
@@ -98,7 +120,7 @@ public final class DataPathServer {
                 controls.append(control)
             }
         }
-        if descriptors[1].revents != 0 {
+        if poller.events(of: machineListener) != 0 {
             while let socket = LocalSocket.accept(from: machineListener) {
                 // Whoever is no machine is let go.
                 guard let user = socket.peer?.user, users.contains(user) else { continue }

@@ -6,15 +6,20 @@ final class LocalSocket {
     let descriptor: Int32
     private var output: [Piece] = []
     private(set) var hasEnded = false
+    /// The events that ``EventPoller`` has registered.
+    var registeredEvents: Int16?
+    /// The socket buffer is full, so the output waits for POLLOUT.
+    private var isBlocked = false
+    private var vectors: [iovec] = []
 
     private struct Piece {
-        var head: [UInt8]
-        /// After the head; kept until it is written.
-        var memory: DiskMemory?
-        var memoryByteCount: Int
-        var done = 0
-        var byteCount: Int { head.count + memoryByteCount }
+        let memory: DiskMemory
+        var unsent: Range<Int>
     }
+
+    /// A larger batch saves little, and keeps the client from sending its next requests.
+    private static let batchPieceCount = 16
+    private static let largeByteCount = 64 << 10
 
     init(_ descriptor: Int32) { self.descriptor = descriptor }
     deinit { close(descriptor) }
@@ -22,41 +27,48 @@ final class LocalSocket {
     var isWriting: Bool { !output.isEmpty }
     var interest: pollfd { pollfd(fd: descriptor, events: Int16(POLLIN | (isWriting ? POLLOUT : 0)), revents: 0) }
 
-    func end() { hasEnded = true }
-
-    func write(_ head: [UInt8], _ memory: DiskMemory? = nil, byteCount: Int = 0) {
-        output.append(Piece(head: head, memory: memory, memoryByteCount: byteCount))
-        if output.count == 1 { flush() }
+    /// Sends the queued output as far as the socket accepts it, and ends the connection.
+    func end() {
+        flush()
+        hasEnded = true
     }
+
+    /// Queues a message. The event loop calls ``sendBatch()`` before it waits.
+    func write(_ head: [UInt8], _ memory: DiskMemory? = nil, byteCount: Int = 0) {
+        output.append(Piece(memory: DiskMemory(head), unsent: 0..<head.count))
+        if let memory { output.append(Piece(memory: memory, unsent: 0..<byteCount)) }
+        if output.count >= Self.batchPieceCount || head.count + byteCount >= Self.largeByteCount { sendBatch() }
+    }
+
+    /// Sends the queued messages, unless the socket is known to be full.
+    func sendBatch() { if isWriting, !isBlocked { flush() } }
 
     /// As much as the other side takes.
     func flush() {
-        while !hasEnded, let piece = output.first {
-            let written = piece.head.withUnsafeBytes { head -> Int in
-                var parts: [iovec] = []
-                if piece.done < head.count {
-                    parts.append(
-                        iovec(
-                            iov_base: UnsafeMutableRawPointer(mutating: head.baseAddress.map { $0 + piece.done }),
-                            iov_len: head.count - piece.done))
-                }
-                if let memory = piece.memory {
-                    let at = max(0, piece.done - head.count)
-                    parts.append(iovec(iov_base: memory.bytes.baseAddress.map { $0 + at }, iov_len: piece.memoryByteCount - at))
-                }
-                return parts.withUnsafeMutableBufferPointer { parts in
-                    var message = msghdr()
-                    message.msg_iov = parts.baseAddress
-                    message.msg_iovlen = parts.count
-                    return sendmsg(descriptor, &message, Int32(MSG_NOSIGNAL))
-                }
+        isBlocked = false
+        while !hasEnded, isWriting {
+            vectors.removeAll(keepingCapacity: true)
+            for piece in output.prefix(4 * Self.batchPieceCount) {
+                vectors.append(
+                    iovec(iov_base: piece.memory.bytes.baseAddress?.advanced(by: piece.unsent.lowerBound), iov_len: piece.unsent.count))
             }
-            if written < 0 {
-                if errno == EAGAIN || errno == EINTR { return }
-                return end()
+            var written = vectors.withUnsafeMutableBufferPointer { vectors in
+                var message = msghdr()
+                message.msg_iov = vectors.baseAddress
+                message.msg_iovlen = vectors.count
+                return sendmsg(descriptor, &message, Int32(MSG_NOSIGNAL))
             }
-            output[0].done += written
-            if output[0].done >= piece.byteCount { output.removeFirst() }
+            guard written >= 0 else {
+                if errno == EAGAIN || errno == EINTR { isBlocked = true } else { hasEnded = true }
+                return
+            }
+            var complete = 0
+            while complete < output.count, written >= output[complete].unsent.count {
+                written -= output[complete].unsent.count
+                complete += 1
+            }
+            output.removeFirst(complete)
+            if written > 0 { output[0].unsent.removeFirst(written) }
         }
     }
 

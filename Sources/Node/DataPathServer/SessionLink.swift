@@ -166,7 +166,7 @@ final class SessionLink {
     }
 
     private func endCommands() {
-        guard isReady, let connection else { return }
+        guard isReady, let connection, connection.loss == nil else { return }
         for ending in endings where connection.isDrained { ending.goOn(over: connection) }
         endings.removeAll { $0.command.isOver }
     }
@@ -184,7 +184,7 @@ final class SessionLink {
     }
 
     private func sendResets() {
-        guard isReady, let connection, connection.isDrained else { return }
+        guard isReady, let connection, connection.loss == nil, connection.isDrained else { return }
         for place in resets.indices where !resets[place].isSent {
             let reset = resets[place]
             // One after the other at each disk.
