@@ -36,6 +36,8 @@ final class DiskUnit {
     private let keyCheck = KeyCheck()
     private var knowsFUA = true
     private var knowsWriteSame = true
+    /// Counts the events after which an earlier flush proves nothing: admissions, resets and errors.
+    private var disruptionCount: UInt64 = 0
 
     init(_ disk: DiskID, link: SessionLink) {
         self.disk = disk
@@ -50,6 +52,9 @@ final class DiskUnit {
     private static let heldLimit = Duration.seconds(10)
 
     var lun: LogicalUnitNumber? { facts.flatMap { LogicalUnitNumber(address: $0.lun) } }
+
+    /// Identifies a period of uninterrupted service; nil while the disk is not served.
+    var epoch: UInt64? { gate == .served && lun.map(link.isResetting) == false ? disruptionCount : nil }
 
     var oldest: Duration? {
         let requests = waiting + underWay.values.map(\.request) + delayed.map(\.request)
@@ -91,6 +96,7 @@ final class DiskUnit {
         self.facts = facts
         (knowsFUA, knowsWriteSame) = (true, facts.writeSameBlockCount > 0)
         gate = .served
+        disruptionCount += 1
         if mustReset, let lun {
             link.reset(lun) { [unowned self] isDone in
                 guard !isDone, link.session != 0 else { return }
@@ -295,6 +301,7 @@ final class DiskUnit {
 
     private func refused(_ attempt: Attempt, _ sense: SCSISense?) {
         let request = attempt.request
+        disruptionCount += 1
         guard let sense else { return request.end(.failed) }
         if sense.isReservationPreempted {
             refuse("another node preempted this node")
@@ -380,9 +387,13 @@ final class DiskUnit {
     /// A reset by this node's own session was answered. Commands that came before it get no answer any more, if they have none.
     func noteOwnReset(sentAt: ContinuousClock.Instant) {
         mustReset = false
+        disruptionCount += 1
         endCommands { $0.sentAt <= sentAt }
     }
 
     /// Somebody else has reset the disk. The first command after that is told, and commands before it, which may live on or not, are told nothing.
-    func noteReset() { strangeReset = (strangeReset?.due ?? link.now + patience.straggling, link.now) }
+    func noteReset() {
+        disruptionCount += 1
+        strangeReset = (strangeReset?.due ?? link.now + patience.straggling, link.now)
+    }
 }

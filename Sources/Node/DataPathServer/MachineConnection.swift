@@ -144,6 +144,7 @@ final class MachineConnection {
             handshake = nil
             link.noteChange()
             // For a node that could not do it any more, whose machine comes here.
+            // The export stays dirty, because the source of a migration continues to write.
             unit.submit(DiskRequest(.flush, of: client, byteOffset: 0, byteCount: 0, isDurable: true) { _ in })
         }
         return true
@@ -237,11 +238,13 @@ final class MachineConnection {
         // Also when another connection had it made.
         if let copy = open.copy, copy.covers(export) {
             copy.submit(work, of: client, at: offset, count: count, isDurable: isDurable, memory: memory) { [weak self] in
+                open.markDirty()
                 self?.answer(request, $0)
             }
         } else {
             open.beginLoneWrite()
             unit.submit(work, of: client, export, at: offset, count: count, isDurable: isDurable, memory: memory) { [weak self] error in
+                open.markDirty()
                 open.endLoneWrite()
                 self?.answer(request, error)
             }
@@ -255,7 +258,7 @@ final class MachineConnection {
         if let copy = open.copy, copy.covers(export) {
             copy.flush(of: client, reply: reply)
         } else {
-            unit.submit(DiskRequest(.flush, of: client, byteOffset: 0, byteCount: 0, isDurable: true, reply: reply))
+            open.flush(unit, of: client, reply: reply)
         }
     }
 

@@ -1,4 +1,5 @@
 import DataPath
+import NBD
 
 /// What all clients that have an export open share: the figures of what they read and write, and the copy that is made of it.
 final class OpenExport {
@@ -8,6 +9,15 @@ final class OpenExport {
     weak var copy: DiskCopy?
     /// Writes that are under way to the disk alone. A copy begins when there are none: else one of them might land where it has been already.
     private(set) var loneWriteCount = 0
+    private var changeCount: UInt64 = 0
+    /// The state in which the last successful flush was submitted.
+    private var flushed: FlushState?
+
+    private struct FlushState: Equatable {
+        var unit: ObjectIdentifier
+        var epoch: UInt64
+        var changeCount: UInt64
+    }
 
     fileprivate init(name: String) { figures = DataPathStatus.Export(name: name) }
 
@@ -21,6 +31,20 @@ final class OpenExport {
     }
     /// - Parameter copy: nil when nothing is copied any more.
     func note(_ copy: DataPathStatus.Export.Copy?) { figures.copy = copy }
+
+    /// Makes the next flush reach the disk. Call it when a change ends, even with an error, and before the client gets the reply.
+    func markDirty() { changeCount += 1 }
+
+    /// Flushes the disk, unless an earlier flush covers all completed changes. SYNCHRONIZE CACHE also waits for the data of other VMs.
+    func flush(_ unit: DiskUnit, of client: DiskRequest.Client, reply: @escaping (NBDError?) -> Void) {
+        let state = unit.epoch.map { FlushState(unit: ObjectIdentifier(unit), epoch: $0, changeCount: changeCount) }
+        if let state, state == flushed { return reply(nil) }
+        unit.submit(
+            DiskRequest(.flush, of: client, byteOffset: 0, byteCount: 0, isDurable: true) { [self] error in
+                flushed = error == nil ? state : nil
+                reply(error)
+            })
+    }
 
     func beginLoneWrite() { loneWriteCount += 1 }
     func endLoneWrite() {
@@ -37,6 +61,8 @@ final class OpenExports {
     func open(_ name: String) -> OpenExport {
         let one = exports[name] ?? OpenExport(name: name)
         one.clientCount += 1
+        // Another node or the node service may have written to the extents.
+        one.markDirty()
         exports[name] = one
         return one
     }

@@ -95,6 +95,12 @@ final class TestClient {
                 + bytes(UInt32(block.count)) + block)
     }
 
+    /// Sends an NBD request without data.
+    func request(_ command: NBDRequest.Command, cookie: UInt64, offset: UInt64 = 0, length: UInt32 = 0) {
+        let head = bytes(0x2560_9513 as UInt32) + bytes(0 as UInt16) + bytes(command.rawValue)
+        send(head + bytes(cookie) + bytes(offset) + bytes(length))
+    }
+
     /// The cookies of requests that were answered without an error since the last time.
     func done() -> [UInt64] {
         let answers = receive()
