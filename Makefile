@@ -68,6 +68,7 @@ test-hosts: setup
 	Lab/hosts/networks.sh
 	Lab/hosts/uplinks.sh
 	Lab/hosts/isolation.sh
+	Lab/hosts/initiator.sh
 	Lab/hosts/paths.sh
 	Lab/hosts/volumes.sh
 	Lab/hosts/kvm.sh

@@ -3,12 +3,22 @@ import ClusterModel
 import Foundation
 
 struct SetUpNode: AsyncParsableCommand {
+    enum InitiatorType: String, CaseIterable, ExpressibleByArgument {
+        case auto, kernel
+        case builtIn = "built-in"
+    }
+
+    private static let standardFile = "/etc/apus/node.yaml"
+
     static let configuration = CommandConfiguration(
         commandName: "setup", abstract: "Set up this host as a node: write node.yaml and start the node service.",
         discussion: """
             Run this command once on each host, as root. By default, Apus uses the host's name, its IP address, and the shared disks that \
             the kernel provides through Fibre Channel or open-iscsi. If the kernel has no shared disks, specify an iSCSI portal and \
-            target. Apus then logs in to the target directly.
+            target. A new host then logs in with the kernel's initiator, which needs the package open-iscsi.
+
+            Apus uses its slower built-in initiator if that login fails, if the existing node.yaml uses the built-in initiator, or if \
+            you specify --no-start or --file. Use --initiator-type to select an initiator yourself.
 
             EXAMPLES
               apus node setup
@@ -23,6 +33,7 @@ struct SetUpNode: AsyncParsableCommand {
     @Option(help: ArgumentHelp("Log in to this iSCSI target.", valueName: "iqn")) var target: String?
     @Option(help: ArgumentHelp("Set the iSCSI initiator name. (default: the name that open-iscsi uses)", valueName: "iqn")) var initiator:
         String?
+    @Option(help: ArgumentHelp("Select the iSCSI initiator for --portal.", valueName: "type")) var initiatorType = InitiatorType.auto
     @Option(help: "Set the CHAP user name.") var user: String?
     @Option(
         help: ArgumentHelp("Read the CHAP secret from this file. Only root may have read access.", valueName: "file"), completion: .file())
@@ -34,12 +45,13 @@ struct SetUpNode: AsyncParsableCommand {
             return setting
         })
     var acceleration: AccelerationSetting?
-    @Option(help: "Write the node configuration to this file.", completion: .file()) var file = "/etc/apus/node.yaml"
+    @Option(help: "Write the node configuration to this file.", completion: .file()) var file = SetUpNode.standardFile
     @Flag(help: "Overwrite an existing file.") var force = false
     @Flag(help: "Write the file, but do not start the node service.") var noStart = false
 
     func validate() throws {
         guard (portal == nil) == (target == nil) else { throw ValidationError("--portal and --target must be used together.") }
+        guard portal != nil || initiatorType == .auto else { throw ValidationError("--initiator-type requires --portal and --target.") }
         guard (user == nil) == (secretFile == nil) else { throw ValidationError("--user and --secret-file must be used together.") }
     }
 
@@ -47,19 +59,14 @@ struct SetUpNode: AsyncParsableCommand {
         if !force, FileManager.default.fileExists(atPath: file) {
             throw CommandFailure(message: "\(file) already exists, so this host is already a node. Use --force to overwrite the file.")
         }
-        let text = try settings()
+        var text = try settings(includesSAN: true)
         let draft = file + ".new"
-        do {
-            try FileManager.default.createDirectory(
-                atPath: (file as NSString).deletingLastPathComponent, withIntermediateDirectories: true)
-            try Data(text.utf8).write(to: URL(filePath: draft))
-        } catch { throw CommandFailure(message: "Cannot write \(file): \(error.localizedDescription) Run this command as root.") }
         defer { unlink(draft) }
-        // The node service knows what is right.
-        let check = try await HostProgram.run(["apusd", "--check", "--config", draft])
-        guard check.isSuccess else {
-            throw CommandFailure(
-                message: check.text.replacingOccurrences(of: draft, with: file).replacingOccurrences(of: "apusd: ", with: ""))
+        // Check all settings before open-iscsi is changed.
+        try await writeAndCheck(text, at: draft)
+        if try await connectKernelInitiator() {
+            text = try settings(includesSAN: false)
+            try await writeAndCheck(text, at: draft)
         }
         guard rename(draft, file) == 0 else {
             throw CommandFailure(message: "Cannot write \(file): \(String(cString: strerror(errno)))")
@@ -77,14 +84,59 @@ struct SetUpNode: AsyncParsableCommand {
             """)
     }
 
+    private func writeAndCheck(_ text: String, at draft: String) async throws {
+        do {
+            try FileManager.default.createDirectory(
+                atPath: (file as NSString).deletingLastPathComponent, withIntermediateDirectories: true)
+            try Data(text.utf8).write(to: URL(filePath: draft))
+        } catch { throw CommandFailure(message: "Cannot write \(file): \(error.localizedDescription) Run this command as root.") }
+        // The node service knows what is right.
+        let check = try await HostProgram.run(["apusd", "--check", "--config", draft])
+        guard check.isSuccess else {
+            throw CommandFailure(
+                message: check.text.replacingOccurrences(of: draft, with: file).replacingOccurrences(of: "apusd: ", with: ""))
+        }
+    }
+
+    /// Whether to try the kernel's initiator.
+    ///
+    /// - Parameter existing: The content of the file that the command overwrites; empty on a new host.
+    func prefersKernelInitiator(existing: String) -> Bool {
+        guard initiatorType == .auto else { return initiatorType == .kernel }
+        let hasSAN = existing.range(of: #"(?m)^([^#\n]*[\s{,])?["']?san["']?\s*:"#, options: .regularExpression) != nil
+        // A command that only prepares a file must not connect this host.
+        return !hasSAN && !noStart && file == Self.standardFile
+    }
+
+    /// Returns whether the kernel now provides the disks of the target.
+    private func connectKernelInitiator() async throws -> Bool {
+        let existing = String(decoding: FileManager.default.contents(atPath: file) ?? Data(), as: UTF8.self)
+        guard let portal, let target, prefersKernelInitiator(existing: existing) else { return false }
+        Console.print("Logging in to \(target) with the kernel's initiator.")
+        do {
+            try await KernelInitiator(
+                portal: Self.withPort(portal), target: target, requestedName: initiator, user: user, secretFile: secretFile
+            ).connect()
+        } catch let failure as KernelInitiator.Failure {
+            let problem = "Cannot use the kernel's initiator. \(failure.message)"
+            guard initiatorType == .auto else {
+                throw CommandFailure(message: "\(problem)\nCorrect the problem, or use --initiator-type built-in.")
+            }
+            Console.print("\(problem)\nThis node uses the slower built-in initiator. To change that, see install.md: iSCSI initiators.\n")
+            return false
+        }
+        Console.print("The host is logged in. open-iscsi repeats the login at every boot.\n")
+        return true
+    }
+
     // MARK: What stands in the file
 
-    private func settings() throws -> String {
+    private func settings(includesSAN: Bool) throws -> String {
         let address = try address ?? onlyAddress()
         var lines = ["node: \(try ownName())", "addresses:", "  cluster: \(address)"]
         if let secondAddress { lines.append("  cluster2: \(secondAddress)") }
         lines.append("  migration: \(migrationAddress ?? address)")
-        if let portal, let target {
+        if includesSAN, let portal, let target {
             lines += [
                 "san:", "  portal: \"\(Self.withPort(portal))\"", "  target: \"\(target)\"", "  initiator: \"\(try ownInitiator())\"",
             ]
@@ -112,10 +164,7 @@ struct SetUpNode: AsyncParsableCommand {
 
     /// As open-iscsi has it, so that the array's access lists fit.
     private func ownInitiator() throws -> String {
-        if let initiator { return initiator }
-        let text = (try? String(contentsOfFile: "/etc/iscsi/initiatorname.iscsi", encoding: .utf8)) ?? ""
-        let known = text.split(separator: "\n").first { $0.hasPrefix("InitiatorName=") }?.dropFirst("InitiatorName=".count)
-        if let known { return String(known) }
+        if let known = initiator ?? KernelInitiator.name() { return known }
         return "iqn.1993-08.org.debian:\(try ownName())"
     }
 
