@@ -11,6 +11,9 @@ const pauseBeforeRetry = 1000
 /** What a node said when it refused: sentences for the user. */
 class Refusal extends Error {}
 
+/** The object does not exist, or the cluster does not support the request yet. */
+export class NotFound extends Refusal {}
+
 /** It said nothing. */
 export class Silence extends Refusal {}
 
@@ -43,7 +46,7 @@ async function send(method, path, body, signal, isLeft, revision) {
     await admittedAgain()
     return send(method, path, body, signal, isLeft, revision)
   }
-  if (!answer.ok) throw new Refusal(await reason(answer))
+  if (!answer.ok) throw new (answer.status === 404 ? NotFound : Refusal)(await reason(answer))
   return answer
 }
 

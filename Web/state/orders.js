@@ -1,5 +1,5 @@
 import { inConsole } from '../words/commands.js'
-import { begin, reasonOf } from './calls.js'
+import { NotFound, begin, reasonOf } from './calls.js'
 import { pause } from './pause.js'
 import { change, current, until } from './store.js'
 
@@ -18,6 +18,7 @@ const longestUntilSeen = 15_000
  * @property {() => void} [accepted] told when the node has taken it over: it may refuse it before that, and fail afterwards
  * @property {string} [revision] the revision of the settings when the form was opened, or `none` for a new object
  * @property {Order['again']} [again] where the user can correct a failed request
+ * @property {() => Promise<unknown>} [fallback] runs instead if the node responds with HTTP 404
  */
 
 /**
@@ -30,7 +31,7 @@ const longestUntilSeen = 15_000
  * @returns {Promise<any>} the answer, or the task that it was; undefined when there is none, or when it was refused or canceled
  */
 export async function order(title, method, path = '', body, hearing = {}) {
-  const { refused, accepted, again, revision } = hearing
+  const { refused, accepted, again, revision, fallback } = hearing
   const wish = JSON.stringify([title, path, body, revision])
   if (asked.has(wish)) return
   asked.add(wish)
@@ -52,6 +53,10 @@ export async function order(title, method, path = '', body, hearing = {}) {
     dismiss(id)
     return result
   } catch (problem) {
+    if (fallback && problem instanceof NotFound) {
+      dismiss(id)
+      return fallback()
+    }
     const reason = inConsole(reasonOf(problem))
     if (refused && !isAccepted) {
       dismiss(id)
