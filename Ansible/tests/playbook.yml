@@ -37,6 +37,16 @@
       register: result
       failed_when: result is not changed or 'secret' in result | string
 
+    - name: Move the stopped VM
+      apus.cluster.vm: &move {name: other, node: n2, socket: /run/apus/apusd.sock}
+      register: result
+      failed_when: result is not changed or result.vm.node != 'n2'
+
+    - name: Moving it again changes nothing
+      apus.cluster.vm: *move
+      register: result
+      failed_when: result.steps != []
+
     - name: Reject an invalid value
       apus.cluster.vm: {name: web, definition: {memory: lots}}
       register: result

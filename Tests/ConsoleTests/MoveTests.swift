@@ -1,4 +1,8 @@
 import BrowserTesting
+import ClusterAPI
+import ClusterModel
+import Foundation
+import NodeClient
 import Testing
 
 extension ConsoleTests {
@@ -11,6 +15,35 @@ extension ConsoleTests {
               return canvas?.width && canvas.getContext('2d').getImageData(0, 0, canvas.width, canvas.height).data.some((part, at) => at % 4 < 3 && part > 60)
             })()
             """
+
+        private func waitForTask(_ title: String, in browser: Browser) async throws {
+            try await browser.wait(
+                until: "the task is done", "document.querySelector('.tasks [role=status]').textContent === '\(title): Done'")
+        }
+
+        @Test("A stopped VM is moved to another node, and then deleted permanently", .timeLimit(.minutes(8)))
+        func stopped() async throws {
+            try await story { stage, browser in
+                let client = try stage.client("n1")
+                let definition = VMDefinition(
+                    name: VMName(unchecked: "parked"), id: UUID(), memoryMiB: 64, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2",
+                    firmware: .bios, disks: [], interfaces: [])
+                _ = try await client.createMachine(CreateMachineRequest(definition: definition))
+                try await stage.visit("machines/parked")
+                try await browser.click(.link, "Move to node…")
+                try await browser.choose("n2", from: "Node")
+                try await browser.click(.button, "Move")
+                try await waitForTask("Moving parked", in: browser)
+                #expect(try await stage.owner(of: "parked") == "n2")
+
+                try await browser.click(.button, "Delete…")
+                try await browser.write("parked", into: "Type")
+                try await browser.click(.checkbox, "Delete permanently and free the disk space now")
+                try await browser.click(.button, "Delete")
+                try await waitForTask("Permanently deleting parked", in: browser)
+                #expect(try await !client.call(Endpoints.deletedMachines).contains { $0.definition.id == definition.id })
+            }
+        }
 
         @Test("a move is predicted, watched and compared with the prediction", .timeLimit(.minutes(8)))
         func moveOne() async throws {

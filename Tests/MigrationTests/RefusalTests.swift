@@ -89,7 +89,9 @@ extension MigrationTests {
             let stopped = MovingMachine(lab: stage.lab, clients: stage.clients, number: 11)
             try await stopped.create()
             let error = await #expect(throws: APIError.self) { try await stopped.start(stopped.order(to: Stage.n2)) }
-            #expect(error?.code == .refused && error?.message == "web11 is not running (stopped). Start it with: apus vm start web11")
+            #expect(
+                error?.code == .refused && error?.message == "web11 is not running (stopped). Start it, or move it with: apus vm move web11"
+            )
             try await stopped.delete()
             let none = await #expect(throws: APIError.self) { try await stopped.start(stopped.order(to: Stage.n2)) }
             #expect(none?.code == .notFound && none?.message == "There is no VM web11. See: apus vm list")

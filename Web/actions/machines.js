@@ -34,14 +34,16 @@ export function machineActions(machines, session) {
   const mayNotIfOn = mayNot ?? (off.length ? undefined : !machines.every(mayRunHere) ? 'A VM that another site owns cannot start here.'
     : unknownReason ?? (isOne ? 'The VM is already running.' : 'All VMs are already running.'))
   const power = powerActions(machines, mayNot)
-  const query = names.map(name => `machines=${encodeURIComponent(name)}`).join('&')
+  const stopped = off.filter(machine => !isOn(machine))
+  const query = (/** @type {string[]} */ names) => names.map(name => `machines=${encodeURIComponent(name)}`).join('&')
   return [
     isOne ? [
       { label: 'Open console', key: 'o', to: pageOf('machines', names[0], 'screen'), reason: mayNotIfOff ?? screenReason(machines[0]) },
       { label: 'Open serial console', to: pageOf('machines', names[0], 'serial'), reason: mayNotIfOff },
     ] : [],
     [
-      { label: 'Migrate…', key: 'm', to: `${pageOf('move')}?${query}`, reason: mayNotIfOff },
+      { label: 'Migrate…', key: 'm', to: `${pageOf('move')}?${query(names)}`, reason: mayNotIfOff },
+      ...stopped.length ? [{ label: 'Move to node…', to: `${pageOf('move-stopped')}?${query(stopped.map(nameOf))}`, reason: mayNot }] : [],
       { label: 'Start', run: () => start(off), reason: mayNotIfOn },
       { label: 'Shut down…', key: 's', run: () => shutDown(on), reason: mayNotIfOff },
       ...power.filter(action => !action.isDangerous),
@@ -117,10 +119,19 @@ async function removeOne(machine, isForGood, callbacks) {
     callbacks.accepted?.()
     if (location.hash.startsWith(pageOf('machines', name))) go(pageOf('machines'))
   }
-  await order(`Deleting ${name}`, 'DELETE', route('machines', name), undefined, { ...callbacks, accepted })
-  if (!isForGood) return
+  const deleteVM = () => order(`Deleting ${name}`, 'DELETE', route('machines', name), undefined, { ...callbacks, accepted })
+  if (!isForGood) return deleteVM()
+  const fallback = () => deleteVM().then(() => freeSpace(machine))
+  return order(`Permanently deleting ${name}`, 'POST', route('machines', name, 'purge'), undefined, { ...callbacks, accepted, fallback })
+}
+
+/**
+ * The second step of a purge in a cluster with older nodes.
+ * @param {VMStatus} machine
+ */
+async function freeSpace(machine) {
   // A request with the same title would dismiss the error of a failed deletion.
-  const title = `Freeing the disk space of ${name}`
+  const title = `Freeing the disk space of ${nameOf(machine)}`
   const { id } = machine.machine.definition
   /** @type {DeletedMachineStatus[]} */
   const kept = await order(title, 'GET', route('deleted-machines')) ?? []

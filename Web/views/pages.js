@@ -17,6 +17,7 @@ import { Drain } from '../wizards/drain.js'
 import { Fencing } from '../wizards/fencing.js'
 import { Move } from '../wizards/move.js'
 import { MoveDisks } from '../wizards/move-disks.js'
+import { MoveStopped } from '../wizards/move-stopped.js'
 import { OwnPassword } from '../wizards/own-password.js'
 import { Policy } from '../wizards/policy.js'
 import { Quorum } from '../wizards/quorum.js'
@@ -101,13 +102,14 @@ const guarded = {
   'machines/screen': ['operator', 'open VM consoles'],
   'machines/serial': ['operator', 'open serial consoles'],
   move: ['operator', 'migrate VMs'],
+  'move-stopped': ['operator', 'move VMs'],
   validate: ['operator', 'validate configurations'],
 }
 
 /** All that there is for users whose role holds for some machines only; the first page is that of the machines then. */
 const forSomeMachines = [
   'machines', 'machines/change', 'machines/screen', 'machines/serial', 'deleted-machines', 'move', 'events', 'password', 'second-factor',
-  'tasks', 'apply', 'what-if', 'replication',
+  'tasks', 'apply', 'what-if', 'replication', 'move-stopped',
 ]
 
 /**
@@ -184,6 +186,7 @@ export function pageAt([place = '', name, part], query) {
     case 'restore': return h(Restore)
     case 'update-hosts': return h(UpdateHosts)
     case 'move': return h(Move, { query })
+    case 'move-stopped': return h(MoveStopped, { names: query.getAll('machines') })
     case 'create-machine': return h(CreateMachine)
     case 'add-image': return h(AddImage)
     case 'add-node': return h(AddNode)

@@ -27,7 +27,7 @@ export function CloneMachine({ name }) {
   const clone = () => {
     setRefusal('')
     return order(`Cloning ${name}`, 'POST', route('machines'),
-      { definition: copyOf(machine.machine.definition, copy), copyOf: name, volume: volume || undefined },
+      { definition: copyOf(machine.machine.definition, copy), copyOf: name, volume: volume || undefined, startsOnBestNode: true },
       { refused: setRefusal, accepted: () => go(pageOf('machines')), again: pageOf('machines', name, 'clone') })
   }
   return h(Wizard, { title: name, cancel: pageOf('machines', name), steps: [{

@@ -11,6 +11,7 @@ import { tagProblem } from '../state/tags.js'
 import { counted, listed, mebibytes } from '../words/numbers.js'
 import { DisksAndNetworks } from './machine-devices.js'
 import { Hardware, nameProblem } from './machine-hardware.js'
+import { NodeField } from './node-field.js'
 import { Notes } from './notes.js'
 import { Problem, Wizard } from './wizard.js'
 
@@ -24,16 +25,18 @@ export function CreateMachine() {
   const [wish, setWish] = useState(draft)
   const [problem, setProblem] = useState('')
   const [starts, setStarts] = useState(true)
+  const [node, setNode] = useState('')
   const hardware = hardwareOf(cluster)
   const set = (/** @type {Partial<MachineWish>} */ part) => setWish({ ...wish, ...part })
   const create = async () => {
     setProblem('')
     draft = wish
     const machine = await order(`Creating ${wish.name}`, 'POST', route('machines'),
-      { definition: definitionOf(wish, hardware), volume: wish.volume || undefined, image: wish.image || undefined },
+      { definition: definitionOf(wish, hardware), volume: wish.volume || undefined, image: wish.image || undefined, startsOnBestNode: !node },
       { refused: setProblem, accepted: () => go(pageOf('machines')), again: pageOf('create-machine') })
     if (!machine) return
     if (draft === wish) draft = firstWish
+    if (node && !await order(`Moving ${wish.name}`, 'POST', route('machines', wish.name, 'move'), { node })) return
     if (starts) order(`Starting ${wish.name}`, 'POST', route('machines', wish.name, 'start'))
   }
   return h(Wizard, {
@@ -54,6 +57,7 @@ export function CreateMachine() {
       {
         title: 'Confirmation', word: 'Create VM', next: create, show: () => together(
           h(Summary, { definition: definitionOf(wish, hardware), wish }),
+          h('div.fields', h(NodeField, { value: node, set: setNode })),
           h(CheckField, { label: 'Start after creation', isOn: starts, set: setStarts }),
           h(Problem, { text: problem })),
       },

@@ -7,6 +7,7 @@ const equivalents = [
   [/^stop \S+ --force$/, 'the "Power off" action'],
   [/^stop \S+$/, 'the "Shut down" action'],
   [/^start \S+$/, 'the "Start" action'],
+  [/^move \S+$/, 'the "Move to node" action'],
   [/^resume \S+$/, 'the "Resume" action'],
   [/^(?:migrate|backup) \S+ --cancel$/, 'the "Cancel" button in the task list'],
   [/^(?:show|snapshot list) (\S+)$/, 'the page of $1'],

@@ -35,10 +35,13 @@ public struct CreateMachineRequest: Hashable, Sendable, Codable {
     public var originals: [String: OriginalDisk]?
     /// Its disks begin as those of this machine, which must be stopped.
     public var copyOf: VMName?
+    /// If true, the first start moves the VM to a node that is clearly better than the one that created it.
+    public var startsOnBestNode: Bool?
     public init(
         definition: VMDefinition, volume: String? = nil, image: String? = nil, images: [String: String]? = nil,
-        originals: [String: OriginalDisk]? = nil, copyOf: VMName? = nil
+        originals: [String: OriginalDisk]? = nil, copyOf: VMName? = nil, startsOnBestNode: Bool? = nil
     ) {
+        self.startsOnBestNode = startsOnBestNode
         self.originals = originals
         self.copyOf = copyOf
         self.definition = definition

@@ -1,9 +1,73 @@
 import ClusterAPI
+import ClusterModel
+import ClusterRules
+import Executors
+import Logging
+import NodeContext
+import NodeStorage
+import Synchronization
+
+/// The nodes of the first starts that are in progress, so that simultaneous starts do not all select the same node.
+final class PendingStarts: Sendable {
+    let nodes = Mutex<[VMName: NodeID]>([:])
+}
 
 extension MachineService {
     /// The endpoints for the start order and the destination of one VM.
     static let placementRoutes: [Route<MachineService>] = [
         .onOwner(Endpoints.readiness) { _, vm, _ in await ReadinessCheck.run(vm) },
         .onOwner(Endpoints.bestNode, needsQuorumTo: "migrate a VM") { _, vm, _ in try await DestinationSearch.bestNode(vm) },
+        .onOwner(Endpoints.moveMachine, needsQuorumTo: "move a VM") { service, vm, call in
+            try await OfflineMove.move(vm, to: call.body.node, volumes: service.volumes)
+            return try await service.machine(call.name())
+        },
+        Route(Endpoints.checkMove) { try await $0.checkMove(of: $1.name()) },
+        Route(Endpoints.adoptMachine) { try await $0.adopt($1.name()) },
     ]
+
+    /// Moves a new VM of this node to the best node for its first start. The caller removes it from ``pendingStarts`` afterward.
+    func placeIfNew(_ name: VMName) async throws(APIError) {
+        guard let vm = roster[name], await vm.stored.awaitsPlacement == true, let state = await registry.state,
+            state.hasLevel(ClusterState.migrationLevel), let entry = state.machines[name], entry.owner == registry.nodeID
+        else { return }
+        let facts = try await factsOfTakers(in: state)
+        let selected = pendingStarts.nodes.withLock { pending in
+            let selected = state.firstStartNode(for: entry, on: facts, pending: pending)
+            pending[name] = selected ?? entry.owner
+            return selected
+        }
+        guard let destination = selected.flatMap({ state.nodes[$0]?.name }) else { return }
+        do { try await OfflineMove.move(vm, to: destination, volumes: volumes) } catch {
+            await vm.log("failed to move a new VM to the best node, starting it on its owner", error)
+        }
+    }
+
+    /// Fails unless this node can become the owner of a stopped VM.
+    private func checkMove(of name: VMName) async throws(APIError) {
+        try await requireQuorum(to: "receive a VM")
+        // The QEMU of an earlier migration would take the move for a rollback, and resume with outdated memory.
+        try await wait(orFail: "\(node) is still cleaning up after an earlier migration of \(name). Try again in a moment.") {
+            roster[name] == nil
+        }
+        let visible = await storage.visibleDisks()
+        if let disk = await registry.state?.machines[name]?.machine.neededDisks.first(where: { !visible.contains($0) }) {
+            throw error(.refused, "\(node) cannot access shared disk \(disk), which \(name) needs. See: apus disk list")
+        }
+    }
+
+    /// Returns when this node accepts requests for a VM that was moved to it.
+    private func adopt(_ name: VMName) async throws(APIError) {
+        try await wait(orFail: "\(node) has not adopted \(name) yet. See: apus vm show \(name)") {
+            guard let entry = await registry.state?.machines[name], entry.owner == registry.nodeID else { return false }
+            await follower.takeUp(name)
+            return await roster[name]?.record?.owner == node
+        }
+    }
+
+    private func wait(orFail message: String, until isDone: () async -> Bool) async throws(APIError) {
+        let deadline = ContinuousClock.now + .seconds(8)
+        while await !isDone() {
+            guard ContinuousClock.now < deadline, await pause(for: .milliseconds(20)) else { throw error(.busy, message) }
+        }
+    }
 }

@@ -11,6 +11,7 @@ import NodeContext
 import NodeHost
 import NodeStorage
 import QEMU
+import Synchronization
 import VMDefinitions
 import VMMigration
 
@@ -24,6 +25,7 @@ package struct MachineService: MachinePart, NodeComponent {
     let volumes: VolumeAccess?
     private let heartbeat: HeartbeatSupervisor?
     let earlyDiscards = EarlyDiscards()
+    let pendingStarts = PendingStarts()
 
     /// - Throws: When the state folder cannot be used.
     package init(
@@ -155,6 +157,8 @@ extension MachineService: MachineOperations {
 
     public func startMachine(_ name: VMName) async throws(APIError) -> VMStatus {
         try await requireQuorum(to: "start a VM")
+        try await placeIfNew(name)
+        defer { pendingStarts.nodes.withLock { $0[name] = nil } }
         if let owner = try await remoteOwner(of: name) { return try await owner.startMachine(name) }
         if try await controller(of: name).start() { return try await machine(name) }
         // Until it runs on the node that may run it, or for half a minute.

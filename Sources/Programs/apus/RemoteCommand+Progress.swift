@@ -57,7 +57,7 @@ extension RemoteCommand {
     /// Has a machine made, and tells how far it is and what came of it.
     func create(_ request: CreateMachineRequest, asking client: NodeClient) async throws {
         let status = try await CreateMachine.showingProgress(of: request.definition.name, asking: client) {
-            try await client.createMachine(request)
+            try await request.withPlacement { try await client.createMachine($0) }
         }
         try show(status) { "\(status.machine.name) was created. Start it with: apus vm start \(status.machine.name)" }
     }

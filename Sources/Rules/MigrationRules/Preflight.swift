@@ -50,6 +50,7 @@ public func refusals(of order: MigrationOrder, given facts: PreflightFacts) -> [
     switch facts.state {
     // One that waits for its disk takes the refused requests along; the destination must see the disk, as always.
     case .running, .paused, .migrating, .ioError: break
+    case .stopped: reasons.append("\(vm) is not running (stopped). Start it, or move it with: apus vm move \(vm)")
     default: reasons.append("\(vm) is not running (\(facts.state.rawValue)). Start it with: apus vm start \(vm)")
     }
     let definition = facts.machine.definition

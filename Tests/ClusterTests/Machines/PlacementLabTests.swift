@@ -97,6 +97,34 @@ struct PlacementLabTests {
         }
     }
 
+    @Test("A new VM starts on the best node, and a stopped or saved VM moves with its data")
+    func moves() async throws {
+        try await withCluster(nodes: 2) { stage, shell in
+            try await stage.lab.makeVolume()
+            for name in ["plain", "placed", "named"] { try await shell.createMachine(name, mebibytes: 1, isThin: true) }
+            try await shell.run("apus vm set placed prefer=n2; apus vm set named prefer=n2")
+            #expect(try await shell.run("apus vm start plain").contains("running on n1"))
+            #expect(try await shell.run("apus vm start named --on n1").contains("running on n1"))
+            // The request returns to the node that received it.
+            #expect(try await shell.run("apus vm start placed", on: 1).contains("running on n2"))
+            // Only the first start selects a node.
+            try await shell.run("apus vm stop plain --force; apus vm set plain prefer=n2")
+            #expect(try await shell.run("apus vm start plain").contains("running on n1"))
+
+            try await shell.refuse("apus vm move plain", with: "apus vm migrate plain")
+            #expect(try await shell.run("apus vm save plain; apus vm move plain").contains("plain is saved on n2"))
+            #expect(try await shell.run("apus vm start plain").contains("running on n2"))
+            // The destination is the source of a migration that has just ended.
+            try await shell.run("apus vm migrate named --to n2; apus vm stop named --force")
+            #expect(try await shell.run("apus vm move named --to n1").contains("named is stopped on n1"))
+            try await shell.compare("named", with: "named")
+
+            try await shell.refuse("apus vm move named --to n9", with: "There is no node n9")
+            try await shell.refuse("apus vm set named prefer=none owners=n1; apus vm move named --to n2", with: "not a possible owner")
+            try await shell.refuse("apus node pause n2; apus vm move named --to n2", with: "n2 is paused")
+        }
+    }
+
     /// - Returns: The predicted outcomes, sorted by VM name.
     private func compareWithPowerCut(
         of node: NodeName, in stage: ClusterStage, seenFrom observer: NodeName
@@ -124,7 +152,7 @@ struct PlacementLabTests {
         try await shell.run(
             """
             printf 'name: \(name)\\nmemory: \(memoryMiB) MiB\\ndisks: [{ name: root, size: 1 MiB }]\\n' >\(name).yaml
-            apus vm create \(name).yaml; apus vm set \(name) \(policy); apus vm start \(name)
+            apus vm create \(name).yaml; apus vm set \(name) \(policy); apus vm start \(name) --on n\(node + 1)
             """, on: node)
     }
 

@@ -61,6 +61,10 @@ struct StormOperation {
         whileRunning("pause") { try await $0.power("vm pause \($0.vm)", [.stops], to: .paused) },
         whileRunning("save") { try await $0.power("vm save \($0.vm)", [.stops], to: .stopped) },
         whileRunning("migrate") { try await $0.apus("vm migrate \($0.vm) \($0.pick(["", "--quick"]))") },
+        Self("move", when: \.vm.mayBeStopped) { call in
+            let node = call.pick(call.storm.lab.nodes).name
+            try await call.apus("vm move \(call.vm) --to \(node)") { $0.owner == node || call.storm.hasFault || call.vm.powerChanges > 0 }
+        },
     ]
 
     private static let disks: [Self] = [

@@ -9,6 +9,18 @@ extension Endpoints {
     public static let bestNode = Endpoint<NoContent, BestNode>(
         .get, "/v1/machines/{name}/best-node", "Select the best destination for a migration", for: .operators, allowsTagLimitedUsers: true,
         deadline: .seconds(60))
+    /// `apus vm move` and `apus vm start --on`.
+    public static let moveMachine = Endpoint<MoveMachineRequest, VMStatus>(
+        .post, "/v1/machines/{name}/move", "Move a stopped or saved VM to another node", for: .operators, allowsTagLimitedUsers: true,
+        deadline: .seconds(150), task: { "Moving \($1)" })
+    /// The owner calls it on the destination before a move.
+    public static let checkMove = Endpoint<NoContent, NoContent>(
+        .post, "/v1/peer/machines/{name}/move-check", "Check that this node can become the owner of a stopped VM", for: .peers,
+        deadline: .seconds(15), isRepeatable: true)
+    /// The previous owner calls it on the destination after a move.
+    public static let adoptMachine = Endpoint<NoContent, NoContent>(
+        .post, "/v1/peer/machines/{name}/adoption", "Adopt a stopped VM that the configuration assigns to this node", for: .peers,
+        deadline: .seconds(10), isRepeatable: true)
     /// `apus cluster what-if`.
     public static let whatIf = Endpoint<WhatIfRequest, FailureForecast>(
         .post, "/v1/cluster/what-if", "Predict what happens to each VM if some nodes fail", for: .operators, role: .reader,
@@ -33,4 +45,17 @@ public struct WhatIfRequest: Hashable, Sendable, Codable {
 
     /// Creates a request.
     public init(nodes: [NodeName]) { self.nodes = nodes }
+}
+
+/// The request of ``Endpoints/moveMachine``.
+public struct MoveMachineRequest: Hashable, Sendable, Codable, Described {
+    /// The destination; nil for the best other node.
+    public var node: NodeName?
+
+    /// Creates a request.
+    public init(node: NodeName?) { self.node = node }
+
+    public static var notes: [String: Note] {
+        ["node": "Destination. Absent for the best other node. If it is the owner, the VM stays there, also at its first start."]
+    }
 }

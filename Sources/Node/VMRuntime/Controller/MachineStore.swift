@@ -8,7 +8,12 @@ import Glibc
 package struct StoredMachine: Codable, Hashable, Sendable {
     package var machine: VirtualMachine { didSet { replicaBaseline?.follow(machine) } }
     /// A cache of the desired state in the log. With a fixed list of nodes, it is the only copy.
-    package var shouldRun: Bool { didSet { isConfirmed = nil } }
+    package var shouldRun: Bool {
+        didSet {
+            isConfirmed = nil
+            if shouldRun { awaitsPlacement = nil }
+        }
+    }
     /// True once the log has had the value of ``shouldRun``. Until then, it is a local change that the node must report.
     var isConfirmed: Bool?
     /// The epoch under which its QEMU was started or received here. nil when that is not known, as with one that an older version started; then
@@ -27,6 +32,8 @@ package struct StoredMachine: Codable, Hashable, Sendable {
     var orderedAt: Date?
     /// Its guest shut down because the node is drained, and is started when that takes machines again. nil for not.
     var awaitsNode: Bool?
+    /// True for a new VM whose first start selects the best node.
+    var awaitsPlacement: Bool?
     /// How the disks differed from the replica when the VM was last stopped; nil if that is unknown.
     package var replicaBaseline: ReplicaBaseline?
     /// The folder that it is being backed up to. nil for none.

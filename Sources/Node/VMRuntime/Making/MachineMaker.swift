@@ -115,7 +115,7 @@ package actor MachineMaker: MachinePart {
             AllocationRequest(definition: definition, volume: request.volume, owner: node, thinRoom: thinRoom))
         // The configuration has it in the step in which the machine becomes complete.
         machine.origin = parts?.origin
-        return try await self.complete(machine, progress) { [machine] () async throws in
+        return try await self.complete(machine, progress, awaitsPlacement: request.startsOnBestNode) { [machine] () async throws in
             if let replica = parts?.testOf {
                 let command = ClusterCommand.changeReplication(vm: machine.definition.id, change: .createTest(original: replica))
                 try await self.registry.settle(command, requestedBy: nil) { $0.machines[machine.name]?.replication?.role == .test }
@@ -126,9 +126,10 @@ package actor MachineMaker: MachinePart {
 
     /// Adds an allocated VM to this node, fills its disks, and marks it as complete.
     package func complete(
-        _ machine: VirtualMachine, _ progress: DiskProgress, fill: @Sendable () async throws -> Void
+        _ machine: VirtualMachine, _ progress: DiskProgress, awaitsPlacement: Bool? = nil, fill: @Sendable () async throws -> Void
     ) async throws(APIError) -> VMStatus {
-        let controller = VMController(StoredMachine(machine: machine, shouldRun: false, isConfirmed: true), making: progress, tools: tools)
+        let stored = StoredMachine(machine: machine, shouldRun: false, isConfirmed: true, awaitsPlacement: awaitsPlacement)
+        let controller = VMController(stored, making: progress, tools: tools)
         try await controller.make(fill)
         return await controller.status
     }

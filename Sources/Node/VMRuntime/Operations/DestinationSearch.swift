@@ -12,7 +12,7 @@ enum DestinationSearch {
                 .refused, "Selecting a node requires a replicated configuration. Specify the destination: apus vm migrate \(name) --to NODE"
             )
         }
-        guard vm.local != nil else { throw vm.error(.refused, "\(name) is not running. Only a running VM can be migrated.") }
+        guard vm.local != nil else { throw vm.error(.refused, "\(name) is not running. Move it with: apus vm move \(name)") }
         var facts = try await vm.factsOfTakers(in: state)
         var rejections: [String] = []
         // Each round removes one node.

@@ -29,8 +29,12 @@ struct CloneMachine: RemoteCommand {
         let original = try await client.machine(name).machine.definition
         let definition = original.copy(named: new)
         let request = CreateMachineRequest(definition: definition, volume: volume, copyOf: name)
-        if detach.isSet { return try show(detached: await client.start(Endpoints.createMachine, body: request)) }
-        let status = try await CreateMachine.showingProgress(of: new, asking: client) { try await client.createMachine(request) }
+        if detach.isSet {
+            return try show(detached: await request.withPlacement { try await client.start(Endpoints.createMachine, body: $0) })
+        }
+        let status = try await CreateMachine.showingProgress(of: new, asking: client) {
+            try await request.withPlacement { try await client.createMachine($0) }
+        }
         let hasLostAddress = original.cloudInit?.network != nil && definition.cloudInit?.network == nil
         let note =
             hasLostAddress

@@ -59,7 +59,9 @@ struct CreateMachine: RemoteCommand {
                 request.image = try connection.image(word)
             }
         }
-        if detach.isSet { return try show(detached: await client.start(Endpoints.createMachine, body: request)) }
+        if detach.isSet {
+            return try show(detached: await request.withPlacement { try await client.start(Endpoints.createMachine, body: $0) })
+        }
         try await create(request, asking: client)
     }
 
@@ -107,6 +109,19 @@ struct CreateMachine: RemoteCommand {
         case .fileReadNoSuchFile?, .fileNoSuchFile?: "there is no such file."
         case .fileReadNoPermission?: "permission denied."
         default: "\(error.localizedDescription)"
+        }
+    }
+}
+
+extension CreateMachineRequest {
+    /// Sends the request with `startsOnBestNode`, and again without it if the node runs a version that rejects the field.
+    func withPlacement<Reply>(_ send: (Self) async throws -> Reply) async throws -> Reply {
+        var request = self
+        request.startsOnBestNode = true
+        do { return try await send(request) } catch let error as APIError
+            where error.code == .invalid && error.message.contains("startsOnBestNode")
+        {
+            return try await send(self)
         }
     }
 }

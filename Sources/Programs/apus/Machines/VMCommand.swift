@@ -21,7 +21,7 @@ struct VMCommand: AsyncParsableCommand {
             RestartMachine.self, ResetMachine.self, PauseMachine.self, ResumeMachine.self, SaveMachine.self,
             SetMachine.self, EditMachine.self,
             RenameMachine.self, CloneMachine.self, BackUpMachine.self, MoveDisks.self, ConvertDisks.self, SnapshotCommand.self,
-            MigrateMachine.self,
+            MigrateMachine.self, MoveMachine.self,
             Delete.self,
             RestoreMachine.self,
         ])
@@ -193,15 +193,23 @@ struct VMCommand: AsyncParsableCommand {
 
     struct Start: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Start a VM on the node that owns it, or continue a paused or saved VM.",
+            abstract: "Start a VM, or continue a paused or saved VM.",
             discussion: """
-                EXAMPLE
+                A VM starts on the node that owns it. At its first start, a new VM moves to another node if that node is clearly better.
+
+                EXAMPLES
                   apus vm start web
+                  apus vm start web --on n2
                 """)
         @Argument(help: "The name of the VM.", completion: Completions.machines, transform: VMName.parse) var name: VMName
+        @Option(
+            name: .customLong("on"), help: ArgumentHelp("Move the VM to this node before it starts.", valueName: "node"),
+            completion: Completions.nodes, transform: NodeName.parse)
+        var destination: NodeName?
         @OptionGroup var connection: ConnectionOptions
 
         func run(asking client: NodeClient) async throws {
+            if let destination { _ = try await client.call(Endpoints.moveMachine, name, body: MoveMachineRequest(node: destination)) }
             let status = try await OrderProgress.showing(name, on: client) { try await client.startMachine(name) }
             try show(status) { "\(name) is \(status.state.rawValue)\(status.owner.map { " on \($0)" } ?? "")." }
         }

@@ -43,6 +43,11 @@ options:
   volume:
     description: The volume for the disks of a new VM. Defaults to the volume with the most free space.
     type: str
+  node:
+    description:
+      - The node for a new, stopped or saved VM. A running VM is not migrated.
+      - If you omit this option, a new VM starts on the best node, and an existing VM stays on its node.
+    type: str
   password_hash:
     description: Sets C(cloudInit.passwordHash) in I(definition) and hides the value from logs.
     type: str
@@ -120,23 +125,51 @@ def diff(step: dict[str, Any]) -> dict[str, str]:
     return {"before": before, "after": after, "before_header": step["name"], "after_header": step["name"]}
 
 
+def record(module: AnsibleModule, result: dict[str, Any], steps: list[dict[str, Any]]) -> None:
+    """Adds steps to the result, and raises ApusError if one has failed."""
+    effective = [step for step in steps if step["outcome"] in ("planned", "done")]
+    result["changed"] |= bool(effective)
+    result.setdefault("steps", []).extend({key: step[key] for key in ("summary", "changes", "outcome")} for step in steps)
+    if module._diff:
+        result.setdefault("diff", []).extend(diff(step) for step in effective)
+    for step in steps:
+        if step["outcome"] == "failed":
+            raise ApusError(f"{step['summary']} failed: {step['error']}")
+
+
+def move(module: AnsibleModule, client: Client, stops: bool) -> list[dict[str, Any]]:
+    """Moves a VM that is stopped, or that an earlier step stops, to the requested node. Returns the steps."""
+    name, node = module.params["name"], module.params["node"]
+    status = client.request("GET", f"/v1/machines/{name}")
+    if status["state"] != "stopped" and not stops:
+        return []
+    if not module.check_mode:
+        # A move to the owner keeps a new VM there at its first start.
+        client.request("POST", f"/v1/machines/{name}/move", {"node": node})
+    step = {"summary": f"Move VM {name} to {node}", "changes": [], "outcome": "planned" if module.check_mode else "done"}
+    return [] if status.get("owner") == node else [step]
+
+
 def apply(module: AnsibleModule, result: dict[str, Any]) -> None:
     """Applies the options. `result` also describes the completed steps if a later one raises ApusError."""
     options = module.params
     client = Client(options.get)
-    files = [{"name": "task", "text": document(options)}]
-    request = {"files": files, "isPlan": module.check_mode, "restart": options["restart"], "force": options["force"]}
-    steps = client.request("POST", "/v1/apply", request)["steps"]
-    effective = [step for step in steps if step["outcome"] in ("planned", "done")]
-    result["changed"] = bool(effective)
-    result["steps"] = [{key: step[key] for key in ("summary", "changes", "outcome")} for step in steps]
-    if module._diff:
-        result["diff"] = [diff(step) for step in effective]
-    for step in steps:
-        if step["outcome"] == "failed":
-            raise ApusError(f"{step['summary']} failed: {step['error']}")
+
+    def apply_state(state: str) -> list[dict[str, Any]]:
+        files = [{"name": "task", "text": document({**options, "state": state})}]
+        request = {"files": files, "isPlan": module.check_mode, "restart": options["restart"], "force": options["force"]}
+        applied: list[dict[str, Any]] = client.request("POST", "/v1/apply", request)["steps"]
+        record(module, result, applied)
+        return applied
+
+    starts_after_move = options["node"] and options["state"] == "running" and not module.check_mode
+    steps = apply_state("present" if starts_after_move else options["state"])
     is_only_planned = module.check_mode and any(step["action"] == "create" or step["name"] != options["name"] for step in steps)
     if options["state"] != "absent" and not is_only_planned:
+        if options["node"]:
+            record(module, result, move(module, client, stops=options["state"] == "stopped"))
+        if starts_after_move:
+            apply_state("running")
         result["vm"] = vm_facts(client.request("GET", f"/v1/machines/{options['name']}"))
         if result["vm"]["restart_required"] and not options["restart"]:
             module.warn(f"{options['name']} has changes that take effect at its next start. To apply them now, set restart: true.")
@@ -151,6 +184,7 @@ def main() -> None:
             "policy": {"type": "dict"},
             "image": {"type": "raw"},
             "volume": {"type": "str"},
+            "node": {"type": "str"},
             "password_hash": {"type": "str", "no_log": True},
             "user_data": {"type": "str", "no_log": True},
             "restart": {"type": "bool", "default": False},
