@@ -66,7 +66,7 @@ addresses:
 #apiPort: 7060
 
 # The maximum number of concurrent outgoing and incoming migrations.
-# Further migrations are queued.
+# Further migrations are queued. By default, the limits follow the link speed.
 #outgoingMigrations: 2
 #incomingMigrations: 2
 

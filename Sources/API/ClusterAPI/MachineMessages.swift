@@ -94,10 +94,13 @@ public struct IncomingOffer: Hashable, Sendable, Codable {
     public var guest: GuestInfo?
     /// Whether the source can send by a relay; nil from a version before there were any.
     public var hasRelay: Bool?
+    /// How many migrations the source runs at a time; nil from older versions.
+    public var concurrency: Int?
     public init(
         migration: UUID, machine: VirtualMachine, source: NodeName, epoch: UInt64, acceleration: Acceleration, qemuVersion: String,
-        postCopy: Bool, layout: Int? = nil, hasRelay: Bool? = nil, guest: GuestInfo? = nil
+        postCopy: Bool, layout: Int? = nil, hasRelay: Bool? = nil, guest: GuestInfo? = nil, concurrency: Int? = nil
     ) {
+        self.concurrency = concurrency
         self.guest = guest
         self.migration = migration
         self.machine = machine

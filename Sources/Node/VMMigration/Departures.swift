@@ -1,13 +1,17 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import Foundation
 import Logging
 import MigrationRules
+import NodeHost
 import Synchronization
+import VMProcess
 
 /// The migrations that leave this node: so many at a time, in the order in which they were asked for. And what became of the last ones.
 package final class Departures: Sendable {
     private let queue: Mutex<MigrationQueue>
+    private let isTestingLink = Atomic(false)
     private let jobs: JobRegistry
     package let history: MigrationHistory
     package let pausePoint: MigrationPausePoint
@@ -39,7 +43,11 @@ package final class Departures: Sendable {
         queue.withLock { queue in
             queue.add(runner.id)
             jobs.start(job) {
-                await attend()
+                await withDiscardingTaskGroup { group in
+                    group.addTask { await self.observe(runner) }
+                    await attend()
+                    group.cancelAll()
+                }
                 guard let record = await runner.record else { throw CancellationError() }
                 return record
             }
@@ -57,6 +65,41 @@ package final class Departures: Sendable {
     package var sharers: Int { queue.withLock { queue in runners.count { queue.position(of: $0.id) == nil } } }
 
     package func end(_ runner: SourceRunner) { jobs[runner.id]?.detail = nil }
+
+    /// The most migrations that this node runs at the current link speed.
+    package var capacity: Int { queue.withLock { $0.capacity } }
+
+    /// Returns the speed of the migration network in bytes per second; nil if it is unknown.
+    ///
+    /// The link is tested once for a series of migrations, while it is idle, and only for a guest whose transfer outlasts the test.
+    package func linkSpeed(to peer: any PeerOperations, usedBytes: UInt64) async -> UInt64? {
+        guard usedBytes >= 1 << 30 else { return queue.withLock { $0.linkBytesPerSecond } }
+        // Concurrent tests would distort each other.
+        while isTestingLink.exchange(true, ordering: .sequentiallyConsistent) {
+            guard await pause(for: .milliseconds(20)) else { return nil }
+        }
+        defer { isTestingLink.store(false, ordering: .sequentiallyConsistent) }
+        if queue.withLock({ $0.linkBytesPerSecond == nil && !$0.isTransferring }) {
+            do {
+                let speed = try await LinkTest.send(to: peer.openLinkTest())
+                queue.withLock { $0.recordLinkSpeed(bytesPerSecond: speed) }
+            } catch { logger.info("failed to measure the migration network", metadata: ["reason": "\(error)"]) }
+        }
+        return queue.withLock { $0.linkBytesPerSecond }
+    }
+
+    /// Reports the progress of a migration to the queue until the switchover.
+    private func observe(_ runner: SourceRunner) async {
+        let usedBytes = runner.local.touchedBytes
+        while await pause(for: .milliseconds(100)) {
+            let progress = await runner.status.progress
+            guard [.queued, .preparing, .transferring].contains(progress.phase) else { return }
+            // A long drain must not time out the migrations at the end of its queue.
+            if progress.phase == .queued, queue.withLock({ $0.isTransferring }) { runner.tell(.working) }
+            queue.withLock { $0.observe(runner.id, progress, usedBytes: usedBytes) }
+            admit()
+        }
+    }
 
     private func admit() {
         let admitted = queue.withLock { $0.admit() }.compactMap { self[$0] }

@@ -298,7 +298,7 @@ package actor SourceRunner {
                 IncomingOffer(
                     migration: id, machine: local.machine, source: tools.node, epoch: rules.epoch, acceleration: tools.acceleration,
                     qemuVersion: tools.qemuVersion, postCopy: order.postCopy, layout: local.process.layout.rawValue, hasRelay: true,
-                    guest: await local.guestInfo))
+                    guest: await local.guestInfo, concurrency: tools.departures?.capacity))
             try await isReached
             let way = try await transfer.open(ready, at: order.destination, for: local)
             transfer.way = await setup.map { way }
@@ -538,6 +538,8 @@ package struct SourceTools: Sendable {
     package var peerWithLongTimeout: any PeerOperations
     /// Grows the thin disks before the destination opens them.
     package var growDisks: @Sendable () async throws -> Void = {}
+    /// The queue of the node, which knows the link speed; nil in a validation test.
+    package var departures: Departures?
     var ownership: any OwnershipLog
     /// Whether machines may run on this node at all now.
     var mayRun: @Sendable () async -> Bool

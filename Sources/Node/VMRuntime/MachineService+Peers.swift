@@ -78,7 +78,7 @@ extension MachineService: PeerOperations {
         // Those that have arrived stay in the list for a moment, for late frames. One more may be prepared: its source begins with it while the last
         // one switches over.
         let receiving = await roster.askAll { await $0.stored.incoming != nil }.values.count { $0 }
-        guard receiving <= configuration.incomingMigrations else {
+        guard receiving <= MigrationQueue.incomingLimit(configured: configuration.incomingMigrations, offered: offer.concurrency) else {
             throw error(
                 .busy,
                 "\(node) has reached its limit of concurrent incoming migrations (\(receiving)). "

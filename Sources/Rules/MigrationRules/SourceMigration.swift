@@ -297,7 +297,7 @@ extension SourceMigration {
             now - max(start, lastWork) > timeout || now - start > MigrationTimeouts.limit(for: timeout)
         }
         switch phase {
-        case .queued where inPhase > Deadline.queue:
+        case .queued where now - max(enteredPhase, lastWork) > Deadline.queue:
             enter(.failed, at: now)
             return [.finish(.kept(.deadline("The migration timed out after waiting an hour for other migrations to finish.")))]
         case .preparing where hasTimedOut(timeouts.preparing, since: enteredPhase):

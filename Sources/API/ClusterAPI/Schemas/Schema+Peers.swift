@@ -6,6 +6,7 @@ extension IncomingOffer: Described {
     public static var notes: [String: Note] {
         [
             "layout": .init(.integer(minimum: 1), "Device layout that the VM was booted with. Absent for layout 1."),
+            "concurrency": "How many migrations the source runs at a time.",
             "hasRelay": "Whether the source can send through a relay.",
         ]
     }

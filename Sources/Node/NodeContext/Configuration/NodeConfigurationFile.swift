@@ -110,7 +110,7 @@ public enum NodeConfigurationFile {
         if !(1...65_535).contains(configuration.apiPort) {
             return "apiPort: \(configuration.apiPort) is not a valid TCP port. Use 1 to 65535."
         }
-        if configuration.outgoingMigrations < 1 || configuration.incomingMigrations < 1 {
+        if configuration.outgoingMigrations ?? 1 < 1 || configuration.incomingMigrations ?? 1 < 1 {
             return "outgoingMigrations and incomingMigrations: must be at least 1."
         }
         // sun_path holds 108 bytes (unix(7)); machine folders add up to 90.

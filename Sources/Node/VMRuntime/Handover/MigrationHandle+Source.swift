@@ -53,6 +53,7 @@ extension MigrationHandle {
             streams: streams(of: local), acceleration: local.process.acceleration, qemuVersion: host.qemuVersion, logger: logger)
         let preparing = MigrationTimeouts(memoryBytes: UInt64(local.machine.definition.memoryMiB) << 20).preparing
         sourceTools.peerWithLongTimeout = peers.client(of: order.destination, waiting: MigrationTimeouts.limit(for: preparing)) ?? peer
+        sourceTools.departures = tools.departures
         sourceTools.growDisks = { [weak self] in
             if let self { try await MigrationDiskGrowth.grow(self, for: order, to: peer) }
         }

@@ -15,10 +15,10 @@ public struct NodeConfiguration: Hashable, Sendable, Codable {
     public var machineUser: String
     /// As of ``NodeSettings/machineIDs``; nil for the standard ones.
     public var machineIDs: UserIDRange?
-    /// Migrations that this node sends at a time; more wait.
-    public var outgoingMigrations: Int
-    /// Migrations that this node receives at a time; more wait.
-    public var incomingMigrations: Int
+    /// Migrations that this node sends at a time; more wait. nil derives the limit from the link speed.
+    public var outgoingMigrations: Int?
+    /// Migrations that this node receives at a time; more wait. nil derives the limit from the link speed.
+    public var incomingMigrations: Int?
     /// See ``NodeSettings/acceleration``; nil for `auto`.
     public var acceleration: AccelerationSetting?
     /// See ``NodeSettings/vhostNet``; nil for true.
@@ -27,7 +27,7 @@ public struct NodeConfiguration: Hashable, Sendable, Codable {
     public init(
         cluster: String, node: NodeName, nodes: [NodeAddress], apiPort: Int = 7060, san: SANConfiguration?,
         directories: NodeDirectories = NodeDirectories(), machineUser: String = "apus-qemu",
-        machineIDs: UserIDRange? = nil, outgoingMigrations: Int = 2, incomingMigrations: Int = 2
+        machineIDs: UserIDRange? = nil, outgoingMigrations: Int? = 2, incomingMigrations: Int? = 2
     ) {
         self.cluster = cluster
         self.node = node

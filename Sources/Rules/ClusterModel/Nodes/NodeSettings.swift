@@ -13,9 +13,9 @@ public struct NodeSettings: Hashable, Sendable, Codable {
     /// The users that machines run as, each as one of its own.
     public var machineIDs = UserIDRange.standard
     /// Migrations that this node sends at a time; more wait.
-    public var outgoingMigrations = 2
+    public var outgoingMigrations: Int?
     /// Migrations that this node receives at a time; more wait.
-    public var incomingMigrations = 2
+    public var incomingMigrations: Int?
     /// nil: the host has none, or it is not the cluster's to use.
     public var watchdog: WatchdogSettings?
     public var console = ConsoleSettings()
@@ -40,8 +40,8 @@ public struct NodeSettings: Hashable, Sendable, Codable {
         directories = try container.decodeIfPresent(NodeDirectories.self, forKey: .directories) ?? directories
         machineUser = try container.decodeIfPresent(String.self, forKey: .machineUser) ?? machineUser
         machineIDs = try container.decodeIfPresent(UserIDRange.self, forKey: .machineIDs) ?? machineIDs
-        outgoingMigrations = try container.decodeIfPresent(Int.self, forKey: .outgoingMigrations) ?? outgoingMigrations
-        incomingMigrations = try container.decodeIfPresent(Int.self, forKey: .incomingMigrations) ?? incomingMigrations
+        outgoingMigrations = try container.decodeIfPresent(Int.self, forKey: .outgoingMigrations)
+        incomingMigrations = try container.decodeIfPresent(Int.self, forKey: .incomingMigrations)
         watchdog = try container.decodeIfPresent(WatchdogSettings.self, forKey: .watchdog)
         console = try container.decodeIfPresent(ConsoleSettings.self, forKey: .console) ?? console
         acceleration = try container.decodeIfPresent(AccelerationSetting.self, forKey: .acceleration) ?? acceleration
