@@ -28,7 +28,7 @@
 --- {name: vm, policy: {failures: 3/6h, failback: 22-6, drain: quick}}
 --- {name: vm, policy: {after: [win, dc], ready: agent, readyTimeout: 2min, balance: false, drain: save}}
 --- {name: vm, policy: {ready: "port:389", failback: always, drain: stop}}
---- {name: vm, policy: {ready: 120s, readyTimeout: 300s, after: []}}
+--- {name: vm, policy: {ready: 120s, readyTimeout: 300s, drainDowntime: 1.5s, after: []}}
 --- {name: vm, policy: {}}
 --- {kind: backup-plan, name: nightly, repository: /REPOSITORY, tag: unused}
 --- {kind: backup-plan, name: nightly, repository: /REPOSITORY, tag: unused, vms: [vm, dc], at: "3:15", every: 4h, timeZone: Europe/Berlin}

@@ -1,6 +1,7 @@
 import ClusterModel
 import ClusterRules
 import Executors
+import Foundation
 import Testing
 
 @testable import Failover
@@ -155,7 +156,7 @@ struct FailoverCoordinatorTests {
 
     // MARK: Maintenance
 
-    @Test("a drain migrates live, waits for the migration, falls back to a quick one, and ends when the node is empty")
+    @Test("a drain migrates live, waits for the migration, retries live, and ends when the node is empty")
     func drain() async throws {
         await hosts.set { $0.withoutMemory = [n1.name] }
         try await log.commit(.pauseNode(node: n3.id, drain: true, reason: "Maintenance."))
@@ -163,12 +164,73 @@ struct FailoverCoordinatorTests {
         await hosts.set { $0.migrating = [web] }
         await maintain(rounds: 3)
         await hosts.set { $0.migrating = [] }
-        await maintain()
-        #expect(await hosts.actions == [.migrate(web, to: n2.name, .live), .migrate(web, to: n2.name, .quick)])
+        await maintain(rounds: 2)
+        #expect(await hosts.actions == [.migrate(web, to: n2.name, .live), .migrate(web, to: n2.name, .live)])
         #expect(await log.state.nodes[n3.id]?.service == .draining)
         try await log.commit(.changeOwner(change: OwnerChange(machine: web, from: n3.id, to: n2.id, epoch: 2, cause: .migration)))
         await maintain()
         #expect(await log.submitted.contains(.nodeDrained(node: n3.id)))
+    }
+
+    @Test(
+        "a drain stays within the VM's downtime limit, gives up with one error, and starts again on request",
+        arguments: [(5_000, 1, [300, 300, 5_000]), (60_000, 30, [300, 60_000, 60_000]), (100, 30, [100, 100, 100])])
+    func drainDowntime(limit: Int, failingPass: Int, expected: [Int]) async throws {
+        var policy = MachinePolicy()
+        policy.drainDowntimeMilliseconds = limit
+        let setPolicy = ClusterCommand.setPolicy(machine: web, policy: policy)
+        #expect(setPolicy.level == ClusterState.migrationLevel)
+        await hosts.set { $0.failingPass = failingPass }
+        try await log.commit(.raiseLevel(level: ClusterState.migrationLevel), setPolicy)
+        for request in 1...2 {
+            try await log.commit(.pauseNode(node: n3.id, drain: true, reason: "Maintenance."))
+            await maintain(rounds: 30)
+            #expect(await hosts.requests.dropFirst(3 * (request - 1)).map(\.maxBlackoutMilliseconds) == expected)
+            #expect(await log.notes.filter { $0.severity == .error }.count == request)
+        }
+        #expect(await hosts.requests.allSatisfy { $0.kind == .live })
+        #expect(await log.notes.last?.cause?.contains("Last error: The transfer failed.") == true)
+        try await log.commit(.setPolicy(machine: web, policy: MachinePolicy(departure: .quick)))
+        await maintain()
+        #expect(await hosts.requests.last?.kind == .quick)
+    }
+
+    @Test("the drain of a host that shuts down does not fail, because the node still has to stop its guests")
+    func drainAtShutdown() async throws {
+        try await log.commit(.pauseNode(node: n3.id, drain: true, reason: "Shutdown.", untilUp: true))
+        await maintain(rounds: 30)
+        #expect(await log.notes.map(\.severity) == [.warning])
+    }
+
+    private func beginUpdate() async throws {
+        try await log.commit(
+            .beginUpdate(update: ClusterUpdate(id: UUID(), nodes: [n3.id], packages: nil, isForSome: true, beganAt: clock.wallTime)))
+    }
+
+    @Test("an update waits for hours while its drain makes progress, and stops after 30 minutes without progress")
+    func longDrain() async throws {
+        await hosts.set { $0.migrating = [web] }
+        try await beginUpdate()
+        for _ in 0..<12 {
+            await hosts.set { $0.sentBytes += 1 << 30 }
+            await maintain()
+            clock.advance(by: .seconds(1_200))
+            await maintain()
+        }
+        #expect(await log.state.update?.isUnderWay == true)
+        clock.advance(by: .seconds(1_200))
+        await maintain()
+        #expect(await log.state.update?.problem?.contains("all VMs have migrated off n3") == true)
+    }
+
+    @Test("an update stops with the reason when its drain gives up, and the next update tries again")
+    func updateWithFailedDrain() async throws {
+        for update in 1...2 {
+            try await beginUpdate()
+            await maintain(rounds: 30)
+            #expect(await log.state.update?.problem?.contains("3 migrations of web failed.") == true)
+            #expect(await hosts.requests.count == 3 * update)
+        }
     }
 
     @Test("a VM leaves a node that has lost its storage for a while, after the node's registration was removed", arguments: [false, true])

@@ -326,6 +326,7 @@ interface MachineLoad {
 interface MachinePolicy {
   apart?: string  // Anti-affinity group: VMs with the same value run on different nodes.
   departure?: Departure  // How the VM leaves a node that is drained. Absent for live migration.
+  drainDowntimeMilliseconds?: number  // The longest predicted downtime of a live migration in a drain. Absent for 5000.
   failback?: { from: number, to: number }  // Hours of the day during which the VM fails back to its preferred owner. Absent for no failback.
   failureLimit?: { count: number, hours: number }  // After this many failovers within this many hours, the VM stays stopped until an administrator acts.
   isExcludedFromBalancing?: boolean  // Whether balancing must not migrate the VM.

@@ -17,7 +17,7 @@ import { useCluster, useStore } from '../state/store.js'
 import { inactiveReason, machineCondition } from '../words/conditions.js'
 import { afterCrash, firmwareOf, sendersOf } from '../words/machine-fields.js'
 import { bandwidth, bytes, counted, listed, mebibytes, percent } from '../words/numbers.js'
-import { drainActionOf, drainActions, readinessLabel } from '../words/policy.js'
+import { drainLabel, readinessLabel } from '../words/policy.js'
 import { roleText } from '../words/replication.js'
 import { Guest } from './guest.js'
 import { History } from './load-history.js'
@@ -130,7 +130,7 @@ const Settings = ({ machine: { machine: { definition }, policy, replication } })
   h('dt', 'CPU model'), h('dd', definition.cpuModel),
   h('dt', 'Machine type'), h('dd', `${definition.machineType}, ${firmwareOf(definition)}`),
   h('dt', 'On crash'), h('dd', afterCrash(definition)),
-  h('dt', 'On node drain'), h('dd', drainActions[drainActionOf(policy)]),
+  h('dt', 'On node drain'), h('dd', drainLabel(policy)),
   policy?.startAfter && together(h('dt', 'Starts after'), h('dd', listed(policy.startAfter))),
   policy?.readiness && together(h('dt', 'Ready when'), h('dd', readinessLabel(policy.readiness))),
   policy?.isExcludedFromBalancing && together(h('dt', 'Balancing'), h('dd', 'Excluded')),

@@ -6,7 +6,7 @@ import { isOn, machinesByOwner, memoryOf, nameOf } from '../state/machines.js'
 import { order } from '../state/orders.js'
 import { useCluster } from '../state/store.js'
 import { counted, listed, mebibytes } from '../words/numbers.js'
-import { drainActionOf, drainActions } from '../words/policy.js'
+import { drainLabel } from '../words/policy.js'
 import { ShellLine, Wizard } from './wizard.js'
 
 /**
@@ -41,7 +41,7 @@ function Forecast({ name, machines, others }) {
       h('tbody', machines.map(machine => h('tr', { key: nameOf(machine) },
         h('th', { scope: 'row' }, nameOf(machine)),
         h('td.number', mebibytes(memoryOf([machine]))),
-        h('td', reasonToStay(machine, others) ?? drainActions[drainActionOf(machine.policy)]))))),
+        h('td', reasonToStay(machine, others) ?? drainLabel(machine.policy)))))),
     h(ShellLine, { command: `apus node pause ${name} --drain` }))
 }
 

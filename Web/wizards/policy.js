@@ -74,7 +74,7 @@ function limitLabel(choice) {
 }
 
 /** @param {Props} props */
-function Failover({ policy: { startsByItself, priority, departure, savesOnDrain, failureLimit, failback }, set }) {
+function Failover({ policy: { startsByItself, priority, departure, savesOnDrain, drainDowntimeMilliseconds, failureLimit, failback }, set }) {
   const limit = failureLimit ? `${failureLimit.count}/${failureLimit.hours}` : ''
   const hours = failback ? `${failback.from}-${failback.to}` : ''
   return together(
@@ -89,6 +89,11 @@ function Failover({ policy: { startsByItself, priority, departure, savesOnDrain,
     h(ChoiceField, {
       label: 'On node drain', value: drainActionOf({ departure, savesOnDrain }), options: Object.entries(drainActions),
       set: value => set({ departure: value === 'save' ? 'stop' : /** @type {Departure} */ (value), savesOnDrain: value === 'save' || undefined }),
+    }),
+    (departure ?? 'live') === 'live' && h(TextField, {
+      label: 'Drain downtime limit (ms)', hint: 'A drain stops if it would have to pause the VM for longer.',
+      value: String(drainDowntimeMilliseconds ?? ''), set: text => set({ drainDowntimeMilliseconds: text ? Number(text) : undefined }),
+      unit: 'ms', attributes: { placeholder: '5000' },
     }),
     h(ChoiceField, {
       label: 'Failover limit', value: limit,

@@ -6,6 +6,16 @@ export const drainActions = {
 /** @param {Pick<MachinePolicy, 'departure' | 'savesOnDrain'>} [policy] */
 export const drainActionOf = policy => policy?.departure === 'stop' && policy.savesOnDrain ? 'save' : policy?.departure ?? 'live'
 
+/**
+ * Describes the drain action of a VM, with its downtime limit if one is set.
+ * @param {MachinePolicy} [policy]
+ */
+export function drainLabel(policy) {
+  const action = drainActionOf(policy)
+  const limit = action === 'live' && policy?.drainDowntimeMilliseconds
+  return drainActions[action] + (limit ? `, downtime limit ${limit / 1000} s` : '')
+}
+
 /** The labels of the readiness checks. */
 export const readinessKinds = {
   running: 'The VM is running', agent: 'The guest agent responds', port: 'A TCP port is open', delay: 'A delay has passed',

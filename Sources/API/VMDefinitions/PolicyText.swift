@@ -60,10 +60,13 @@ public enum PolicyText {
                 throw wrong("live, quick, stop or save")
             }
             policy.departure = departure == .live ? nil : departure
+        case "draindowntime":
+            guard let limit = Quantity.duration(value, in: .milliseconds) else { throw wrong("a time from 1ms to 10min") }
+            policy.drainDowntimeMilliseconds = limit == MachinePolicy.defaultDrainDowntimeMilliseconds ? nil : limit
         default:
             throw invalid(
                 "Unknown setting \"\(key)\". Valid settings: start, priority, owners, prefer, apart, together, failures, failback, drain, "
-                    + "after, ready, readyTimeout, balance, "
+                    + "drainDowntime, after, ready, readyTimeout, balance, "
                     + VMDefinitionFile.settings.map(\.key).joined(separator: ", ") + ".")
         }
         if let mistake = policy.mistake { throw invalid(mistake) }
@@ -86,6 +89,8 @@ public enum PolicyText {
     public static func settings(of policy: MachinePolicy) -> [String] {
         func list(_ nodes: [NodeName], _ none: String) -> String { nodes.isEmpty ? none : nodes.map(\.rawValue).joined(separator: ",") }
         let failback = policy.failback.map { $0 == .always ? "always" : "\($0.from)-\($0.to)" } ?? "never"
+        let downtime = policy.drainDowntimeLimit
+        let drainDowntime = downtime.isMultiple(of: 1_000) ? "\(downtime / 1_000)s" : "\(downtime)ms"
         return [
             "start=\(policy.startsByItself ? "auto" : "manual")", "priority=\(policy.priority.rawValue)",
             "owners=\(list(policy.possibleOwners, "any"))", "prefer=\(list(policy.preferredOwners, "none"))",
@@ -96,6 +101,7 @@ public enum PolicyText {
             "apart=\(policy.apart ?? "none")", "together=\(policy.together ?? "none")",
             "failures=\(policy.failureLimit.map { "\($0.count)/\($0.hours)h" } ?? "any")", "failback=\(failback)",
             policy.departure == .stop && policy.savesOnDrain == true ? "drain=save" : "drain=\((policy.departure ?? .live).rawValue)",
+            "drainDowntime=\(drainDowntime)",
         ]
     }
 }

@@ -13,27 +13,31 @@ extension FailoverCoordinator {
         let left = misses.nodes.union(draining.map(\.id))
         let names = Set(left.flatMap { state.machines(ownedBy: $0) }.map(\.name))
         departures = departures.filter { names.contains($0.key) }
+        failedDrains = failedDrains.filter { state.nodes[$0.key]?.service == .draining }
         for node in draining { await drain(node, state) }
     }
 
     /// Orders what is not under way yet. The node itself sends only so many at a time.
     private func drain(_ node: ClusterNode, _ state: ClusterState) async {
         let known: [VMStatus]
-        let underWay: Set<VMName>
+        let migrations: [MigrationStatus]
         do throws(APIError) {
             // In this order: a machine that leaves between the two answers must not seem to stay.
-            underWay = try await nodes.migratingMachines(on: node.name)
+            migrations = try await nodes.migrations(from: node.name)
             known = try await nodes.machines(on: node.name)
         } catch { return logger.info("a draining node does not respond", metadata: ["node": "\(node.name)", "reason": "\(error)"]) }
         let running = known.filter { $0.runs(on: node) }
         guard !running.isEmpty else {
             // What arrives yet is sent on when it is there.
             guard !known.contains(where: { $0.state == .incoming || $0.mightRun(on: node, in: state) }) else { return }
+            // A source still sends dirty bitmaps or post-copy memory after the switchover.
+            guard !migrations.contains(where: { $0.record == nil && $0.order.site == nil }) else { return }
             _ = await log.submit(.nodeDrained(node: node.id))
             return
         }
         // The node shuts down its guests, and powers off those that do not respond.
         guard !ClusterShutdown.isInProgress(in: state) else { return }
+        let underWay = Set(migrations.filter { $0.record == nil }.map(\.order.vm))
         let staying = running.compactMap { state.machines[$0.machine.name] }.filter { !underWay.contains($0.name) }
         // The node itself shuts them down; see `ClusterFollower.shutDownForDraining`.
         for machine in staying where machine.policy?.departure == .stop && !machine.isSavedByDrain(of: node) {
@@ -45,22 +49,64 @@ extension FailoverCoordinator {
                 because: "The guest has not shut down. Power it off with: apus vm stop \(machine.name) --force"
             )
         }
-        let leaving = staying.filter { $0.policy?.departure != .stop }
-        let placement = place(leaving, on: await facts(state), beside: state.machines.values)
-        for (machine, policy) in leaving.map({ ($0.name, $0.policy) }).sorted(by: { $0.0 < $1.0 }) {
-            guard let destination = placement.nodes[machine].flatMap({ state.nodes[$0]?.name }) else {
-                await noteStay(machine, of: node.id, state, because: placement.left[machine] ?? "No other node can run the VM.")
-                continue
-            }
-            // A guest that changes memory faster than the link carries does not get through live.
-            let isFirst = departures[machine, default: Departure()].orders == 0
-            let kind: MigrationKind = isFirst && policy?.departure != .quick ? .live : .quick
-            let order = MigrationOrder(vm: machine, from: node.name, destination: destination, kind: kind)
-            do throws(APIError) {
-                try await nodes.startMigration(order, on: node.name)
-                departures[machine, default: Departure()].orders += 1
-            } catch { await noteStay(machine, of: node.id, state, because: error.message) }
+        let leaving = staying.filter { $0.policy?.departure != .stop }.sorted { $0.name < $1.name }
+        let failures = await migrate(leaving, off: node, state, history: migrations.compactMap(\.record))
+        // A host that shuts down stops the guests that remain.
+        guard !failures.isEmpty, underWay.isEmpty, node.isRestarting != true else {
+            failedDrains[node.id] = nil
+            return
         }
+        let others = failures.count > 1 ? " In total, \(failures.count) VMs cannot migrate. See: apus events" : ""
+        let failure = FailedDrain(request: DrainRequest(for: node.id, in: state), reason: failures[0] + others)
+        guard failedDrains[node.id]?.request != failure.request,
+            await note(DrainRequest.failureMessage(for: node.name), of: node.id, because: failure.reason, .error)
+        else { return }
+        failedDrains[node.id] = failure
+    }
+
+    /// Starts the migrations that are due.
+    ///
+    /// - Returns: The reason for each VM that the drain has given up on; empty while it is still trying another VM.
+    private func migrate(
+        _ machines: [ClusterMachine], off node: ClusterNode, _ state: ClusterState, history: [MigrationRecord]
+    ) async -> [String] {
+        let request = DrainRequest(for: node.id, in: state)
+        let placement = place(machines, on: await facts(state), beside: state.machines.values)
+        var failures: [String] = []
+        var isTrying = false
+        for machine in machines {
+            let name = machine.name
+            let last = history.first { $0.order.vm == name }
+            switch departures[name, default: Departure()].attempts.next(for: machine, request: request, last: last, at: clock.now) {
+            case .wait:
+                isTrying = true
+                if let last, last.outcome != .completed { await noteStay(name, of: node.id, state, because: last.message) }
+            // The node lists a VM for a moment after it has migrated.
+            case .giveUp where last?.outcome == .completed: isTrying = true
+            case .giveUp(let reason):
+                failures.append(reason)
+                await noteStay(name, of: node.id, state, because: last?.message ?? reason)
+            case .migrate(let kind, let downtime):
+                guard let destination = placement.nodes[name].flatMap({ state.nodes[$0]?.name }) else {
+                    await noteStay(name, of: node.id, state, because: placement.left[name] ?? "No other node can run the VM.")
+                    continue
+                }
+                let order = MigrationOrder(
+                    vm: name, from: node.name, destination: destination, kind: kind, maxBlackoutMilliseconds: downtime)
+                do throws(APIError) {
+                    try await nodes.startMigration(order, on: node.name)
+                    departures[name, default: Departure()].attempts.recordStart()
+                    isTrying = true
+                } catch { await noteStay(name, of: node.id, state, because: error.message) }
+            }
+        }
+        return isTrying ? [] : failures
+    }
+
+    /// A drain that cannot complete until an administrator acts.
+    struct FailedDrain {
+        var request: DrainRequest
+        var reason: String
     }
 
     /// Tells the history once for each reason.
@@ -72,8 +118,7 @@ extension FailoverCoordinator {
 
     /// How a machine is getting away from a node that is drained, or cannot serve it.
     struct Departure {
-        /// Migrations that were accepted. More than one: those before failed.
-        var orders = 0
+        var attempts = DrainAttempts()
         var problem: String?
         /// Since when the guest has been expected to shut down.
         var since: Duration?

@@ -31,8 +31,10 @@ private struct APINodes: ClusterNodes, NodeComponent {
 
     func facts(of node: NodeName) async throws(APIError) -> NodeFacts { try await operations(of: node, seconds: 2).facts() }
     func machines(on node: NodeName) async throws(APIError) -> [VMStatus] { try await operations(of: node).ownMachines() }
-    func migratingMachines(on node: NodeName) async throws(APIError) -> Set<VMName> {
-        Set(try await operations(of: node).ownMigrations().filter { $0.record == nil }.map(\.order.vm))
+    func migrations(from node: NodeName) async throws(APIError) -> [MigrationStatus] { try await operations(of: node).ownMigrations() }
+    func tasks(of name: NodeName) async throws(APIError) -> [ClusterTask] {
+        if name == node { return await environment.jobs.tasks() }
+        return try await client(of: name, seconds: 5).call(Endpoints.ownTasks)
     }
     func startMigration(_ order: MigrationOrder, on node: NodeName) async throws(APIError) {
         _ = try await operations(of: node).startMigration(order)

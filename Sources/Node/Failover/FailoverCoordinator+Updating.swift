@@ -22,7 +22,10 @@ extension FailoverCoordinator {
             for: node, progress, hasMachines: await hasMachines(node, state), in: update,
             isReturning: state.machines.values.contains { $0.isReturning == true && $0.desired == .running })
         if step == .finish, let trouble = await trouble(with: node, state) { step = .wait(for: trouble) }
-        if updating?.step != step { updating = (step, clock.now) }
+        if let failure = failedDrains[node.id], failure.request == DrainRequest(for: node.id, in: state) {
+            step = .stop(because: "\(DrainRequest.failureMessage(for: node.name)) \(failure.reason)")
+        }
+        if await hasProgressed(node, state) || updating?.step != step { updating = (step, clock.now) }
         let minutes = if case .wait(_, let minutes) = step { minutes } else { 30 }
         let isLate = updating.map { clock.now - $0.since > .seconds(60 * minutes) } ?? false
         do {
@@ -51,6 +54,29 @@ extension FailoverCoordinator {
             logger.error("failed to update a host", metadata: ["node": "\(node.name)", "reason": "\(reason)"])
             _ = await log.submit(.endUpdate(problem: reason))
         }
+    }
+
+    /// The state of the drain or failback that an update waits for. Any change restarts the timeout of the step.
+    struct UpdateProgress: Equatable {
+        var remainingVMs: Set<String>
+        /// The progress of each migration and disk copy of these VMs, by task.
+        var completedBytes: [UUID: UInt64] = [:]
+    }
+
+    private func hasProgressed(_ node: ClusterNode, _ state: ClusterState) async -> Bool {
+        let isDraining = node.service == .draining && node.presence == .up
+        let remaining = state.machines.values.filter { isDraining ? $0.owner == node.id : $0.isReturning == true }
+        var current = UpdateProgress(remainingVMs: Set(remaining.map(\.name.rawValue)))
+        // A failback is retried without limit, so its bytes do not count as progress.
+        if isDraining {
+            // A node that does not respond makes no progress, and the step times out.
+            guard let tasks = try? await nodes.tasks(of: node.name) else { return false }
+            for task in tasks where task.endedAt == nil && current.remainingVMs.contains(task.subject) {
+                current.completedBytes[task.id] = task.completedBytes
+            }
+        }
+        defer { updateProgress = current }
+        return current != updateProgress
     }
 
     /// Also when it does not say: draining a node that has none is soon over.

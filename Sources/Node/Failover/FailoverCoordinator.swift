@@ -29,12 +29,15 @@ package actor FailoverCoordinator {
     private var stranded: [VMName: String] = [:]
     /// The VMs that are being moved off a node.
     var departures: [VMName: Departure] = [:]
+    /// The drains that have given up on a VM.
+    var failedDrains: [NodeID: FailedDrain] = [:]
     /// The VMs that cannot fail back, with the reason that was last reported.
     var returnProblems: [VMName: String] = [:]
     var misses = Misses()
     var runningVMs = RunningVMIndex()
-    /// The current step of the rolling update, and when it started.
+    /// The current step of the rolling update, and when it started or last made progress.
     var updating: (step: UpdateStep, since: Duration)?
+    var updateProgress: UpdateProgress?
     /// Since when each node has accepted VMs, as far as this leader has seen.
     var wellSince: [NodeID: Duration] = [:]
     private var quarantine = QuarantineTimer()

@@ -6,13 +6,21 @@ import ClusterRules
 protocol ClusterNodes: Sendable {
     func facts(of node: NodeName) async throws(APIError) -> NodeFacts
     func machines(on node: NodeName) async throws(APIError) -> [VMStatus]
-    /// The VMs that are being migrated off the node.
-    func migratingMachines(on node: NodeName) async throws(APIError) -> Set<VMName>
+    /// The outgoing migrations of the node: those in progress, then the finished ones, newest first.
+    func migrations(from node: NodeName) async throws(APIError) -> [MigrationStatus]
+    func tasks(of node: NodeName) async throws(APIError) -> [ClusterTask]
     func startMigration(_ order: MigrationOrder, on node: NodeName) async throws(APIError)
     /// Asks a node to remove the registration of another node from the volumes. Returns the proof.
     func fence(_ order: FenceOrder, through node: NodeName) async throws(APIError) -> String
     func hostUpdate(of node: NodeName) async throws(APIError) -> HostUpdate
     func perform(_ work: HostWork, on node: NodeName) async throws(APIError)
+}
+
+extension ClusterNodes {
+    /// The VMs that are being migrated off the node.
+    func migratingMachines(on node: NodeName) async throws(APIError) -> Set<VMName> {
+        Set(try await migrations(from: node).filter { $0.record == nil }.map(\.order.vm))
+    }
 }
 
 /// The shared disks and the fence devices, as this node reaches them.

@@ -89,7 +89,8 @@ actor SimulatedFailover: LeaderLog, ClusterNodes, FencingDevices, StorageHeartbe
 
     private static let unused = APIError(.refused, "A failover does not send this request.")
     func machines(on node: NodeName) throws(APIError) -> [VMStatus] { throw Self.unused }
-    func migratingMachines(on node: NodeName) throws(APIError) -> Set<VMName> { throw Self.unused }
+    func tasks(of node: NodeName) throws(APIError) -> [ClusterTask] { throw Self.unused }
+    func migrations(from node: NodeName) throws(APIError) -> [MigrationStatus] { throw Self.unused }
     func startMigration(_ order: MigrationOrder, on node: NodeName) throws(APIError) { throw Self.unused }
     func hostUpdate(of node: NodeName) throws(APIError) -> HostUpdate { throw Self.unused }
     func perform(_ work: HostWork, on node: NodeName) throws(APIError) { throw Self.unused }

@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import ClusterRules
+import Foundation
 import NodeStorage
 
 @testable import Failover
@@ -24,12 +25,18 @@ actor MemoryHosts: ClusterNodes, FencingDevices, StorageHeartbeats {
         /// What the heartbeat of a lost node reports; nil if it has stopped.
         var heartbeat: StorageHeartbeat.Condition?
         var migrating: Set<VMName> = []
+        /// What each running migration has sent.
+        var sentBytes: UInt64 = 0
+        /// The pass in which the other migrations have failed.
+        var failingPass = 1
     }
 
     private let log: MemoryLog
     private let clock: TestClock
     private var faults = Faults()
     private var observation: HeartbeatObservation?
+    private let migrationID = UUID()
+    private(set) var requests: [MigrationOrder] = []
     private(set) var actions: [Action] = []
 
     init(log: MemoryLog, clock: TestClock) { (self.log, self.clock) = (log, clock) }
@@ -51,8 +58,28 @@ actor MemoryHosts: ClusterNodes, FencingDevices, StorageHeartbeats {
             .map { VMStatus(machine: $0.machine, state: .running, owner: node, epoch: $0.epoch, processID: 100, note: nil) }
     }
 
-    func migratingMachines(on node: NodeName) -> Set<VMName> { faults.migrating }
+    func migrations(from node: NodeName) -> [MigrationStatus] {
+        requests.reversed().map { order in
+            let failure = MigrationRecord(
+                id: migrationID, order: order, source: node, outcome: .failed, owner: node, isRunning: true, startedAt: Date(),
+                totalMilliseconds: 1, passes: faults.failingPass, message: "The transfer failed.")
+            let isRunning = faults.migrating.contains(order.vm)
+            return MigrationStatus(
+                id: migrationID, order: order, source: node, progress: MigrationProgress(phase: isRunning ? .transferring : .failed),
+                record: isRunning ? nil : failure)
+        }
+    }
+
+    func tasks(of node: NodeName) -> [ClusterTask] {
+        faults.migrating.map { vm in
+            var task = ClusterTask(id: migrationID, kind: .migration, subject: vm.rawValue, node: node, title: "", startedAt: Date())
+            task.completedBytes = faults.sentBytes
+            return task
+        }
+    }
+
     func startMigration(_ order: MigrationOrder, on node: NodeName) {
+        requests.append(order)
         actions.append(.migrate(order.vm, to: order.destination, order.kind))
     }
 
@@ -62,7 +89,7 @@ actor MemoryHosts: ClusterNodes, FencingDevices, StorageHeartbeats {
         return "The registration was removed."
     }
 
-    func hostUpdate(of node: NodeName) throws(APIError) -> HostUpdate { throw APIError(.refused, "These hosts have no packages.") }
+    func hostUpdate(of node: NodeName) async -> HostUpdate { HostUpdate(update: await log.state.update?.id, phase: .due) }
     func perform(_ work: HostWork, on node: NodeName) throws(APIError) { throw APIError(.refused, "These hosts have no packages.") }
 
     // MARK: Devices

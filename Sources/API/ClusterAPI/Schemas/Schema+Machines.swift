@@ -159,6 +159,7 @@ extension MachinePolicy: Described {
             "preferredOwners": "Preferred owner nodes, most preferred first.",
             "apart": "Anti-affinity group: VMs with the same value run on different nodes.",
             "together": "Affinity group: VMs with the same value run on the same node.",
+            "drainDowntimeMilliseconds": "The longest predicted downtime of a live migration in a drain. Absent for 5000.",
             "savesOnDrain": "With the departure `stop`: the VM is saved instead of shut down.",
             "startAfter": "VMs that must be ready before this VM starts automatically. Absent for none.",
             "readiness": "Check that this VM must pass before its dependents start. Absent if it only has to run.",

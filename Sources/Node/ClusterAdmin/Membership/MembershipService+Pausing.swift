@@ -35,7 +35,13 @@ extension MembershipService {
         return try await following(node, since: first, engine, report) { state in
             guard let now = state.nodes[node.id] else { return "\(node.name) is no longer a cluster member." }
             switch (now.presence, now.service) {
-            case (.up, .draining): return nil
+            case (.up, .draining):
+                // A host that shuts down must wait until its remaining guests have shut down.
+                guard now.isRestarting != true else { return nil }
+                let message = DrainRequest.failureMessage(for: node.name)
+                guard let event = state.history.last(where: { $0.id > first && $0.kind == .noted && $0.sentence == message })
+                else { return nil }
+                throw APIError(.failed, "\(message) \(event.cause ?? "")")
             case (_, .paused):
                 let resumes = now.isRestarting == true && now.staysPaused != true
                 let end = resumes ? "its host has rebooted." : "you resume it: apus node resume \(node.name)"
@@ -91,6 +97,8 @@ extension MembershipService {
             for event in state.history where event.id > last {
                 last = event.id
                 guard event.kind == .machineMoved || event.kind == .noted && event.node == node.id else { continue }
+                // The command reports this event as its error.
+                if event.sentence == DrainRequest.failureMessage(for: node.name) { continue }
                 await report(event.sentence + (event.kind == .noted ? event.cause.map { " \($0)" } ?? "" : ""))
             }
             if let sentence = try end(state) { return sentence }

@@ -65,6 +65,8 @@ struct ReplicaSetup: SitePart {
             try await registry.settle(command, requestedBy: requester) { $0.machine(withID: id)?.replication?.settings == offer.settings }
         }
         var policy = try mapping(in: state).policy(for: offer.policy, current: entry.policy)
+        // The other site may have been updated first.
+        if !state.hasLevel(ClusterState.migrationLevel) { policy.drainDowntimeMilliseconds = nil }
         // The dependencies of several replicas change one at a time, and can form a cycle in between.
         if let names = policy.startAfter, StartDependencies(in: state).problem(of: entry.name, startingAfter: names) != nil {
             policy.startAfter = entry.policy?.startAfter

@@ -70,6 +70,7 @@ struct SetMachine: RemoteCommand {
                                      quick migration, or shut down the VM and start it
                                      again when the node is resumed
               drain=save             save the VM, and continue it when the node is resumed
+              drainDowntime=5s       the longest pause that drain=live may cause
 
             EXAMPLES
               apus vm set web memory=4GiB vcpus=2

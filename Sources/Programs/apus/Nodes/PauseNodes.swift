@@ -8,7 +8,8 @@ struct PauseNode: RemoteCommand {
         commandName: "pause", abstract: "Pause a node for maintenance, and optionally drain its VMs.",
         discussion: """
             No new VMs are placed on a paused node. With --drain, its VMs are live-migrated to other nodes, unless you set another action \
-            for a VM with `apus vm set`. If a guest changes its memory faster than the network can transfer it, Apus uses quick migration. \
+            for a VM with `apus vm set`. Apus retries a failed migration twice, within the VM's drainDowntime. If the VM still \
+            cannot migrate, it keeps running and the command fails with the reason. \
             If no other node can run a VM, Apus reports the reason and migrates the VM as soon as capacity is available.
 
             Ctrl-C stops only the progress display. To stop the drain, run `apus node resume`.

@@ -163,6 +163,7 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
     public var level: Int {
         switch self {
         case .changePower, .pauseNode(_, _, _, _, savesVMs: .some): ClusterState.operationsLevel
+        case .setPolicy(_, let policy) where policy.drainDowntimeMilliseconds != nil: ClusterState.migrationLevel
         case .setPolicy(_, let policy) where policy.savesOnDrain != nil: ClusterState.operationsLevel
         case .setReceiver, .removeReceiver, .recordDeliveries: 3
         case .setPolicy(_, let policy) where policy.usesStartOrderOrBalancing: ClusterState.operationsLevel

@@ -37,7 +37,7 @@ public struct MachinePolicy: Hashable, Sendable, Codable {
 
     /// How it leaves a node that is drained.
     public enum Departure: String, Hashable, Sendable, Codable, CaseIterable {
-        /// By quick migration when live migration failed.
+        /// Live migration, within ``MachinePolicy/drainDowntimeLimit``.
         case live
         case quick
         /// It does not: its guest shuts down, and is started when the node takes machines again.
@@ -72,6 +72,13 @@ public struct MachinePolicy: Hashable, Sendable, Codable {
     public var savesOnDrain: Bool?
     /// nil for live.
     public var departure: Departure?
+    /// The longest predicted downtime that a live migration may cause in a drain; nil for the default. From level 18 on.
+    public var drainDowntimeMilliseconds: Int?
+
+    /// The default of ``drainDowntimeMilliseconds``.
+    public static let defaultDrainDowntimeMilliseconds = 5_000
+    /// The downtime limit that applies in a drain, in milliseconds.
+    public var drainDowntimeLimit: Int { drainDowntimeMilliseconds ?? Self.defaultDrainDowntimeMilliseconds }
 
     public init(
         startsByItself: Bool = true, priority: Priority = .normal, possibleOwners: [NodeName] = [], preferredOwners: [NodeName] = [],
@@ -113,6 +120,7 @@ public struct MachinePolicy: Hashable, Sendable, Codable {
         if let window = failback, !(0...23).contains(window.from) || !(0...24).contains(window.to) {
             return "The hours of the failback window must be between 0 and 24."
         }
+        if !(1...600_000).contains(drainDowntimeLimit) { return "The downtime limit for drains must be between 1ms and 10min." }
         for label in [apart, together] {
             if let label, !(1...63).contains(label.utf8.count) { return "An affinity or anti-affinity label must have 1 to 63 bytes." }
         }

@@ -28,11 +28,15 @@ public struct MigrationOrder: Hashable, Sendable, Codable {
     /// True if the VM moves to another site without its memory; otherwise nil.
     public var isOffline: Bool?
 
+    /// The default of ``maxBlackoutMilliseconds``.
+    public static let defaultDowntimeMilliseconds = 300
+
     /// The destination as `--to` takes it: `NODE` or `SITE/NODE`.
     public var target: String { site.map { "\($0)/\(destination)" } ?? destination.rawValue }
 
     public init(
-        vm: VMName, from source: NodeName? = nil, destination: NodeName, kind: MigrationKind, maxBlackoutMilliseconds: Int = 300,
+        vm: VMName, from source: NodeName? = nil, destination: NodeName, kind: MigrationKind,
+        maxBlackoutMilliseconds: Int = MigrationOrder.defaultDowntimeMilliseconds,
         bandwidthBitsPerSecond: UInt64? = nil, autoConverge: Bool = true, postCopy: Bool = false
     ) {
         self.vm = vm
