@@ -55,8 +55,12 @@ struct ModelCluster {
         case .removeBackupPlan(let plan): inventory.backupPlans.removeAll { $0 == plan }
         case .createVM(let definition, _, _): try create(definition)
         case .deleteVM(let definition): inventory.vms.removeAll { $0.machine.name == definition.name }
-        case .changeVM(let new, let old, let immediate):
-            try update(old.name) { ($0.machine.definition, $0.planned) = (immediate, immediate == new ? nil : new) }
+        case .changeVM(var new, let old, var immediate):
+            try update(old.name) {
+                new.resolvePCILayout(current: $0.machine.definition, pending: $0.planned)
+                immediate.resolvePCILayout(current: $0.machine.definition, pending: $0.planned)
+                ($0.machine.definition, $0.planned) = (immediate, immediate == new ? nil : new)
+            }
         case .stopVM(let name, _): try update(name) { $0.state = .stopped }
         case .resumeVM(let name): try update(name) { $0.state = .running }
         case .startVM(let name), .restartVM(let name):
@@ -73,6 +77,7 @@ struct ModelCluster {
         if definition.cpuModel == "best" {
             (definition.cpuModel, definition.cpuFeatures) = ("x86-64-v3", (requested.cpuFeatures ?? []) + ["aes"])
         }
+        definition.resolvePCILayout(default: .bridge)
         if definition.isTrusted { definition.secureBootKeys = .of2023 }
         if definition.guest == .windows { definition.cdroms?.append(CDROMDrive(image: try ImageName("virtio-win"))) }
         for index in definition.disks.indices where definition.disks[index].byteCount == 0 { definition.disks[index].byteCount = 2 << 20 }

@@ -63,7 +63,9 @@ extension MigrationTests {
         @Test("A machine that an older version booted moves as it is, and gets all devices at its next start", .timeLimit(.minutes(4)))
         func olderLayout() async throws {
             let stage = try Stage.get()
-            let machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 23)
+            var older = MovingMachine(lab: stage.lab, clients: stage.clients, number: 23)
+            older.change = { $0.pciLayout = .rootPorts }
+            let machine = older
             try await machine.whileThere {
                 let place = try await machine.settle(within: 20)
                 try await bootAsBefore(machine, stage, on: place.node)

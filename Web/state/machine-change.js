@@ -140,10 +140,10 @@ const atNextStart = 'Applies at the next start.'
  */
 export function timesOf(machine, { drives }) {
   if (!isOn(machine)) return {}
-  const { machineType, cdroms = [] } = machine.machine.definition
+  const { machineType, pciLayout, cdroms = [] } = machine.machine.definition
   // A machine of this type is built with so many places that can be used while it runs.
   const places = (/** @type {number} */ count) =>
-    machineType.startsWith('pc-q35') ? `Applies immediately for up to ${count} devices, otherwise at the next start.` : atOnce
+    machineType.startsWith('pc-q35') && pciLayout !== 'bridge' ? `Applies immediately for up to ${count} devices, otherwise at the next start.` : atOnce
   return {
     hardware: atNextStart, disks: places(8), interfaces: places(4), restarts: atOnce,
     // QEMU changes what is in a drive, but not how many there are.

@@ -732,6 +732,7 @@ interface VMDefinition {
   memoryMiB: number
   name: string
   onCrash: 'restart' | 'stop'
+  pciLayout?: 'bridge' | 'root-ports'  // PCI layout of a Q35 VM. In a reply, absent means root-ports. If a request omits it, a new VM gets bridge and an existing VM keeps its layout.
   secureBootKeys?: '2023'  // Secure Boot keys that the firmware trusts in addition to Microsoft's 2011 keys. New VMs get this setting automatically and keep it.
   tags?: string[]  // Tags for finding VMs. Tags are not case-sensitive.
   vcpus: number

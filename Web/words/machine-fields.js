@@ -35,6 +35,7 @@ const fieldsOf = definition => new Map([
   ['vCPUs', String(definition.vcpus)],
   ['CPU model', definition.cpuModel],
   ['Machine type', definition.machineType],
+  ['PCI layout', definition.pciLayout === 'bridge' ? 'Bridge' : definition.machineType.startsWith('pc-q35') ? 'Root ports' : 'Single bus'],
   ['Firmware', firmwareOf(definition)],
   ...definition.disks.map(({ name, byteCount }) => pair(`Disk ${name}`, exactSize(byteCount / 2 ** 20))),
   ...definition.interfaces.map(adapter => pair(`Adapter ${adapter.name}`, `${placeOf(adapter)}, ${adapter.mac}, allowed sources: ${sendersOf(adapter)}`)),

@@ -44,6 +44,7 @@ extension VMDefinition {
         var bare = definition
         (bare.disks, bare.interfaces, bare.cloudInit, bare.description) = ([], [], nil, nil)
         bare.freezesForBackup = nil
+        bare.pciLayout = definition.machineType.hasPrefix("pc-q35-") ? definition.pciLayout ?? .rootPorts : nil
         var scalars = VMDefinitionFile.yaml(of: bare).split(separator: "\n").compactMap { line -> (name: String, text: String)? in
             let parts = line.trimmingCharacters(in: .whitespaces).split(separator: ":", maxSplits: 1)
             guard parts.count == 2, !["disks", "networks"].contains(parts[0]) else { return nil }

@@ -35,7 +35,7 @@ package struct DefinitionReader {
                 "cdrom", "boot",
                 "networks", "vnc",
                 "onCrash", "clock",
-                "cloudInit", "secureBootKeys", "backupFreeze",
+                "cloudInit", "secureBootKeys", "backupFreeze", "pciLayout",
             ] + additionalFields)
         guard let fields else { return nil }
         // A stand-in takes the place of what cannot be read, so that the rules can still judge the rest.
@@ -43,7 +43,7 @@ package struct DefinitionReader {
         let id = uuid(fields) ?? newID
         let guest = fields["guest"].flatMap { self.guest($0) }
         let freezesForBackup = fields["backupFreeze"].flatMap { boolean($0, path: "backupFreeze") } ?? true
-        let definition = VMDefinition(
+        var definition = VMDefinition(
             name: name ?? VMName(unchecked: "x"), id: id,
             memoryMiB: memory(fields) ?? DefinitionRules.memoryMiB.lowerBound,
             vcpus: fields["vcpus"].flatMap { vcpus($0, path: "vcpus") } ?? 1,
@@ -59,6 +59,7 @@ package struct DefinitionReader {
             clock: fields["clock"].flatMap { clock($0) }, description: text(fields, "description"),
             tags: fields["tags"].flatMap { tags($0) }, secureBootKeys: fields["secureBootKeys"].flatMap { secureBootKeys($0) },
             freezesForBackup: freezesForBackup ? nil : false)
+        definition.pciLayout = fields["pciLayout"].flatMap { pciLayout($0) }
         let unreadable = Set(problems.map(\.field))
         for problem in DefinitionRules.problems(in: definition, mayLackSizes: mayLackSizes) where !unreadable.contains(problem.field) {
             note(problem.field, problem.message, line: line(ofField: problem.field))
@@ -274,6 +275,13 @@ package struct DefinitionReader {
         let clock = GuestClock(rawValue: text.lowercased())
         if clock == nil { note("clock", "\(quoted(text)) is not a valid clock setting. Use utc or local.", line: line(node)) }
         return clock
+    }
+
+    private mutating func pciLayout(_ node: Node) -> PCITopology? {
+        guard let text = scalar(node, path: "pciLayout") else { return nil }
+        let layout = PCITopology(rawValue: text.lowercased())
+        if layout == nil { note("pciLayout", "\(quoted(text)) is not a valid PCI layout. Use bridge or root-ports.", line: line(node)) }
+        return layout
     }
 
     private mutating func secureBootKeys(_ node: Node) -> SecureBootKeys? {

@@ -8,7 +8,7 @@ extension VMDefinitionFile {
         ("name", "web2"), ("description", "TEXT or none"), ("tags", "shop,web or none"), ("guest", "windows or none"), ("memory", "4GiB"),
         ("vcpus", "2"), ("cpu", "best"),
         ("cpuFeatures", "aes,pcid or none"),
-        ("machine", "pc-q35-7.2"), ("firmware", "uefi"),
+        ("machine", "pc-q35-7.2"), ("pciLayout", "bridge or root-ports"), ("firmware", "uefi"),
         ("vnc", "yes"), ("onCrash", "stop"), ("clock", "local"), ("secureBootKeys", "2023"), ("cdrom", "IMAGE,empty or none"),
         ("boot", "cdrom,root or none"), ("backupFreeze", "no"),
         ("disk.NAME", "40GiB, 40GiB,thin or none"), ("network.NAME", "network:NETWORK, BRIDGE or none"), ("vlans.NAME", "20,30-39 or none"),

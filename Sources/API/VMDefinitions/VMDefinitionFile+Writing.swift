@@ -19,6 +19,7 @@ extension VMDefinitionFile {
             "cpu: \(plain(definition.cpuModel))",
             "machine: \(plain(definition.machineType))",
         ]
+        if let layout = definition.pciLayout { lines.append("pciLayout: \(layout.rawValue)") }
         if let guest = definition.guest { lines.append("guest: \(guest.rawValue)") }
         if let features = definition.cpuFeatures { lines.append("cpuFeatures: [\(features.map(plain).joined(separator: ", "))]") }
         switch definition.firmware {

@@ -15,6 +15,17 @@ package struct SiteChannel: Sendable {
     /// The node at the other end.
     package let remoteNode: NodeName
     let connection: SiteConnection
+    /// The highest configuration level that the remote node supports; nil before level 18, and on an incoming channel.
+    var remoteLevel: Int?
+
+    /// Rejects a VM whose PCI layout the other site would ignore. The VM would start there with other PCI addresses.
+    package func requireSupport(for definition: VMDefinition) throws(APIError) {
+        guard definition.hasPCIBridge, remoteLevel ?? 0 < ClusterState.migrationLevel else { return }
+        throw APIError(
+            .refused,
+            "Site \(site.name) runs an older version of Apus that does not support the PCI layout of \(definition.name). "
+                + "Update that site, or run `apus vm set \(definition.name) pciLayout=root-ports`, then stop and start the VM.")
+    }
 
     /// Sends a value as JSON.
     package func send(_ value: some Encodable) async throws(APIError) { try await connection.send(value) }

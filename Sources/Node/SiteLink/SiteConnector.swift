@@ -65,7 +65,7 @@ package struct SiteConnector: Sendable {
         do {
             try await link.connection.send(SiteProtocol.Request(cluster: cluster, node: host.node, purpose: purpose))
             let reply = try await link.connection.receive(SiteProtocol.Reply.self, within: SiteProtocol.replyTimeout)
-            return (SiteChannel(site: site, remoteNode: link.node, connection: link.connection), reply)
+            return (SiteChannel(site: site, remoteNode: link.node, connection: link.connection, remoteLevel: link.level), reply)
         } catch {
             link.connection.close()
             throw error

@@ -14,6 +14,8 @@ enum SiteProtocol {
     struct Greeting: Codable, Sendable {
         /// The protocol versions that the server supports.
         var versions = [SiteProtocol.version]
+        /// The highest configuration level that the server supports; nil before level 18.
+        var level: Int? = ClusterCoding.version
         var node: NodeName
     }
 

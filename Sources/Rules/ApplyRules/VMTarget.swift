@@ -31,8 +31,8 @@ struct VMTarget {
     var change: DefinitionChange {
         let current = status?.machine.definition ?? definition
         if isSaved { return DefinitionChange(from: current, to: definition, plugs: PluggablePlaces(disks: 0..<0, interfaces: 0..<0)) }
-        let isQ35 = current.machineType.hasPrefix("pc-q35-")
-        let plugs = isQ35 ? PluggablePlaces(disks: 0..<8, interfaces: 0..<4) : PluggablePlaces(disks: 0..<16, interfaces: 0..<8)
+        let hasRootPorts = current.machineType.hasPrefix("pc-q35-") && !current.hasPCIBridge
+        let plugs = hasRootPorts ? PluggablePlaces(disks: 0..<8, interfaces: 0..<4) : PluggablePlaces(disks: 0..<16, interfaces: 0..<8)
         return DefinitionChange(from: current, to: definition, plugs: staysOn ? plugs : nil)
     }
 
@@ -45,6 +45,9 @@ extension VMDefinition {
         let (old, running) = (status.latestDefinition, status.machine.definition)
         id = old.id
         if !source.has("machine") { machineType = old.machineType }
+        resolvePCILayout(default: old.pciLayout)
+        // The owner keeps the bridge unless the request names the other layout.
+        if old.hasPCIBridge, running.hasPCIBridge, pciLayout == nil, source.has("pciLayout") { pciLayout = .rootPorts }
         if isTrusted { secureBootKeys = secureBootKeys ?? old.secureBootKeys ?? running.secureBootKeys }
         inheritCPU(from: old)
         for (index, disk) in disks.enumerated() {

@@ -27,6 +27,10 @@ extension VMDefinition: Described {
             "cpuModel": "QEMU CPU model, for example EPYC-Rome. In a request, best selects the best model that all nodes support.",
             "cpuFeatures": "CPU features to add to the model, by their QEMU names.",
             "machineType": "Versioned QEMU machine type, for example pc-q35-7.2.",
+            "pciLayout": """
+            PCI layout of a Q35 VM. In a reply, absent means root-ports. If a request omits it, a new VM gets bridge \
+            and an existing VM keeps its layout.
+            """,
             "disks": "Disks, in boot order.",
             "cdroms": "CD-ROM drives. Absent for none.",
             "boot": "Boot order: disk names and cdrom. Devices that are not listed follow.",
@@ -68,6 +72,7 @@ extension Firmware: Described {
 extension GuestSystem: Described {}
 extension SecureBootKeys: Described {}
 extension GuestClock: Described {}
+extension PCITopology: Described {}
 extension CrashPolicy: Described {}
 
 extension VMDisk: Described {

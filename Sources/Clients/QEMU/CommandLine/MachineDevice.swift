@@ -18,10 +18,7 @@ public struct MachineDevice: Hashable, Sendable {
     /// For `-device`.
     var startOptions: String { placed(device) }
 
-    private func placed(_ device: OptionValue) -> String {
-        guard let place else { return device.json }
-        return device.adding("bus", .text(place.bus)).adding("addr", .text(place.address)).json
-    }
+    private func placed(_ device: OptionValue) -> String { (place?.attaching(device) ?? device).json }
 }
 
 extension MachineDevice {
@@ -48,7 +45,7 @@ extension MachineDevice {
         ]
         // QEMU's default is one queue per vCPU. With 16 disks and 240 vCPUs that would use up KVM's 4,096 interrupt routes.
         self.device = layout >= .paravirtual ? device.adding("num-queues", .number(UInt64(clamping: min(definition.vcpus, 16)))) : device
-        place = PCILayout(machineType: definition.machineType).disk(port)
+        place = PCILayout(definition).disk(port)
     }
 
     /// A network adapter, by its position in the definition.
@@ -82,7 +79,7 @@ extension MachineDevice {
         // One interrupt per queue, one for the control queue and one for configuration changes.
         if queues > 1 { device = device.adding("mq", true).adding("vectors", .number(2 * queues + 2)) }
         self.device = settings.disabledFeatures.reduce(device) { $0.adding($1, false) }
-        place = PCILayout(machineType: definition.machineType).interface(port)
+        place = PCILayout(definition).interface(port)
     }
 
     /// A CD-ROM drive, by its position in the definition.
@@ -92,7 +89,7 @@ extension MachineDevice {
         id = Self.cdromID(index)
         blockNodes = medium?.blockNodes(node: id, secretID: nil, isReadOnly: true) ?? []
         network = nil
-        let (bus, unit) = PCILayout(machineType: definition.machineType).cdrom(index)
+        let (bus, unit) = PCILayout(definition).cdrom(index)
         var device: OptionValue = [
             "driver": "ide-cd", "id": .text(id), "bus": .text(bus), "unit": .number(unit),
             "bootindex": .number(Self.bootIndex(of: .cdrom(index), in: definition)),
@@ -109,10 +106,10 @@ extension MachineDevice {
 
     /// Where disks and network adapters can be plugged in and out of a machine that was built so; nil for nowhere.
     public static func pluggablePlaces(
-        machineType: String, _ layout: HardwareLayout
+        of definition: VMDefinition, _ layout: HardwareLayout
     ) -> (disks: Range<Int>, interfaces: Range<Int>)? {
-        switch PCILayout(machineType: machineType) {
-        case .i440FX: (0..<16, 0..<8)
+        switch PCILayout(definition) {
+        case .i440FX, .q35Bridge: (0..<16, 0..<8)
         case .q35: layout >= .pluggable ? (0..<PCILayout.pluggableDisks, 0..<PCILayout.pluggableInterfaces) : nil
         }
     }

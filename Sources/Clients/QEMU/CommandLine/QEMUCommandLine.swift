@@ -143,11 +143,12 @@ private struct Builder {
         self.layout = layout
         adapters = AdapterSettings(
             layout: layout, acceleration: host.acceleration, vhostNet: host.vhostNet, disabledFeatures: host.kernelNetworkFeatures)
-        places = PCILayout(machineType: definition.machineType)
+        places = PCILayout(definition)
         try addMonitors()
         try addFirmware()
         addMachine()
         addConsole()
+        if places == .q35Bridge { addBridge() }
         add(device: ["driver": "virtio-rng-pci", "id": "rng0", "rng": "entropy"], at: places.randomNumbers)
         for index in definition.interfaces.indices { try addInterface(index) }
         for index in definition.disks.indices { try addDisk(index) }
@@ -280,6 +281,12 @@ private struct Builder {
         }
     }
 
+    private mutating func addBridge() {
+        // Machine types before 6.1 disable ACPI hot-plug by default.
+        add("-global", "ICH9-LPC.acpi-pci-hotplug-with-bridge-support=on")
+        add("-device", PCILayout.bridge.json)
+    }
+
     /// A mouse whose pointer is where the viewer's is.
     private mutating func addTablet() {
         add(device: ["driver": "qemu-xhci", "id": "usb"], at: places.usb)
@@ -382,7 +389,7 @@ private struct Builder {
     private mutating func add(blockNode: OptionValue) { add("-blockdev", blockNode.json) }
     private mutating func add(device: OptionValue, at place: PCILayout.Place) {
         if let port = place.rootPort { add(port: port) }
-        add("-device", device.adding("bus", .text(place.bus)).adding("addr", .text(place.address)).json)
+        add("-device", place.attaching(device).json)
     }
 }
 
@@ -392,7 +399,7 @@ extension HardwareLayout {
 
     /// A state of sleep that the board does not offer (ACPI: s3 is memory, s4 disk).
     fileprivate static func disabling(_ state: String, _ board: PCILayout) -> String {
-        "\(board == .q35 ? "ICH9-LPC" : "PIIX4_PM").disable_\(state)=1"
+        "\(board == .i440FX ? "PIIX4_PM" : "ICH9-LPC").disable_\(state)=1"
     }
 
     /// What a QEMU was built with, by its arguments. On i440FX ``watched`` and ``pluggable`` are one.

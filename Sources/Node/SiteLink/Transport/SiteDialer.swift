@@ -15,6 +15,7 @@ struct SiteDialer: Sendable {
         var connection: SiteConnection
         var node: NodeName
         var address: SiteAddress
+        var level: Int?
     }
     private static let stagger = Duration.milliseconds(250)
     /// The last working addresses by site and target. They are only hints, so all connectors of the process share them.
@@ -68,7 +69,7 @@ struct SiteDialer: Sendable {
             }
             guard node == nil || greeting.node == node else { throw APIError(.unreachable, "This is node \(greeting.node).") }
             connection.markAuthenticated(as: site.name)
-            return Link(connection: connection, node: greeting.node, address: address)
+            return Link(connection: connection, node: greeting.node, address: address, level: greeting.level)
         } catch {
             connection.close()
             throw APIError(.unreachable, "\(address): \(error.message)")

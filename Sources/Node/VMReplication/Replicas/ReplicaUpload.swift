@@ -44,6 +44,7 @@ final class ReplicaUpload: Sendable {
             let result: Value? = try await SiteConnector(environment: environment).withChannel(
                 to: replication.site, service: .replication, target: owner.map { .node($0) } ?? .anyNode
             ) { channel in
+                try channel.requireSupport(for: offer.definition)
                 let upload = ReplicaUpload(channel, bytesPerSecond: replication.settings.bytesPerSecond)
                 switch try await upload.call(offer) {
                 case .redirect(let next):

@@ -36,6 +36,7 @@ package enum Reconfiguration {
         var wanted = try await vm.choosingProcessor(
             await vm.withKnownFilters(request.definition), current: inLog.planned ?? current)
         wanted.name = name
+        wanted.resolvePCILayout(current: current, pending: inLog.planned)
         let earlier = [inLog.planned, current].compactMap { $0 }
         wanted = wanted.keepingPlaces(of: current, earlier[0])
         for (index, disk) in wanted.disks.enumerated() where disk.isThin == nil {
@@ -50,7 +51,7 @@ package enum Reconfiguration {
 
         // A saved guest keeps its devices until it boots again.
         let noPlugs = inLog.savedState.map { _ in PluggablePlaces(disks: 0..<0, interfaces: 0..<0) }
-        let change = DefinitionChange(from: current, to: wanted, plugs: vm.local?.process.plugs(for: current.machineType) ?? noPlugs)
+        let change = DefinitionChange(from: current, to: wanted, plugs: vm.local?.process.plugs(for: current) ?? noPlugs)
         if let conflict = inLog.savedStateConflict(with: change.now) { throw vm.error(.refused, conflict) }
         let transaction = VMTransaction(
             of: inLog, change, name: request.definition.name, policy: request.policy, policyRevision: request.policyRevision)
@@ -276,8 +277,8 @@ package enum Reconfiguration {
 
 extension MachineProcess {
     /// The slots that support hot-plugging.
-    func plugs(for machineType: String) -> PluggablePlaces {
-        MachineDevice.pluggablePlaces(machineType: machineType, layout).map { PluggablePlaces(disks: $0.disks, interfaces: $0.interfaces) }
+    func plugs(for definition: VMDefinition) -> PluggablePlaces {
+        MachineDevice.pluggablePlaces(of: definition, layout).map { PluggablePlaces(disks: $0.disks, interfaces: $0.interfaces) }
             ?? PluggablePlaces(disks: 0..<0, interfaces: 0..<0)
     }
 }

@@ -47,6 +47,17 @@ extension MachinePart {
         return definition
     }
 
+    /// Selects the PCI layout of a new VM, unless the request names one.
+    ///
+    /// - Parameter source: The VM that is cloned or restored. Its guest expects the same PCI addresses.
+    nonisolated func choosePCILayout(of definition: inout VMDefinition, copying source: VMDefinition?) async throws(APIError) {
+        let isSupported = await registry.state?.hasLevel(ClusterState.migrationLevel) == true
+        definition.resolvePCILayout(default: source == nil && isSupported ? .bridge : source?.pciLayout)
+        guard definition.hasPCIBridge else { return }
+        try registry.requireReplication(
+            or: error(.invalid, "The PCI layout bridge is not supported with a fixed list of nodes. Omit pciLayout, or create a cluster."))
+    }
+
     /// Windows finds no disk of a machine before it has drivers for it. Where it is to be installed, they lie in a drive of their own.
     nonisolated func addingDrivers(to definition: VMDefinition, hasSystem: Bool) async throws(APIError) -> VMDefinition {
         let drives = definition.cdroms ?? []

@@ -14,6 +14,9 @@ struct SetMachine: RemoteCommand {
             VM SETTINGS
               memory=4GiB  vcpus=2  cpu=MODEL  machine=TYPE  firmware=bios|uefi
               vnc=yes|no  onCrash=restart|stop  clock=utc|local
+              pciLayout=bridge|root-ports
+                                     bridge shortens the pause of a migration; a change
+                                     can rename the guest's network interfaces
               secureBootKeys=2023    also trust Microsoft's 2023 Secure Boot keys;
                                      have the BitLocker recovery key ready
               backupFreeze=yes|no    have the guest agent freeze file systems for backups

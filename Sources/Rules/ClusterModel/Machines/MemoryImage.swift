@@ -72,9 +72,11 @@ extension VMDefinition {
             }
         let adapters = zip(interfacePorts, interfaces).map { "\($0):\($1.mac):\($1.queues ?? 1)" }
         let drives = zip(diskPorts, disks).map { "\($0):\($1.name):\($1.byteCount):\($1.isThin == true)" }
+        // Older images are compared by their own keys only, so a new key would not protect them.
+        let board = hasPCIBridge ? machineType + ",pci-bridge" : machineType
         return [
             "memory": "\(memoryMiB)", "vCPUs": "\(vcpus)", "CPU model": ([cpuModel] + (cpuFeatures ?? [])).joined(separator: ","),
-            "machine type": machineType, "firmware": firmwareName, "display": "\(vnc)", "guest OS": guest?.rawValue ?? "",
+            "machine type": board, "firmware": firmwareName, "display": "\(vnc)", "guest OS": guest?.rawValue ?? "",
             "cloud-init": "\(cloudInit != nil)", "CD-ROM drives": "\(cdroms?.count ?? 0)",
             "disks": drives.sorted().joined(separator: ","), "network adapters": adapters.sorted().joined(separator: ","),
         ]

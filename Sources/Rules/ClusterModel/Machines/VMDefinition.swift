@@ -13,6 +13,8 @@ public struct VMDefinition: Hashable, Sendable, Codable {
     public var cpuModel: String
     /// A versioned QEMU machine type, for instance `pc-q35-7.2`. Never an alias such as `q35`, whose meaning moves with QEMU.
     public var machineType: String
+    /// The PCI layout of a Q35 VM. nil means root ports in a stored definition, and the default in a request. From level 18 on.
+    public var pciLayout: PCITopology?
     public var firmware: Firmware
     /// In boot order: the first disk is the one firmware tries first.
     public var disks: [VMDisk]
