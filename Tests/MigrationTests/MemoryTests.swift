@@ -10,7 +10,7 @@ extension MigrationTests {
     ///
     /// Method: a guest writes a count to a handful of pages without pause and checks each before it writes it again, while other pages
     /// keep the migration busy for several passes. Between two passes is where QEMU's TCG loses writes
-    /// (Docs/decisions/0016-tcg-loses-writes.md); with memory of a round size this failed in two of two runs. Some moves follow on a
+    /// (Docs/decisions/0016-tcg-loses-writes.md). `MigratedMemoryTests` detects that fault reliably. Some moves follow on a
     /// transfer that was interrupted in its first pass.
     @Suite(.serialized)
     struct Memory {
