@@ -18,7 +18,7 @@ struct SourceMigrationTests {
     @Test("A live migration goes through its phases in order")
     func happyPath() {
         var migration = SourceMigration(order: order(), source: n1, epoch: 4)
-        #expect(migration.handle(.admitted, at: .zero) == [.prepareBothEnds(allowedBlackout: .milliseconds(60))])
+        #expect(migration.handle(.admitted, at: .zero) == [.prepareBothEnds(allowedBlackout: .milliseconds(15))])
         #expect(migration.handle(.destinationReady, at: .zero) == [.startTransfer])
         #expect(migration.handle(.reachedPreSwitchover, at: .zero) == [.continueSwitchover])
         #expect(migration.phase == .preSwitchover)
@@ -40,7 +40,7 @@ struct SourceMigrationTests {
     func busyDestination() {
         var migration = SourceMigration(order: order(), source: n1, epoch: 4)
         for second in 0..<600 {
-            #expect(migration.handle(.admitted, at: .seconds(second)) == [.prepareBothEnds(allowedBlackout: .milliseconds(60))])
+            #expect(migration.handle(.admitted, at: .seconds(second)) == [.prepareBothEnds(allowedBlackout: .milliseconds(15))])
             #expect(migration.handle(.destinationBusy, at: .seconds(second)) == [.waitForDestination])
             #expect(migration.phase == .queued)
         }
@@ -120,6 +120,18 @@ struct SourceMigrationTests {
         }
         var preparing = migration([.admitted])
         #expect(preparing.handle(fact, at: .zero) == [.discardDestination, .finish(.kept(failure))])
+    }
+
+    @Test("A quick migration that sends only empty sections resumes the guest on the source")
+    func emptySections() {
+        var migration = migration(toTransfer, kind: .quick)
+        for second in 1...12 {
+            var sample = statistics(pass: second, remaining: 0, transferred: UInt64(second) * 400)
+            sample.sentBytes = 1 << 30
+            #expect(migration.handle(.statistics(sample), at: .seconds(second)) == [])
+            #expect(migration.handle(.tick, at: .seconds(second)) == (second == 12 ? [.cancelTransfer] : []))
+        }
+        #expect(migration.handle(.transferCancelled, at: .seconds(12)).first == .keepMachine(epoch: 4))
     }
 
     @Test("A link that carries nothing ends the migration, one that moves does not")
@@ -220,21 +232,34 @@ struct ConvergenceTests {
     func doubling() {
         // 25 MiB are left at each look: a quarter of a second.
         var ladder = ConvergenceLadder(order: order(maxBlackout: 300))
-        let steps = (1...4).compactMap { pass in
+        let steps = (1...6).compactMap { pass in
             ladder.step(statistics(pass: pass, remaining: 25 << 20, transferred: 0, dirty: 50 << 20), bytesPerSecond: 100 << 20)
         }
-        #expect(steps == [.allowBlackout(.milliseconds(120)), .allowBlackout(.milliseconds(240)), .allowBlackout(.milliseconds(300))])
+        #expect(steps == [30, 60, 120, 240, 300].map { ConvergenceLadder.Step.allowBlackout(.milliseconds($0)) })
+    }
+
+    @Test("The downtime limit rises only when a pass shrinks by less than a third", arguments: [UInt64(0), 50, 90])
+    func shrinking(sampledAtPercent: UInt64) {
+        var (ladder, sent) = (ConvergenceLadder(order: order(maxBlackout: 300)), UInt64(0))
+        let sizes: [UInt64] = [1_000, 500, 100, 20, 10, 9]
+        for (index, size) in sizes.map({ $0 << 20 }).enumerated() {
+            let done = size * sampledAtPercent / 100
+            var sample = statistics(pass: index + 1, remaining: size - done, transferred: sent + done)
+            sample.sentBytes = sent + done
+            sent += size
+            #expect(ladder.step(sample, bytesPerSecond: 100 << 20) == (index == 5 ? .allowBlackout(.milliseconds(30)) : nil))
+        }
     }
 
     @Test("Post-copy comes after throttling did not help, and only once")
     func withPostCopy() {
-        let steps = steps(order(maxBlackout: 60, postCopy: true), dirty: 400 << 20, link: 100 << 20)
+        let steps = steps(order(maxBlackout: 15, postCopy: true), dirty: 400 << 20, link: 100 << 20)
         #expect(steps == [.throttleEarlier, .startPostCopy])
     }
 
     @Test("Without auto-converge nothing is slowed down")
     func withoutThrottle() {
-        let steps = steps(order(maxBlackout: 60, autoConverge: false), dirty: 400 << 20, link: 100 << 20)
+        let steps = steps(order(maxBlackout: 15, autoConverge: false), dirty: 400 << 20, link: 100 << 20)
         #expect(!steps.contains(.throttleEarlier))
         #expect(steps.first == .giveUp)
     }

@@ -12,6 +12,9 @@ public struct ConvergenceLadder: Hashable, Sendable {
     private var lastPass = 0
     /// So much memory has been sent when the pass under way is over.
     private var passEnd: UInt64 = 0
+    /// QEMU's pass counter in the previous sample.
+    private var sampledPass = 0
+    private var smallestPassBytes = UInt64.max
     private var passesAtTop = 0
     private(set) var postCopyStarted = false
 
@@ -23,8 +26,8 @@ public struct ConvergenceLadder: Hashable, Sendable {
         case giveUp
     }
 
-    /// A first allowance that most guests meet and nobody notices.
-    static let firstAllowance = Duration.milliseconds(60)
+    /// The initial downtime limit. A guest whose passes keep shrinking reaches it.
+    static let firstAllowance = Duration.milliseconds(15)
     /// Passes without convergence, at the operator's limit, before the next rung.
     static let patience = 2
     /// Passes after which a migration that is still throttled ends. A guest that is slowed down ever further is worse off than one that stays.
@@ -41,18 +44,28 @@ public struct ConvergenceLadder: Hashable, Sendable {
     ///
     /// - Parameter bytesPerSecond: What the link carried lately.
     public mutating func step(_ statistics: TransferStatistics, bytesPerSecond: UInt64) -> Step? {
+        // Several short passes can end between two samples.
+        let passes = UInt64(max(statistics.pass - sampledPass, 1))
+        sampledPass = statistics.pass
         guard statistics.pass > lastPass, !postCopyStarted else { return nil }
+        var passBytes = statistics.remainingBytes
         if let sent = statistics.sentBytes {
             // QEMU begins the next pass when what is left would fit into the pause.
             let rest = UInt64(Double(bytesPerSecond) * allowedBlackout.seconds * 2)
             guard sent + rest >= passEnd else { return nil }
+            passBytes = (max(sent + statistics.remainingBytes, passEnd) - passEnd) / passes
             passEnd = sent + statistics.remainingBytes
         }
         let isFirstLook = lastPass == 0
         lastPass = statistics.pass
+        // Zero pages make the first pass look larger than it was on the link.
+        if !isFirstLook, statistics.transferredBytes > 0 { smallestPassBytes = min(smallestPassBytes, statistics.transferredBytes) }
+        let isShrinking = passBytes < smallestPassBytes / 3 * 2
+        smallestPassBytes = min(smallestPassBytes, passBytes)
         // The first pass says nothing about convergence: all memory is sent once whatever the guest does.
         guard !isFirstLook, statistics.pass > 1 else { return nil }
         if allowedBlackout < limit {
+            if isShrinking { return nil }
             // When the whole of the limit does not suffice, a little more than before will not.
             let isFar = Double(statistics.remainingBytes) > Double(bytesPerSecond) * limit.seconds
             allowedBlackout = isFar ? limit : min(allowedBlackout * 2, limit)

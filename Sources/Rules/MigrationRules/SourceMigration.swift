@@ -228,8 +228,8 @@ public struct SourceMigration: Hashable, Sendable {
         self.statistics = statistics
         forecast.note(statistics, allowedBlackout: ladder.allowedBlackout, at: now)
         meter.note(bytes: statistics.transferredBytes &+ statistics.savedBytes, at: now)
-        guard statistics.transferredBytes > lastTransferred else { return }
-        lastTransferred = statistics.transferredBytes
+        guard statistics.progressBytes > lastTransferred else { return }
+        lastTransferred = statistics.progressBytes
         lastMovement = now
     }
 

@@ -14,6 +14,8 @@ public struct TransferStatistics: Hashable, Sendable {
     public var dirtyBytesPerSecond: UInt64
     /// vCPU slow-down in per cent.
     public var throttlePercent: Int
+    /// Grows only when memory is sent. ``transferredBytes`` also counts the empty sections of a transfer that is stuck.
+    public var progressBytes: UInt64 { sentBytes ?? transferredBytes }
 
     public init(
         totalBytes: UInt64, transferredBytes: UInt64, remainingBytes: UInt64, pass: Int, dirtyBytesPerSecond: UInt64,

@@ -49,11 +49,12 @@ struct SiteMemoryTransfer: Sendable {
         var (ladder, meter) = (ConvergenceLadder(order: control.order), ThroughputMeter())
         let began = ContinuousClock.now
         var (progressAt, nextSample) = (began, began)
+        var progressBytes: UInt64 = 0
         while try await status() != .preSwitchover {
             try await Task.sleep(for: .milliseconds(20))
             guard nextSample <= .now, let statistics = await transfer.statistics() else { continue }
             nextSample = .now + .milliseconds(100)
-            if statistics.transferredBytes != control.state.progress.transferredBytes { progressAt = .now }
+            if statistics.progressBytes > progressBytes { (progressAt, progressBytes) = (.now, statistics.progressBytes) }
             guard progressAt.duration(to: .now) < stallLimit else { throw stalled }
             meter.note(bytes: statistics.transferredBytes, at: began.duration(to: .now))
             report(statistics, bytesPerSecond: meter.bytesPerSecond)
