@@ -42,7 +42,7 @@ busy=(
   'ClusterTests\.MachineTests'
   '(QEMU|Lab)Tests\.'
   'ClusterTests\.(Five|Many)'
-  'MigrationTests\.MixedRelease'
+  'MigrationTests\.(MixedRelease|LargeTransfer)'
   'ClusterTests\.ChangeTests'
   'ClusterTests\.(ThinDisk|DiskMove)Tests'
   'ClusterTests\.FailoverTests'

@@ -70,6 +70,10 @@ addresses:
 #outgoingMigrations: 2
 #incomingMigrations: 2
 
+# The parallel connections of one outgoing migration, 1 to 8.
+# The default is one per four CPUs, at most 4.
+#migrationConnections: 4
+
 # Each VM runs under its own user ID from this range. Do not use the
 # range for anything else on this host.
 #machineIDs: 2100000000-2100065535

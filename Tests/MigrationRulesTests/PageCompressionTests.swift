@@ -18,6 +18,19 @@ struct PageCompressionTests {
         }
     }
 
+    @Test("The measured link speed decides between compression and multifd")
+    func measured() {
+        func on(_ speed: UInt64, cap: UInt64? = nil, postCopy: Bool = false) -> PageCompression {
+            var order = order(postCopy: postCopy)
+            order.bandwidthBitsPerSecond = cap
+            return PageCompression(of: order, memoryBytes: 64 << 30, measuredBytesPerSecond: speed)
+        }
+        #expect(on(12 << 20).cacheBytes(dirtyBytesPerSecond: 7 << 20) != nil)
+        for fast in [on(1 << 30), on(.max)] { #expect(!fast.needsDirtyRate && fast.allowsMultifd) }
+        for slow in [on(12 << 20), on(1 << 30, cap: 64_000_000)] { #expect(slow.needsDirtyRate && !slow.allowsMultifd) }
+        #expect(!on(1 << 30, postCopy: true).allowsMultifd && !compression(512, wish: true).allowsMultifd)
+    }
+
     @Test("One that changes half of what the link carries is compressed, unless the operator says otherwise; the cache has a limit")
     func chosen() {
         #expect(compression(4_096).cacheBytes(dirtyBytesPerSecond: 70 << 20) == 512 << 20)

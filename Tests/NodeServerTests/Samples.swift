@@ -388,7 +388,7 @@ enum Samples {
             receiverAnswers[0],
             [diskStatus], order, migration, endedMigration,
             [endedMigration], plan, createRequest, initializeRequest, volume, drainVolume, volumeStep, StopMachineRequest(force: true),
-            allocation, machine, offer, ready,
+            allocation, machine, offer, ready, BitmapDelivery(migration: id, disk: "root", offset: 0, bytes: Data([1]), isLast: true),
             resume, resumed, delivery, delivered, DiscardRequest(reason: "cancelled"), incoming,
             PeerLeaseRequest(node: fenceOrder.node, votesVersion: 3),
             linkTest, fenceOrder, fenceReply, check, error, changeRequest, deletedMachine, [deletedMachine], restoreRequest, backup,

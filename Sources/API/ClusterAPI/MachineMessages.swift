@@ -94,11 +94,16 @@ public struct IncomingOffer: Hashable, Sendable, Codable {
     public var guest: GuestInfo?
     /// Whether the source can send by a relay; nil from a version before there were any.
     public var hasRelay: Bool?
+    /// The disks whose dirty bitmaps the source can send after the switchover; nil from older versions.
+    public var trackedDisks: [String]?
+    /// The number of multifd channels that the source proposes; nil for a single stream.
+    public var multifdChannels: Int?
     /// How many migrations the source runs at a time; nil from older versions.
     public var concurrency: Int?
     public init(
         migration: UUID, machine: VirtualMachine, source: NodeName, epoch: UInt64, acceleration: Acceleration, qemuVersion: String,
-        postCopy: Bool, layout: Int? = nil, hasRelay: Bool? = nil, guest: GuestInfo? = nil, concurrency: Int? = nil
+        postCopy: Bool, layout: Int? = nil, hasRelay: Bool? = nil, guest: GuestInfo? = nil, trackedDisks: [String]? = nil,
+        multifdChannels: Int? = nil, concurrency: Int? = nil
     ) {
         self.concurrency = concurrency
         self.guest = guest
@@ -111,6 +116,8 @@ public struct IncomingOffer: Hashable, Sendable, Codable {
         self.postCopy = postCopy
         self.layout = layout
         self.hasRelay = hasRelay
+        self.trackedDisks = trackedDisks
+        self.multifdChannels = multifdChannels
     }
 }
 
@@ -120,6 +127,10 @@ public struct IncomingReady: Hashable, Sendable, Codable {
     public var port: Int
     /// Whether a relay listens there, and takes nothing but what a relay sends; nil for QEMU itself.
     public var isRelay: Bool?
+    /// The disks whose dirty bitmaps the destination expects; nil from older versions.
+    public var trackedDisks: [String]?
+    /// The number of multifd channels that the destination expects; nil for a single stream.
+    public var multifdChannels: Int?
     public init(address: String, port: Int, isRelay: Bool? = nil) {
         self.address = address
         self.port = port

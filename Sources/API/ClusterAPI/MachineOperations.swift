@@ -27,6 +27,8 @@ public protocol PeerOperations: Sendable {
     func resumeIncoming(_ request: ResumeRequest) async throws(APIError) -> ResumeReply
     /// Frames that still reached the source after the machine resumed.
     func deliverFrames(_ request: FrameDelivery) async throws(APIError) -> FrameReply
+    /// Delivers the dirty bitmaps of a VM that has migrated to this node.
+    func deliverBitmaps(_ request: BitmapDelivery) async throws(APIError)
     /// Post-copy whose link broke: opens a new port to go on through.
     func recoverIncoming(_ migration: UUID) async throws(APIError) -> IncomingReady
     /// The source keeps the machine: throw the half-received one away. Idempotent; refused if this node owns the machine.

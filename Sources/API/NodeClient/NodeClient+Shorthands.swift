@@ -90,6 +90,10 @@ extension NodeClient: MachineOperations, HostOperations, MemberOperations {
     public func deliverFrames(_ request: FrameDelivery) async throws(APIError) -> FrameReply {
         try await call(Endpoints.deliverFrames, request.migration, body: request)
     }
+    /// Calls ``Endpoints/deliverBitmaps``.
+    public func deliverBitmaps(_ request: BitmapDelivery) async throws(APIError) {
+        try await call(Endpoints.deliverBitmaps, request.migration, body: request)
+    }
     /// Calls ``Endpoints/recoverIncoming``.
     public func recoverIncoming(_ migration: UUID) async throws(APIError) -> IncomingReady {
         try await call(Endpoints.recoverIncoming, migration)

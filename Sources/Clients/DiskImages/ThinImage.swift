@@ -17,10 +17,24 @@ public struct ThinImage: Sendable {
     public func make(byteCount: UInt64, in folder: String) async throws {
         let path = "\(folder)/thin-\(UUID().uuidString)"
         defer { unlink(path) }
-        let arguments = ["qemu-img", "create", "-q", "-f", Self.driver, path, String(byteCount)]
+        try await Self.create(at: path, byteCount: byteCount)
+        try await room.copy(try FileBytes(path: path), isBlank: false)
+    }
+
+    /// Returns the image of an empty disk. `directory` holds a temporary file.
+    public static func empty(byteCount: UInt64, in directory: String) async throws -> Data {
+        let path = "\(directory)/thin-\(UUID().uuidString)"
+        // Created exclusively first, because other users may add files to a directory with the sticky bit.
+        try Data().write(to: URL(filePath: path), options: .withoutOverwriting)
+        defer { unlink(path) }
+        try await create(at: path, byteCount: byteCount)
+        return try Data(contentsOf: URL(filePath: path))
+    }
+
+    private static func create(at path: String, byteCount: UInt64) async throws {
+        let arguments = ["qemu-img", "create", "-q", "-f", driver, path, String(byteCount)]
         let result = try await Program(arguments, timeout: .seconds(300), termination: .immediate).run()
         guard result.isSuccess else { throw ImageProblem(path, "cannot be created: \(ImageTool.Refusal(result.errors).words).") }
-        try await room.copy(try FileBytes(path: path), isBlank: false)
     }
 
     /// Writes what another disk holds into an empty one of at least its size, durably.

@@ -52,7 +52,7 @@ public struct MemoryRelay: Sendable {
         let context = try readIdentity()
         try giveUpPrivileges()
         let first = try open(listener, context, isFirst: true)
-        // In post-copy QEMU has a second connection, for pages that the guest waits for. The first one is the migration.
+        // QEMU opens further connections for multifd channels, or for urgent pages in post-copy. The first one is the migration.
         Thread.detachNewThread {
             do throws(RelayError) {
                 while true {

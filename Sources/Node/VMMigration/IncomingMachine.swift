@@ -65,7 +65,10 @@ package actor IncomingMachine {
             .migrateSetParameters(
                 QMPMigrationParameters(tlsCredentials: isRelayed ? "" : MigrationSetup.credentials, announceRounds: 1)))
         try openAdapters()
-        let ready: IncomingReady
+        for disk in offer.trackedDisks ?? [] { try await BitmapImage(of: disk, in: local, migration: offer.migration).expect() }
+        let channels = MigrationSetup.multifdChannels(offer.multifdChannels, in: monitor)
+        if let channels { try await MigrationSetup.enableMultifd(channels: channels, in: monitor) }
+        var ready: IncomingReady
         if isRelayed {
             try await monitor.execute(.migrateIncoming(at: "unix:" + folder.arrivingSocket(for: .memory)))
             ready = try await relay(.memory, on: address, with: streams)
@@ -74,6 +77,7 @@ package actor IncomingMachine {
             try await monitor.execute(.migrateIncoming(at: "tcp:\(IncomingReady(address: address, port: 0).hostAndPort)"))
             ready = IncomingReady(address: address, port: try await port())
         }
+        (ready.trackedDisks, ready.multifdChannels) = (offer.trackedDisks, channels)
         self.ready = ready
         return ready
     }

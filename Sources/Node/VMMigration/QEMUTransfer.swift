@@ -29,6 +29,8 @@ package struct QEMUTransfer: Sendable {
     var isRecovering = false
     /// By how many the bandwidth was divided last.
     package var sharers = 1
+    /// The disks whose dirty bitmaps the destination expects after the switchover.
+    var trackedDisks: [String] = []
 
     package init(monitor: QMPClient, streams: MemoryStreams, migration: UUID, timeouts: MigrationTimeouts = .init(memoryBytes: 0)) {
         self.monitor = monitor
@@ -43,8 +45,8 @@ package struct QEMUTransfer: Sendable {
     package func prepare(order: MigrationOrder, allowedBlackout: Duration, cacheBytes: UInt64?) async throws {
         var capabilities = MigrationSetup.capabilities(postCopy: order.postCopy)
         capabilities[.autoConverge] = order.autoConverge && order.kind == .live
-        // The bitmaps refer to this site's backups and recovery points, and replication cycles use them during the transfer.
-        if order.site != nil { capabilities[.dirtyBitmaps] = false }
+        // QEMU counts bitmaps against the downtime limit, so large disks would prevent the switchover. See `BitmapTransfer`.
+        capabilities[.dirtyBitmaps] = false
         capabilities[.xbzrle] = cacheBytes != nil
         try await monitor.execute(.migrateSetCapabilities(capabilities))
         try await monitor.execute(
@@ -66,12 +68,16 @@ package struct QEMUTransfer: Sendable {
         try await monitor.execute(
             .migrateSetParameters(
                 QMPMigrationParameters(tlsCredentials: isRelayed ? "" : MigrationSetup.credentials, tlsHostname: destination.rawValue)))
+        if let channels = ready.multifdChannels { try await MigrationSetup.enableMultifd(channels: channels, in: monitor) }
         return try await self.way(to: ready, at: destination, from: local.process.folder)
     }
 
     private func way(to ready: IncomingReady, at destination: NodeName, from folder: MachineFolder) async throws -> String {
         guard ready.isRelay == true else { return "tcp:\(ready.hostAndPort)" }
-        return try await "unix:" + streams.send(of: migration, from: folder, to: destination.rawValue, at: ready.address, port: ready.port)
+        return try await "unix:"
+            + streams.send(
+                of: migration, from: folder, to: destination.rawValue, at: ready.address, port: ready.port,
+                isMultifd: ready.multifdChannels != nil)
     }
 
     /// The same for the thin disks that the destination shows.
@@ -228,9 +234,21 @@ package struct QEMUTransfer: Sendable {
 package enum MigrationSetup {
     static let credentials = "migration-tls"
 
-    /// One connection carries all. With multifd, QEMU 7.2 does not always survive that its connections are torn down: its migration thread
-    /// waits for a channel that has ended, and refuses every later migration with "duplicate yank instance"
-    /// (Docs/decisions/0018-tls-for-memory-streams.md).
+    /// Returns how many of the `wanted` multifd channels this QEMU can use, or nil for a single stream.
+    ///
+    /// QEMU 7.2 does not always survive the teardown of multifd connections: its migration thread waits for a closed channel, and every
+    /// later migration fails with "duplicate yank instance".
+    static func multifdChannels(_ wanted: Int?, in monitor: QMPClient) -> Int? {
+        guard let wanted, wanted > 1, monitor.greeting.version.major >= 10 else { return nil }
+        return min(wanted, 8)
+    }
+
+    /// Call this after setting ``capabilities(postCopy:)``, which disables multifd.
+    static func enableMultifd(channels: Int, in monitor: QMPClient) async throws {
+        try await monitor.execute(.migrateSetCapabilities([.multifd: true]))
+        try await monitor.execute(.migrateSetParameters(QMPMigrationParameters(multifdChannels: channels)))
+    }
+
     package static func capabilities(postCopy: Bool) -> [QMPMigrationCapability: Bool] {
         [
             .events: true,
@@ -241,7 +259,7 @@ package enum MigrationSetup {
             .multifd: false,
             .postcopyRAM: postCopy,
             .postcopyPreempt: postCopy,
-            // What the guest has written since its last backup.
+            // An older source sends its bitmaps in the stream.
             .dirtyBitmaps: true,
         ]
     }

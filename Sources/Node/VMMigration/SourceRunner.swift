@@ -27,6 +27,7 @@ package actor SourceRunner {
     private var machine = StayingMachine()
     private var account = MigrationAccount()
     private var lastStatistics = ContinuousClock.now
+    private var bitmaps: BitmapTransfer { BitmapTransfer(local: local, migration: id, logger: tools.logger) }
 
     package init(id: UUID, order: MigrationOrder, epoch: UInt64, local: LocalMachine, tools: SourceTools) {
         self.id = id
@@ -291,17 +292,25 @@ package actor SourceRunner {
         guard rules.phase == .preparing else { return }
         do {
             try await tools.growDisks()
+            let trackedDisks = await bitmaps.trackedDisks()
+            let speed = await tools.departures?.linkSpeed(to: tools.peer, usedBytes: local.touchedBytes)
+            let compression = PageCompression(of: order, memoryBytes: local.touchedBytes, measuredBytesPerSecond: speed)
+            let channels = compression.allowsMultifd ? MigrationSetup.multifdChannels(tools.streams.connections, in: local.monitor) : nil
             // These take no time, because the destination builds the machine meanwhile.
             async let isReached: Void = reachDestination()
-            async let setup = setUpTransfer(allowedBlackout: allowedBlackout)
+            async let setup = setUpTransfer(allowedBlackout: allowedBlackout, compression: compression)
             let ready = try await tools.peerWithLongTimeout.prepareIncoming(
                 IncomingOffer(
                     migration: id, machine: local.machine, source: tools.node, epoch: rules.epoch, acceleration: tools.acceleration,
                     qemuVersion: tools.qemuVersion, postCopy: order.postCopy, layout: local.process.layout.rawValue, hasRelay: true,
-                    guest: await local.guestInfo, concurrency: tools.departures?.capacity))
+                    guest: await local.guestInfo, trackedDisks: trackedDisks, multifdChannels: channels,
+                    concurrency: tools.departures?.capacity))
             try await isReached
+            transfer.trackedDisks = ready.trackedDisks ?? []
+            // The setup resets the capabilities, so it must finish before multifd is enabled.
+            let prepared = await setup
             let way = try await transfer.open(ready, at: order.destination, for: local)
-            transfer.way = await setup.map { way }
+            transfer.way = prepared.map { way }
             tell(.destinationReady)
         } catch is CancellationError {
         } catch let error as APIError {
@@ -316,9 +325,8 @@ package actor SourceRunner {
     private func reachDestination() async throws { try await LinkTest.reach(tools.peer) }
 
     /// What QEMU here refuses is told when the transfer is to begin: until then it is no transfer that could fail.
-    private func setUpTransfer(allowedBlackout: Duration) async -> Result<Void, any Error> {
+    private func setUpTransfer(allowedBlackout: Duration, compression: PageCompression) async -> Result<Void, any Error> {
         do {
-            let compression = PageCompression(of: order, memoryBytes: local.touchedBytes)
             // Somebody who asks for a plan may just be measuring; then it is moved as most are.
             let dirty = compression.needsDirtyRate ? try? await local.dirtyBytesPerSecond() : nil
             let cacheBytes = compression.cacheBytes(dirtyBytesPerSecond: dirty)
@@ -508,6 +516,7 @@ package actor SourceRunner {
         if case .moved = ending {
             await switchover.frames.awaitDelivery(cut: switchover.cut)
             visibleGap = await switchover.visibleGap
+            await bitmaps.send(transfer.trackedDisks, to: tools.peer)
         }
         if transfer.isRelayed {
             let words = MemoryStreams.words(in: local.process.folder) ?? "nothing yet"

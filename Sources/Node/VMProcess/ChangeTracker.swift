@@ -6,7 +6,8 @@ import QMP
 /// The dirty bitmaps that record the writes of a guest for replication or for a backup plan.
 ///
 /// A bitmap is named after a recovery point or a backup, and contains at least every block that was written since then. QEMU holds all
-/// state, so tracking survives a migration and a restart of the node service. The caller must exclude other operations on the VM.
+/// state, so tracking survives a restart of the node service, and ``BitmapImage`` moves it in a migration.
+/// The caller must exclude other operations on the VM.
 package struct ChangeTracker: Sendable {
     /// The owner of a set of bitmaps. A tracker removes only the bitmaps of its own consumer.
     package enum Consumer: Hashable, Sendable {
@@ -17,16 +18,15 @@ package struct ChangeTracker: Sendable {
         var granularity: UInt32 { self == .replication ? 64 << 10 : 4 << 20 }
     }
 
-    /// QEMU counts each bit as one byte that remains until the switchover (migration/block-dirty-bitmap.c). With a large bitmap, a
-    /// migration therefore never reaches its downtime limit.
-    private static let maximumMigratedBits: UInt64 = 1 << 15
+    /// How long to wait for the bitmaps of a VM that has just migrated to this node.
+    var arrivalTimeout = Duration.seconds(20)
 
     /// One bitmap of one disk.
     package struct Bitmap: Hashable, Sendable {
         var consumer: Consumer
         package var point: UUID
         package var disk: String
-        /// Whether a bit covers more than one block, so that marked blocks can be unchanged.
+        /// Whether a bit covers more than one block, so that marked blocks can be unchanged. Only older nodes create such bitmaps.
         package var isCoarse = false
         package var isRecording = true
         package var dirtyBytes: UInt64 = 0
@@ -50,7 +50,7 @@ package struct ChangeTracker: Sendable {
     package init(_ local: LocalMachine, for consumer: Consumer) { (self.local, self.consumer) = (local, consumer) }
 
     /// QEMU's block nodes, by disk name.
-    private var nodes: [String: String] {
+    var nodes: [String: String] {
         let definition = local.machine.definition
         return Dictionary(uniqueKeysWithValues: zip(definition.disks.map(\.name), definition.diskPorts.map(MachineDevice.diskID)))
     }
@@ -59,7 +59,7 @@ package struct ChangeTracker: Sendable {
     package func bitmaps() async throws -> [Bitmap] { try await allBitmaps().filter { $0.consumer == consumer } }
 
     private func allBitmaps() async throws -> [Bitmap] {
-        try await local.monitor.execute(.queryNamedBlockNodes).flatMap { node in
+        try await nodesAfterArrival().flatMap { node in
             (node.bitmaps ?? []).compactMap { found -> Bitmap? in
                 guard let name = found.name, let node = node.nodeName, var bitmap = parse(name, on: node) else { return nil }
                 (bitmap.isRecording, bitmap.dirtyBytes) = (found.isRecording, found.dirtyBytes)
@@ -68,8 +68,26 @@ package struct ChangeTracker: Sendable {
         }
     }
 
+    /// Returns the block nodes once no bitmaps are expected from a migration. Bitmaps that miss the timeout are lost.
+    private func nodesAfterArrival() async throws -> [QMPBlockNode] {
+        let deadline = ContinuousClock.now + arrivalTimeout
+        while true {
+            let all = try await local.monitor.execute(.queryNamedBlockNodes)
+            var isWaiting = false
+            for node in all {
+                for name in (node.bitmaps ?? []).compactMap(\.name) where name.hasPrefix(BitmapImage.interimPrefix) {
+                    isWaiting = true
+                    guard ContinuousClock.now >= deadline else { continue }
+                    try await local.monitor.execute(.bitmapRemove(name, of: node.nodeName ?? ""))
+                }
+            }
+            guard isWaiting else { return all.filter { $0.nodeName?.hasPrefix(BitmapImage.nodePrefix) != true } }
+            try await Task.sleep(for: .milliseconds(50))
+        }
+    }
+
     /// The inverse of ``Bitmap/name``. Returns nil for a bitmap that Apus did not create.
-    private func parse(_ name: String, on node: String) -> Bitmap? {
+    func parse(_ name: String, on node: String) -> Bitmap? {
         let parts = name.components(separatedBy: ".")
         guard parts.count >= 3 else { return nil }
         if parts[0].hasPrefix("replica"), let point = UUID(uuidString: parts[1]) {
@@ -94,7 +112,6 @@ package struct ChangeTracker: Sendable {
     /// - Returns: The names of the new bitmaps, by disk name.
     @discardableResult
     package func begin(_ point: UUID, copying sources: [String: Bitmap] = [:]) async throws -> [String: String] {
-        if consumer == .replication { await local.note(.smallBitmaps, isMet: false) }
         var names: [String: String] = [:]
         for (disk, node) in nodes {
             let name = Bitmap(consumer: consumer, point: point, disk: disk, node: node).name
@@ -126,22 +143,9 @@ package struct ChangeTracker: Sendable {
         return kept
     }
 
-    /// Replaces the replication bitmaps of large disks with coarse ones, which a migration can transfer within its downtime.
-    package func prepareMigration() async throws {
-        guard consumer == .replication, await local.mayNeed(.smallBitmaps) else { return }
-        let all = try await keep(only: Set(bitmaps().map(\.point)))
-        for disk in local.machine.definition.disks {
-            var granularity = consumer.granularity
-            while disk.byteCount / UInt64(granularity) > Self.maximumMigratedBits, granularity < 1 << 30 { granularity *= 2 }
-            for bitmap in all where bitmap.disk == disk.name && !bitmap.isCoarse && granularity > consumer.granularity {
-                var coarse = bitmap
-                coarse.isCoarse = true
-                if !all.contains(where: { $0.name == coarse.name }) {
-                    try await local.monitor.execute(.bitmapCopy(bitmap.name, to: coarse.name, of: bitmap.node, granularity: granularity))
-                }
-                try await local.monitor.execute(.bitmapRemove(bitmap.name, of: bitmap.node))
-            }
-        }
-        await local.note(.smallBitmaps, isMet: true)
+    /// Returns the names of the disks that have a recording bitmap of any consumer.
+    package func trackedDisks() async throws -> [String] {
+        let tracked = Set(try await allBitmaps().filter(\.isRecording).map(\.node))
+        return nodes.filter { tracked.contains($0.value) }.keys.sorted()
     }
 }

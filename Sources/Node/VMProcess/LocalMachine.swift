@@ -47,8 +47,6 @@ package actor LocalMachine {
         case endOfCopies
         /// Its multiqueue taps may still steer all frames to one queue after a migration.
         case steeringByFlow
-        /// It may have replication bitmaps that are too large to migrate. See ``ChangeTracker/prepareMigration()``.
-        case smallBitmaps
     }
 
     private init(machine: VirtualMachine, process: MachineProcess, monitor: QMPClient, state: VMRunState, logger: Logger) {

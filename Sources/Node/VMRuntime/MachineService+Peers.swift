@@ -10,6 +10,7 @@ import NodeStorage
 import QEMU
 import Synchronization
 import VMMigration
+import VMProcess
 
 /// Migrations that were given up before anything of them was here; the last ones.
 final class EarlyDiscards: Sendable {
@@ -146,6 +147,16 @@ extension MachineService: PeerOperations {
     public func incomingState(_ migration: UUID) async throws(APIError) -> IncomingState {
         try await roster.arrival(migration)?.state(of: migration)
             ?? IncomingState(phase: .unknown, note: "\(node) has no record of the migration.")
+    }
+
+    public func deliverBitmaps(_ request: BitmapDelivery) async throws(APIError) {
+        guard let local = await roster.arrival(request.migration)?.local else {
+            throw error(.notFound, "\(node) has no record of migration \(request.migration).")
+        }
+        do {
+            try await BitmapImage(of: request.disk, in: local, migration: request.migration)
+                .receive(request.bytes, at: request.offset, isLast: request.isLast)
+        } catch { throw translate(error, while: "Receiving the dirty bitmaps of \(local.machine.name)") }
     }
 
     public func recoverIncoming(_ migration: UUID) async throws(APIError) -> IncomingReady {

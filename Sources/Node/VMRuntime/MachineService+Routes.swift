@@ -75,6 +75,7 @@ extension MachineService {
         Route(Endpoints.incomingState) { try await $0.incomingState($1.uuid("migration")) },
         Route(Endpoints.resumeIncoming) { try await $0.resumeIncoming($1.body) },
         Route(Endpoints.deliverFrames) { try await $0.deliverFrames($1.body) },
+        Route(Endpoints.deliverBitmaps) { try await $0.deliverBitmaps($1.body) },
         Route(Endpoints.recoverIncoming) { try await $0.recoverIncoming($1.uuid("migration")) },
         Route(Endpoints.discardIncoming) { try await $0.discardIncoming($1.uuid("migration"), reason: $1.body.reason) },
         Route(Endpoints.fence) { try await $0.fence($1.body) },

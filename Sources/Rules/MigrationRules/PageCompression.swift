@@ -7,14 +7,27 @@ import ClusterModel
 public struct PageCompression: Hashable, Sendable {
     private let order: MigrationOrder
     private let memoryBytes: UInt64
-    /// Above 1 Gbit/s compressing is hardly quicker than sending.
-    private var linkBytesPerSecond: UInt64 { min(order.bandwidthBitsPerSecond ?? .max, 1_000_000_000) / 8 }
+    private let linkBytesPerSecond: UInt64
+    /// The speed of a link that has not been measured: 1 Gbit/s.
+    private static let assumedBytesPerSecond: UInt64 = 125_000_000
+    /// Above 2 Gbit/s, compressing a page is hardly faster than sending it.
+    private var isLinkSlow: Bool { linkBytesPerSecond <= 250_000_000 }
 
-    /// - Parameter memoryBytes: What the guest has touched.
-    public init(of order: MigrationOrder, memoryBytes: UInt64) { (self.order, self.memoryBytes) = (order, memoryBytes) }
+    /// - Parameters:
+    ///   - memoryBytes: The memory that the guest has touched.
+    ///   - measuredBytesPerSecond: The speed of the link to the destination, before any bandwidth limit.
+    public init(of order: MigrationOrder, memoryBytes: UInt64, measuredBytesPerSecond: UInt64? = nil) {
+        (self.order, self.memoryBytes) = (order, memoryBytes)
+        linkBytesPerSecond = min((order.bandwidthBitsPerSecond ?? .max) / 8, measuredBytesPerSecond ?? Self.assumedBytesPerSecond)
+    }
 
-    /// Whether the guest is watched for a second first: where nobody has said what he wants, and the migration may take ten times as long.
-    public var needsDirtyRate: Bool { order.kind == .live && order.compression == nil && memoryBytes > 10 * linkBytesPerSecond }
+    /// Whether to sample the guest for a second first: the request leaves the choice open, and the first pass takes over ten seconds.
+    public var needsDirtyRate: Bool {
+        order.kind == .live && order.compression == nil && isLinkSlow && memoryBytes > 10 * linkBytesPerSecond
+    }
+
+    /// Whether the migration can use multifd, which QEMU combines with neither XBZRLE nor post-copy.
+    public var allowsMultifd: Bool { !order.postCopy && !needsDirtyRate && cacheBytes(dirtyBytesPerSecond: nil) == nil }
 
     /// - Parameter dirtyBytesPerSecond: nil where that was not measured.
     /// - Returns: How much of what was sent is kept to compare with; nil for no compression.

@@ -35,7 +35,6 @@ struct SiteReplicationTests {
             #expect(try await !hq.attempt("replica sync web1").isSuccess)
             try await sites.link.restore()
             try await check(after: "an outage")
-            // Above 2 GiB, a migration transfers a coarse bitmap.
             try await hq.apus("vm set web1 disk.root=32M disk.data=3G,thin")
             try await check(after: "a resize")
             #expect(try await dr.status(of: guest.name)?.machine.definition.disks.map(\.byteCount) == [32 << 20, 3 << 30, 16 << 20])

@@ -158,6 +158,9 @@ public enum Endpoints {
     public static let deliverFrames = Endpoint<FrameDelivery, FrameReply>(
         .post, "/v1/peer/incoming/{migration}/frames", "Deliver network frames to a VM that was resumed on this node", for: .peers,
         deadline: .seconds(10), maxRequestBytes: 32 << 20)
+    public static let deliverBitmaps = Endpoint<BitmapDelivery, NoContent>(
+        .post, "/v1/peer/incoming/{migration}/bitmaps", "Deliver the dirty bitmaps of a VM that has migrated to this node", for: .peers,
+        deadline: .seconds(20), maxRequestBytes: 32 << 20)
     public static let recoverIncoming = Endpoint<NoContent, IncomingReady>(
         .post, "/v1/peer/incoming/{migration}/recover", "Open a new port to resume post-copy after a link failure", for: .peers,
         deadline: .seconds(10))

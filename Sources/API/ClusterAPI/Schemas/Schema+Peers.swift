@@ -56,6 +56,10 @@ extension ResumeReply: Described {
 
 extension FrameDelivery: Described {}
 
+extension BitmapDelivery: Described {
+    public static var notes: [String: Note] { ["bytes": .init(.text(format: "byte"), "A chunk of a qcow2 image, in Base64.")] }
+}
+
 extension FrameReply: Described {}
 
 extension DiscardRequest: Described {}

@@ -51,6 +51,7 @@ extension Routes {
             before(Endpoints.planMigration) { try Self.requireSameVM($1) },
             before(Endpoints.startMigration) { try Self.requireSameVM($1) },
             before(Endpoints.resumeIncoming) { try Self.requireSameMigration($1.uuid("migration"), $1.body.migration) },
+            before(Endpoints.deliverBitmaps) { try Self.requireSameMigration($1.uuid("migration"), $1.body.migration) },
             before(Endpoints.deliverFrames) { try Self.requireSameMigration($1.uuid("migration"), $1.body.migration) },
             before(Endpoints.noteEvent) { try $1.body.check() },
             before(Endpoints.fenceAgent) { _, call in

@@ -1,4 +1,4 @@
-import Foundation
+public import Foundation
 import Glibc
 
 extension MachineFolder {
@@ -73,6 +73,23 @@ extension MachineFolder {
         // Belongs to the user only once it is complete.
         guard Glibc.write(descriptor, bytes, bytes.count) == bytes.count else { throw failure(path, "writing it") }
         guard fchown(descriptor, user.userID, user.groupID) == 0 else { throw failure(path, "changing its owner to \(user.name)") }
+    }
+
+    /// Appends to a file of the VM's user that has exactly `offset` bytes. Offset 0 replaces the file.
+    public func append(_ bytes: Data, at offset: Int, to name: String, for user: MachineUser) throws(MachineProcessError) {
+        let path = file(name)
+        if offset == 0 {
+            try remove(path)
+            return try write([UInt8](bytes), to: name, for: user)
+        }
+        let descriptor = open(path, O_WRONLY | O_APPEND | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC)
+        guard descriptor >= 0 else { throw failure(path, "opening it") }
+        defer { close(descriptor) }
+        var facts = stat()
+        guard fstat(descriptor, &facts) == 0, facts.st_uid == user.userID, facts.st_size == offset else {
+            throw .file(path: path, operation: "appending at offset \(offset)", errno: EINVAL)
+        }
+        guard Glibc.write(descriptor, [UInt8](bytes), bytes.count) == bytes.count else { throw failure(path, "writing it") }
     }
 
     func remove(_ path: String) throws(MachineProcessError) {

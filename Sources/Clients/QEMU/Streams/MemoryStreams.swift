@@ -20,7 +20,7 @@ public struct MemoryStreams: Sendable {
     public let identityFolder: String
     private let user: MachineUser
     /// How many carry one machine's memory side by side.
-    private let connections: Int
+    public let connections: Int
 
     /// - Parameter connections: nil for as many as the processors can serve while guests run: one thread encrypts each.
     public init(identityFolder: String, user: MachineUser, connections: Int? = nil) {
@@ -33,10 +33,11 @@ public struct MemoryStreams: Sendable {
     /// - Parameters:
     ///   - destination: The node that may take it, as its certificate names it.
     ///   - address: Where its relay listens.
+    ///   - isMultifd: QEMU opens several channels, and each gets one connection.
     /// - Returns: The path of the socket that QEMU connects to. The relay ends with the first of its connections.
     public func send(
         _ cargo: RelayCargo = .memory, of migration: UUID, from folder: MachineFolder, to destination: String, at address: String,
-        port: Int
+        port: Int, isMultifd: Bool = false
     ) async throws(MachineProcessError) -> String {
         await Self.end(cargo, in: folder)
         return try await onOwnThread("send \(folder.path)") { () throws(MachineProcessError) in
@@ -44,7 +45,8 @@ public struct MemoryStreams: Sendable {
             try folder.remove(socket)
             let listener = try ListeningSocket(path: socket, for: user)
             let (program, relay) = try start(
-                ["--send-to", address, "--port", "\(port)", "--connections", "\(cargo == .memory ? connections : 1)"], listener, cargo,
+                ["--send-to", address, "--port", "\(port)", "--connections", "\(cargo == .memory && !isMultifd ? connections : 1)"],
+                listener, cargo,
                 migration, with: destination, in: folder)
             try DetachedProgram.awaitStart(of: program, as: relay, log: folder.relayLog(of: cargo)) {
                 Self.words(of: cargo, in: folder) == Self.readiness

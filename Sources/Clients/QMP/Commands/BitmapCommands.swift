@@ -7,8 +7,10 @@ extension QMPBlockNode {
         public var isRecording: Bool
         /// The size of the blocks that are marked as written.
         public var dirtyBytes: UInt64
+        /// The bytes that one bit covers.
+        public var granularity: UInt32
         enum CodingKeys: String, CodingKey {
-            case name
+            case name, granularity
             case dirtyBytes = "count"
             case isRecording = "recording"
         }
@@ -45,13 +47,22 @@ extension QMPCommand where Self == QMPCommands.BitmapAdd {
 extension QMPCommand where Self == QMPCommands.Transaction {
     /// Atomically adds a recording bitmap that starts with the content of another. The granularities can differ.
     public static func bitmapCopy(_ source: String, to name: String, of node: String, granularity: UInt32) -> Self {
-        Self(actions: [
+        bitmapUnion([node: source], to: name, of: node, granularity: granularity, isPersistent: false)
+    }
+
+    /// Atomically adds a recording bitmap that starts with the union of `sources`: bitmap names, by nodes of the same size.
+    public static func bitmapUnion(
+        _ sources: [String: String], to name: String, of node: String, granularity: UInt32, isPersistent: Bool
+    ) -> Self {
+        let bitmaps = sources.sorted { $0.key < $1.key }.map { QMPValue.object(["node": .string($0.key), "name": .string($0.value)]) }
+        return Self(actions: [
             .init(
                 type: "block-dirty-bitmap-add",
-                data: ["node": .string(node), "name": .string(name), "granularity": .integer(Int64(granularity))]),
-            .init(
-                type: "block-dirty-bitmap-merge",
-                data: ["node": .string(node), "target": .string(name), "bitmaps": .array([.string(source)])]),
+                data: [
+                    "node": .string(node), "name": .string(name), "granularity": .integer(Int64(granularity)),
+                    "persistent": .bool(isPersistent),
+                ]),
+            .init(type: "block-dirty-bitmap-merge", data: ["node": .string(node), "target": .string(name), "bitmaps": .array(bitmaps)]),
         ])
     }
 }

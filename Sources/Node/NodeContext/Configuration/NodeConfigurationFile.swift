@@ -113,6 +113,9 @@ public enum NodeConfigurationFile {
         if configuration.outgoingMigrations ?? 1 < 1 || configuration.incomingMigrations ?? 1 < 1 {
             return "outgoingMigrations and incomingMigrations: must be at least 1."
         }
+        if let count = configuration.migrationConnections, !(1...8).contains(count) {
+            return "migrationConnections: \(count) is out of range. Use 1 to 8."
+        }
         // sun_path holds 108 bytes (unix(7)); machine folders add up to 90.
         if configuration.directories.runtime.utf8.count > 40 { return "directories.runtime: must be at most 40 characters long." }
         return nil

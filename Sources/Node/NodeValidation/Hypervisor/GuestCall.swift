@@ -99,6 +99,7 @@ struct GuestPeer: PeerOperations {
     func ownMachines() async throws(APIError) -> [VMStatus] { [] }
 
     // A test VM does not use post-copy.
+    func deliverBitmaps(_ request: BitmapDelivery) async throws(APIError) { throw Self.notOffered }
     func recoverIncoming(_ migration: UUID) async throws(APIError) -> IncomingReady { throw Self.notOffered }
     private static var notOffered: APIError {
         APIError(.refused, "This operation is not supported for a test VM, which has no disk and migrates without post-copy.")

@@ -35,7 +35,6 @@ extension MigrationHandle {
         guard let local, let record, let peer = peers.client(of: order.destination) else {
             throw error(.refused, "\(name) is no longer running on \(node).")
         }
-        do { try await ChangeTracker(local).prepareMigration() } catch { log("failed to reduce the replication bitmaps", error) }
         let id = UUID()
         do {
             try update {

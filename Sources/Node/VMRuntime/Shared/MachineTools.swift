@@ -42,7 +42,9 @@ extension MachinePart {
     nonisolated var roster: MachineRoster { tools.roster }
     /// With what a machine's memory is sent and received here.
     package nonisolated func streams(of machine: LocalMachine) -> MemoryStreams {
-        MemoryStreams(identityFolder: configuration.directories.identity + "/qemu", user: machine.process.user)
+        MemoryStreams(
+            identityFolder: configuration.directories.identity + "/qemu", user: machine.process.user,
+            connections: configuration.migrationConnections)
     }
     package nonisolated var allocator: VolumeAllocator { VolumeAllocator(environment: environment, storage: storage) }
     nonisolated var catalog: BackupCatalog { BackupCatalog(environment: environment) }

@@ -19,6 +19,8 @@ public struct NodeConfiguration: Hashable, Sendable, Codable {
     public var outgoingMigrations: Int?
     /// Migrations that this node receives at a time; more wait. nil derives the limit from the link speed.
     public var incomingMigrations: Int?
+    /// See ``NodeSettings/migrationConnections``.
+    public var migrationConnections: Int?
     /// See ``NodeSettings/acceleration``; nil for `auto`.
     public var acceleration: AccelerationSetting?
     /// See ``NodeSettings/vhostNet``; nil for true.

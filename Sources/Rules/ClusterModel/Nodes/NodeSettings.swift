@@ -16,6 +16,8 @@ public struct NodeSettings: Hashable, Sendable, Codable {
     public var outgoingMigrations: Int?
     /// Migrations that this node receives at a time; more wait.
     public var incomingMigrations: Int?
+    /// The parallel connections of one outgoing migration. nil derives the number from the CPU count.
+    public var migrationConnections: Int?
     /// nil: the host has none, or it is not the cluster's to use.
     public var watchdog: WatchdogSettings?
     public var console = ConsoleSettings()
@@ -42,6 +44,7 @@ public struct NodeSettings: Hashable, Sendable, Codable {
         machineIDs = try container.decodeIfPresent(UserIDRange.self, forKey: .machineIDs) ?? machineIDs
         outgoingMigrations = try container.decodeIfPresent(Int.self, forKey: .outgoingMigrations)
         incomingMigrations = try container.decodeIfPresent(Int.self, forKey: .incomingMigrations)
+        migrationConnections = try container.decodeIfPresent(Int.self, forKey: .migrationConnections)
         watchdog = try container.decodeIfPresent(WatchdogSettings.self, forKey: .watchdog)
         console = try container.decodeIfPresent(ConsoleSettings.self, forKey: .console) ?? console
         acceleration = try container.decodeIfPresent(AccelerationSetting.self, forKey: .acceleration) ?? acceleration
@@ -60,6 +63,7 @@ public struct NodeSettings: Hashable, Sendable, Codable {
             cluster: cluster, node: node, nodes: nodes, apiPort: apiPort, san: san, directories: directories, machineUser: machineUser,
             machineIDs: machineIDs, outgoingMigrations: outgoingMigrations, incomingMigrations: incomingMigrations)
         (configuration.acceleration, configuration.vhostNet) = (acceleration, vhostNet)
+        configuration.migrationConnections = migrationConnections
         return configuration
     }
 }

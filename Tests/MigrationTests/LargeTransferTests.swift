@@ -1,0 +1,89 @@
+import ClusterAPI
+import ClusterModel
+import Foundation
+import Lab
+import LabTesting
+import Logging
+import NodeClient
+import QMP
+import Testing
+
+/// Migrations of terabyte disks, and over several channels. Each test has its own lab.
+@Suite(.serialized, .timeLimit(.minutes(15)), .enabled(if: geteuid() == 0, "The lab needs root."))
+struct LargeTransferTests {
+    @Test("A VM with a tracked 4 TiB disk is drained and migrates back with its bitmaps")
+    func terabyteDisk() async throws {
+        try await Stage.run(image: Stage.image) { stage in
+            let vm = MovingMachine(lab: stage.lab, clients: stage.clients, number: 34, memoryMiB: 2_048)
+            func shell(_ script: String) async throws {
+                let result = try await stage.node(Stage.n1).exec(["sh", "-ec", script, stage.lab.tools.command], seconds: 240)
+                try #require(result.isSuccess, "\(result)")
+            }
+            let definition = "{ name: \(vm.name), memory: 2 GiB, disks: [{ name: root, size: 4 TiB, thin: true }] }"
+            try await shell("echo '\(definition)' | $0 vm create -; $0 vm start \(vm.name)")
+            let source = try await vm.client().machine(vm.name).owner == Stage.n1 ? Stage.n1 : Stage.n2
+            let bitmaps: [String: UInt32] = ["backup.nightly.\(UUID())": 4 << 20, "backup.weekly.\(UUID())": 64 << 10]
+            for (name, size) in bitmaps { _ = try await execute(.bitmapAdd(name, to: "disk0", granularity: size), in: vm, on: source) }
+            func check(on node: NodeName) async throws {
+                #expect(await vm.status(on: node)?.state == .running)
+                let hasBitmaps = try await eventually(within: 30) {
+                    let found = try await execute(.queryNamedBlockNodes, in: vm, on: node).flatMap { $0.bitmaps ?? [] }
+                    return found.count == bitmaps.count && found.allSatisfy { $0.isRecording && bitmaps[$0.name ?? ""] == $0.granularity }
+                }
+                #expect(hasBitmaps)
+            }
+            try await shell("$0 node pause \(source) --drain")
+            try await check(on: other(source))
+            try await shell("$0 node resume \(source); $0 vm migrate \(vm.name) --to \(source) --quick --bandwidth 200Mbit")
+            try await check(on: source)
+        }
+    }
+
+    @Test("Two nodes use multifd only if both have QEMU 10, and a canceled transfer can be repeated")
+    func multifd() async throws {
+        let system = try await LabTools.find().system(of: "trixie")
+        try await Stage.run(image: Stage.image) { stage in
+            let vm = stage.machine
+            func migrate(to node: NodeName, usesMultifd: Bool) async throws {
+                let record = try await vm.migrate(to: node)
+                try #require(record.outcome == .completed, "\(record)")
+                #expect(try await vm.settle(within: 30).node == node)
+                let capabilities = try await execute(.queryMigrateCapabilities, in: vm, on: node)
+                #expect(capabilities.contains(.init(capability: .multifd, state: usesMultifd)))
+            }
+            try await vm.bring(to: Stage.n1)
+            try await upgrade(stage, Stage.n2, to: system)
+            for node in [Stage.n2, Stage.n1, Stage.n2] { try await migrate(to: node, usesMultifd: false) }
+            try await upgrade(stage, Stage.n1, to: system)
+            var slow = vm.order(to: Stage.n1)
+            (slow.bandwidthBitsPerSecond, slow.compression) = (16_000_000, false)
+            let canceled = try await vm.start(slow)
+            try await vm.waitForMemory(of: canceled)
+            _ = try await vm.client(Stage.n2).cancelMigration(of: vm.name)
+            #expect(try await vm.record(of: canceled, within: 60).outcome == .cancelled)
+            for node in [Stage.n1, Stage.n2] { try await migrate(to: node, usesMultifd: true) }
+            #expect(try await vm.journal().good)
+        }
+    }
+
+    private func upgrade(_ stage: Stage, _ name: NodeName, to system: String) async throws {
+        let node = try stage.node(name)
+        try await node.powerOff()
+        try node.install(system: system)
+        let file = URL(filePath: node.configurationFolder + "/node.yaml")
+        var settings = try JSONDecoder().decode(NodeSettings.self, from: Data(contentsOf: file))
+        settings.migrationConnections = 3
+        try JSONEncoder().encode(settings).write(to: file)
+        try await node.powerOn()
+        try await node.waitForService(seconds: 90)
+        try await stage.machine.quiet()
+    }
+
+    private func execute<Request: QMPCommand>(_ command: Request, in vm: MovingMachine, on node: NodeName) async throws -> Request.Reply {
+        let monitor = try await QMPClient.connect(
+            to: vm.folder(on: node) + "/qmp-events.sock", within: .seconds(30), logger: Logger(label: "test"))
+        let reply = try await monitor.execute(command)
+        await monitor.close()
+        return reply
+    }
+}
