@@ -146,6 +146,19 @@ struct DefinitionFormTests {
         #expect(both?.description.contains("Use 198.51.100.7 for the single address, or 198.51.100.0/24 for the entire network") == true)
     }
 
+    @Test("A backup keeps the PCI layout and the slots", arguments: [nil, PCITopology.bridge])
+    func backupAddresses(layout: PCITopology?) throws {
+        var original = try VMDefinitionFile.parse(
+            "{name: db, memory: 1G, disks: [{name: a, size: 1M}, {name: b, size: 1M}], networks: [{name: a, bridge: br0}]}", fileName: "f")
+        (original.pciLayout, original.disks[0].port, original.interfaces[0].port) = (layout, 3, 2)
+        let text = VMDefinitionFile.backupYAML(of: original)
+        #expect(try VMDefinitionFile.parse(text, fileName: "f") == original)
+        var restored = try VMDefinitionFile.parse("# Backup of db from 2026-01-01T00:00:00Z.\n" + text, fileName: "f")
+        restored.resolvePCILayout(default: .bridge)
+        #expect(restored == original)
+        #expect(try VMDefinitionFile.parse(text.replacing("name: b", with: "name: c"), fileName: "f").diskPorts == [3, 0])
+    }
+
     @Test("Freezing for backups can be turned off and on again", arguments: ["backupFreeze", "backup-freeze"])
     func backupFreeze(key: String) throws {
         let standard = try VMDefinitionFile.parse("name: db\nmemory: 1 GiB\n", fileName: "db.yaml")

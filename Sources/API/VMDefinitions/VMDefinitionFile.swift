@@ -22,7 +22,8 @@ public enum VMDefinitionFile {
     public static func parse(
         _ text: String, fileName: String, newID: UUID = UUID(), mayLackSizes: Bool = false
     ) throws(DefinitionErrors) -> VMDefinition {
-        try read(text, fileName: fileName, mayLackSizes: mayLackSizes) { $0.definition($1, newID: newID) }
+        let definition = try read(text, fileName: fileName, mayLackSizes: mayLackSizes) { $0.definition($1, newID: newID) }
+        return restoringAddresses(of: definition, from: text)
     }
 
     /// Parses one YAML document within the limits of a definition, and passes its root to `body`.

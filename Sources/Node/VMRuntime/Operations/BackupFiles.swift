@@ -69,12 +69,13 @@ final class BackupFiles: Sendable {
         for image in images.values { try await image.settle() }
         let options = images.sorted { $0.key < $1.key }.map { "--image \($0.key)=\($0.value.path)" }.joined(separator: " ")
         let drives = media.isEmpty ? "" : "# The CD-ROM drives contained: \(media.map(\.rawValue).joined(separator: ", ")).\n"
+        // The parser recognizes a backup by the first words.
         let text = """
             # Backup of \(machine.name) from \(date.formatted(.iso8601)). Restore it with:
             #   apus vm create \(definition.path) \(options)
 
             """
-        try await definition.write(Array((text + drives + VMDefinitionFile.yaml(of: machine)).utf8), at: 0)
+        try await definition.write(Array((text + drives + VMDefinitionFile.backupYAML(of: machine)).utf8), at: 0)
         try await definition.settle()
         for image in images.values { try await image.complete() }
         try await definition.complete()

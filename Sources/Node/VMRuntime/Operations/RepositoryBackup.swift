@@ -72,7 +72,7 @@ enum RepositoryBackup {
             definition.cdroms = definition.cdroms?.map { _ in CDROMDrive(image: nil) }
             progress.begin(total: definition.disks.reduce(0) { $0 + $1.byteCount })
             let place = vm.configuration.directories.runtime + "/backups/" + definition.id.uuidString
-            let text = VMDefinitionFile.yaml(of: definition)
+            let text = VMDefinitionFile.backupYAML(of: definition)
             let protection = await vm.registry.state.flatMap { ProtectionSettings(of: machine.definition.id, in: $0) }
             do {
                 try FileManager.default.createDirectory(
