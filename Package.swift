@@ -435,7 +435,8 @@ let package = Package(
                 "BrowserTesting", "ClusterAPI", "ClusterModel", "ClusterStore", "Lab", "LabTesting", "NodeClient", "NodeMonitoring", crypto,
                 logging,
             ]),
-        tests("MigrationTests", ["ClusterAPI", "ClusterModel", "Lab", "LabTesting", "NodeClient", "QMP", "Validation", logging, subprocess]),
+        tests(
+            "MigrationTests", ["ClusterAPI", "ClusterModel", "Lab", "LabTesting", "NodeClient", "QMP", "Validation", logging, subprocess]),
     ]
 )
 
