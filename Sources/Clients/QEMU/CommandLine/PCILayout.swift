@@ -28,7 +28,7 @@ enum PCILayout {
         var bus: String
         var address: String
         var rootPort: OptionValue?
-        /// Whether to disable the legacy virtio interface. QEMU does that by itself only behind a root port.
+        /// Whether to disable the legacy virtio interface. QEMU disables it by default only behind a root port.
         var disablesLegacyVirtio = false
 
         /// The options of a device at this address.
