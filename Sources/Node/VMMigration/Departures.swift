@@ -11,7 +11,8 @@ import VMProcess
 /// The migrations that leave this node: so many at a time, in the order in which they were asked for. And what became of the last ones.
 package final class Departures: Sendable {
     private let queue: Mutex<MigrationQueue>
-    private let isTestingLink = Atomic(false)
+    /// Concurrent link tests would distort each other.
+    private let linkTests = SerialGate()
     private let jobs: JobRegistry
     package let history: MigrationHistory
     package let pausePoint: MigrationPausePoint
@@ -74,12 +75,8 @@ package final class Departures: Sendable {
     /// The link is tested once for a series of migrations, while it is idle, and only for a guest whose transfer outlasts the test.
     package func linkSpeed(to peer: any PeerOperations, usedBytes: UInt64) async -> UInt64? {
         guard usedBytes >= 1 << 30 else { return queue.withLock { $0.linkBytesPerSecond } }
-        // Concurrent tests would distort each other.
-        while isTestingLink.exchange(true, ordering: .sequentiallyConsistent) {
-            guard await pause(for: .milliseconds(20)) else { return nil }
-        }
-        defer { isTestingLink.store(false, ordering: .sequentiallyConsistent) }
-        if queue.withLock({ $0.linkBytesPerSecond == nil && !$0.isTransferring }) {
+        await linkTests.run {
+            guard !Task.isCancelled, queue.withLock({ $0.linkBytesPerSecond == nil && !$0.isTransferring }) else { return }
             do {
                 let speed = try await LinkTest.send(to: peer.openLinkTest())
                 queue.withLock { $0.recordLinkSpeed(bytesPerSecond: speed) }
