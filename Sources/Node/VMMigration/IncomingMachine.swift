@@ -244,6 +244,7 @@ package actor IncomingMachine {
     private func didResume(at microseconds: Int64) {
         if resumedAt == nil {
             resumedAt = microseconds
+            logger.info("resumed the migrated guest", metadata: ["id": "\(offer.migration)", "resumedAt": "\(microseconds)"])
             framesExpectedUntil = .now + Self.sourceTimeout
         }
         if announcement == nil { announce() }

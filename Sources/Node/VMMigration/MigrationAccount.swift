@@ -66,8 +66,14 @@ struct Switchover {
     /// When the guest stopped, in microseconds since 1970. QEMU tells it.
     var cut: Int64?
     private(set) var blackout: Duration?
+    /// When each phase of the pause began, in milliseconds after the guest stopped.
+    private(set) var timeline: [MigrationPhase: Int64] = [:]
 
     init(frames: FrameForwarder) { self.frames = frames }
+
+    mutating func record(_ phase: MigrationPhase) {
+        if let cut, timeline[phase] == nil { timeline[phase] = (Int64(Date().timeIntervalSince1970 * 1e6) - cut) / 1_000 }
+    }
 
     mutating func noteResumed() {
         if let cut { blackout = .microseconds(Int64(Date().timeIntervalSince1970 * 1e6) - cut) }

@@ -95,6 +95,7 @@ package actor SourceRunner {
             for await fact in facts {
                 let effects = rules.handle(fact, at: account.elapsed)
                 transfer.timeouts = rules.timeouts
+                switchover.record(rules.phase)
                 // Before the effects, which may stop the guest.
                 await updateRecording()
                 publish()
@@ -511,9 +512,16 @@ package actor SourceRunner {
 
     // MARK: The record
 
+    private func logTimeline() {
+        guard let cut = switchover.cut else { return }
+        let phases = switchover.timeline.sorted { $0.value < $1.value }.map { "\($0.key) +\($0.value) ms" }.joined(separator: ", ")
+        tools.logger.info("switchover timeline", metadata: ["id": "\(id)", "stoppedAt": "\(cut)", "phases": "\(phases)"])
+    }
+
     private func conclude(_ ending: SourceEnding) async {
         var visibleGap: Duration?
         if case .moved = ending {
+            logTimeline()
             await switchover.frames.awaitDelivery(cut: switchover.cut)
             visibleGap = await switchover.visibleGap
             await bitmaps.send(transfer.trackedDisks, to: tools.peer)

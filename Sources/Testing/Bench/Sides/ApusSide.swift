@@ -77,9 +77,18 @@ struct ApusSide: Side {
         do { status = try APICoding.decoder.decode(MigrationStatus.self, from: Data(result.output.utf8)) } catch {
             throw BenchError("apus vm migrate printed unexpected output: \(result.output.prefix(300)) (\(error))")
         }
-        return Move(
-            seconds: took / .seconds(1), blackoutMilliseconds: status.record?.blackoutMilliseconds,
-            transferredBytes: status.record?.transferredBytes)
+        let pause = try timestamp("resumedAt", of: status.id, on: destination) - timestamp("stoppedAt", of: status.id, on: source)
+        return Move(seconds: took / .seconds(1), blackoutMilliseconds: pause / 1_000, transferredBytes: status.record?.transferredBytes)
+    }
+
+    /// Reads the time of a QEMU event, in microseconds, from the log of a node. The nodes of a lab share one clock.
+    private func timestamp(_ field: String, of migration: UUID, on node: String) throws -> Double {
+        let log = try String(contentsOfFile: lab.node(node).serviceLog, encoding: .utf8)
+        let words = log.split(separator: "\n").filter { $0.contains(migration.uuidString) }.flatMap { $0.split(separator: " ") }
+        guard let word = words.first(where: { $0.hasPrefix(field + "=") }), let time = Double(word.dropFirst(field.count + 1)) else {
+            throw BenchError("The log of \(node) has no \(field) for migration \(migration).")
+        }
+        return time
     }
 
     func setPaused(_ isPaused: Bool) async throws { try await run(["vm", isPaused ? "pause" : "resume", GuestShape.name]) }

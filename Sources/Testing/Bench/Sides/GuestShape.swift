@@ -40,7 +40,7 @@ struct GuestShape: Sendable {
 struct Move: Hashable, Sendable {
     /// The whole command, from its start to its end.
     var seconds: Double
-    /// The guest's pause as the tool itself tells it.
+    /// The time from the guest's stop on the source until it resumes on the destination.
     var blackoutMilliseconds: Double?
     var transferredBytes: UInt64?
 
