@@ -54,6 +54,7 @@ struct Main: AsyncParsableCommand {
         var report = Report(rows: [])
         var failed: [Benchmark] = []
         var machine = Machine()
+        let cpuBefore = try CPUTimes()
         for stage in Stage.allCases {
             let part = wanted.filter { $0.stage == stage }
             guard !part.isEmpty else { continue }
@@ -76,6 +77,7 @@ struct Main: AsyncParsableCommand {
         }
         let path = output ?? (settings.tools.scripts as NSString).deletingLastPathComponent + "/Bench/results.json"
         try report.write(to: path)
+        machine.notes.append("\(shortNumber(try CPUTimes().steal(since: cpuBefore))) % steal time")
         print("\n\(machine.line)\n\n\(report.table)\n\nThe results are in \(path).")
         return failed.isEmpty
     }

@@ -18,7 +18,10 @@ extension Bench {
         // The sides alternate, so other load on the host affects both.
         for run in 1...runs {
             ours.append(try await trial(apus, run: run))
-            theirs.append(try await trial(peer, run: run))
+            do { theirs.append(try await trial(peer, run: run)) } catch  where !Task.isCancelled {
+                // A failure of the peer does not invalidate the other runs. The row "-completed" shows it.
+                progress("\(benchmark.rawValue) \(run)/\(runs)  \(peer.name) failed: \(error)")
+            }
         }
         func row(_ suffix: String, _ unit: String, _ goal: Goal?, _ value: (Trial) throws -> Double) throws -> Row {
             try Row(benchmark.rawValue + suffix, unit: unit, ours: ours.map(value), peer: peer.name, peers: theirs.map(value), goal: goal)
@@ -30,6 +33,9 @@ extension Bench {
             try row("-udp-gap", "ms", nil) { $0.traffic.udpGap },
             try row("-lost", "datagrams", .everyRunZero) { $0.traffic.lostDatagrams },
             try row("-late", "datagrams", nil) { $0.traffic.lateDatagrams },
+            try Row(
+                benchmark.rawValue + "-completed", unit: "migrations", ours: [Double(ours.count)], peer: peer.name,
+                peers: [Double(theirs.count)]),
         ]
     }
 }
