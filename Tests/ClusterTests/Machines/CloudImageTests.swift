@@ -22,8 +22,11 @@ struct CloudImageTests {
             return result.output
         }
         let image = try await stage.lab.cloudImage()
-        // The client has a file system of its own.
-        let key = "/tmp/key"
+        // The client shares /tmp with the host.
+        let directory = "/tmp/apus-cloud-\(UUID().uuidString.prefix(8))"
+        try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: false)
+        defer { try? FileManager.default.removeItem(atPath: directory) }
+        let key = directory + "/key"
         _ = try await run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", "test", "-f", key])
 
         let definition = VMDefinition(
