@@ -147,7 +147,9 @@ struct SecondSiteTests {
             try #require(try await lab.hq.client.exec(["ip", "route", "add", LabSite.dr.subnet, "via", LabSite.hq.gateway]).isSuccess)
             try await Chromium.run(by: lab.hq.client.entering([]), trusting: keys, seconds: 840) { browser in
                 try await ConsoleStage.$current.withValue(ConsoleStage(lab: lab.hq, browser: browser)) {
-                    try await story { hq, _ in try await body(hq, ConsoleStage(lab: lab.dr, browser: browser)) }
+                    // `pair` saves a form after a concurrent change, which the node must reject.
+                    let conflict = "/v1/sites/dr - Failed to load resource: the server responded with a status of 409"
+                    try await story(expecting: [conflict]) { hq, _ in try await body(hq, ConsoleStage(lab: lab.dr, browser: browser)) }
                 }
             }
         }
