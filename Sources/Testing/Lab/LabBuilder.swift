@@ -82,6 +82,8 @@ public struct LabBuilder: Sendable {
         try await lab.networks.makeSwitches()
         try await lab.networks.connect(lab.keeper(.san), number: nil, limit: nil)
         try await lab.networks.connect(lab.keeper(.client), number: nil, limit: nil)
+        // By default, Linux drops its own datagrams to a neighbor that ignores three probes. A paused guest does that.
+        try await lab.keeper(.client).script("for file in /proc/sys/net/ipv?/neigh/*/ucast_solicit; do echo 30 >$file; done")
         let limit = description.migrationLimit.map { ", migration limited to \($0)" } ?? ""
         progress("networks: \(description.networks.map(\.rawValue).joined(separator: ", "))\(limit)")
 
