@@ -32,7 +32,7 @@ extension MembershipService {
         }
         report.warnings += await volumeMonitor.warnings
         let hasLinkProblem = result.problems.contains { $0.kind == .clusterLink }
-        let covered = state.replicationWarnings + (hasLinkProblem ? linkWarnings(of: view.standing, state) : [])
+        let covered = hasLinkProblem ? linkWarnings(of: view.standing, state) : []
         let backups = Set(state.backupWarnings(at: now)).subtracting(state.backupWarnings(at: now, includesVMResults: false))
         report.otherWarnings = report.warnings.filter { warning in
             !covered.contains(warning) && !backups.contains(warning) && !result.problems.contains { warning.hasPrefix($0.message) }
