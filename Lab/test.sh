@@ -27,7 +27,6 @@ waiting=(
   'ClusterTests\.Fencing'
   'ClusterTests\.Eviction'
   'ClusterTests\.(Isolation|StorageStall)Tests'
-  'ClusterTests\.FirstCluster'
 )
 # These compute, or run guests, restic or a browser.
 busy=(
@@ -45,6 +44,7 @@ busy=(
   'MigrationTests\.(MixedRelease|LargeTransfer)'
   'ClusterTests\.ChangeTests'
   'ClusterTests\.(ThinDisk|DiskMove)Tests'
+  'ClusterTests\.FirstCluster'
   'ClusterTests\.FailoverTests'
   'ClusterTests\.(Windows|Restore|DisasterRecovery)Tests'
   'ClusterTests\.FailureStorm'
