@@ -62,6 +62,31 @@ struct ForecastLabTests {
         }
     }
 
+    @Test("A foreign reservation is reported, and the idle node takes over after it is cleared")
+    func foreignReservation() async throws {
+        try await ClusterTrait(nodes: 2, hasWitness: true).provideScope(for: #require(Test.current), testCase: nil) {
+            try await reserveAndClear(in: ClusterStage.get())
+        }
+    }
+
+    private func reserveAndClear(in stage: ClusterStage) async throws {
+        try await stage.settle()
+        try await stage.lab.makeVolume()
+        try await createVMs(on: n1, preferring: n2, in: stage)
+        _ = try await forecast(of: n1, in: stage) { $0.map(\.destination) == [n2, n2] }
+
+        let (user, secret) = stage.lab.sanCredentials
+        let reserve = "./reserve iqn.2025-01.io.apus.lab:n1 iscsi://\(user)%\(secret)@\(LabNetwork.sanAddress)/\(stage.lab.sanTarget)/2"
+        try await run("cc -o reserve \(stage.lab.tools.scripts)/faults/reserve.c -liscsi; \(reserve) take", on: n1, in: stage)
+        _ = try await forecast(of: n1, in: stage) { $0.map(\.outcome) == [.down, .down] && $0[0].cause == .fencing }
+
+        // This also removes the key of n2, which has no VM that would notice it.
+        try await run("\(reserve) clear", on: n1, in: stage)
+        let forecast = try await forecast(of: n1, in: stage) { $0.map(\.destination) == [n2, n2] }
+        try await stage.powerOff([n1])
+        try await compare(forecast, seenFrom: n2, in: stage)
+    }
+
     private func run(_ script: String, on node: NodeName, in stage: ClusterStage) async throws {
         try await ShellLab(lab: stage.lab, folder: "/run/apus").run(script, on: #require(stage.nodes.firstIndex(of: node)))
     }

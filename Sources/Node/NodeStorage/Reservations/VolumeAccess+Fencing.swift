@@ -111,6 +111,14 @@ extension VolumeAccess {
     }
 }
 
+extension PersistentReservations {
+    /// Whether the disk is reserved with a key that does not belong to the cluster.
+    func isHeld(outside cluster: UUID) async throws -> Bool {
+        guard let holder = try await reservation(until: .now + DiskPatience.question).holder else { return false }
+        return !NodeReservationKey(rawValue: holder.key.rawValue).belongs(to: cluster)
+    }
+}
+
 /// This node cannot fence anybody from a volume now; one that reaches it may.
 package struct NoWayToVolumes: Error, CustomStringConvertible {
     package var description: String

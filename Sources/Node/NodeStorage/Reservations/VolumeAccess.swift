@@ -40,6 +40,10 @@ package actor VolumeAccess {
         var served: [DiskID: NodeReservationKey?] = [:]
         /// The ``ClusterNode/lossIndex`` of this node when its key was last read at each disk.
         var verifiedLoss: [DiskID: UInt64] = [:]
+        /// The keys that the last periodic check did not find.
+        var missing: [DiskID: NodeReservationKey] = [:]
+        /// The volumes that another system has reserved. No node can be fenced from them.
+        var foreign: Set<DiskID> = []
     }
     struct Victim: Hashable {
         var node: NodeID
@@ -112,8 +116,20 @@ package actor VolumeAccess {
     func registrations() -> [DiskID: VolumeCondition.Access] {
         guard let status = storage.dataPath?.status, status.session == registration.session else { return [:] }
         return status.disks.filter { $0.state == .served }.reduce(into: [:]) { result, disk in
-            result[disk.disk] = access(to: disk.disk).map { $0 == .unreserved ? .unreserved : .registered }
+            guard let access = access(to: disk.disk) else { return }
+            if let missing = registration.missing[disk.disk], access == .registered(key: missing.rawValue) { return }
+            result[disk.disk] = access == .unreserved || registration.foreign.contains(disk.disk) ? .unreserved : .registered
         }
+    }
+
+    /// Checks that the array still has this node's key, and that no other system holds the reservation.
+    func checkReservation(on disk: SharedDisk) async throws {
+        guard let key = registration.keys[disk.id], let cluster = context.member?.clusterID else { return }
+        let reservations = PersistentReservations(disk.lun, of: disk.transport, disk: disk.id.description)
+        let isForeign = try await reservations.isHeld(outside: cluster)
+        let found = try await reservations.keys(until: .now + DiskPatience.question)
+        if isForeign { registration.foreign.insert(disk.id) } else { registration.foreign.remove(disk.id) }
+        registration.missing[disk.id] = found.isTruncated || found.keys.contains(ReservationKey(key)) ? nil : key
     }
 
     /// Ends this host's pending writes to extents that it has closed.
@@ -148,19 +164,20 @@ package actor VolumeAccess {
         return place.disks.filter { registration.keys[$0.id] == nil && !registration.unreservable.contains($0.id) }
     }
 
-    /// Verifies this node's keys at idle disks once after each failure of the node.
+    /// Verifies this node's keys at idle disks after each failure of the node, and when the periodic check misses one.
     ///
     /// The data path detects a removed key only at disks that a running VM uses. Without its key, a node that was fenced and has
     /// returned could neither write to replicas nor fence another node.
     private func dropRemovedKeys(_ place: Place) async {
-        guard isRegistered(through: place), let loss = place.state.nodes[place.node]?.lossIndex else { return }
+        guard isRegistered(through: place) else { return }
+        let loss = place.state.nodes[place.node]?.lossIndex
         let idle = Set(place.session.status.disks.filter { $0.state == .served && $0.openCount == 0 }.map(\.disk))
         let end = ContinuousClock.now + Self.waiting
-        for disk in place.disks where idle.contains(disk.id) && registration.verifiedLoss[disk.id] != loss && ContinuousClock.now < end {
-            // A disk that does not respond is read again in the next round.
-            guard let key = registration.keys[disk.id], let found = try? await place.reservations(disk).keys(until: end),
-                registration.keys[disk.id] == key
+        for disk in place.disks where idle.contains(disk.id) && ContinuousClock.now < end {
+            guard let key = registration.keys[disk.id], registration.verifiedLoss[disk.id] != loss || registration.missing[disk.id] == key
             else { continue }
+            // A disk that does not respond is read again in the next round.
+            guard let found = try? await place.reservations(disk).keys(until: end), registration.keys[disk.id] == key else { continue }
             registration.verifiedLoss[disk.id] = loss
             if !found.isTruncated, !found.keys.contains(ReservationKey(key)) { registration.keys[disk.id] = nil }
         }

@@ -9,7 +9,7 @@ import SharedDisks
 
 /// Tracks whether this node can use each volume.
 ///
-/// A node sends nothing to a volume without local VMs, so the probe reads one sector of each volume every 5 seconds.
+/// A node sends nothing to a volume without local VMs, so the probe reads one sector and the reservation of each every 5 seconds.
 /// It also sends INQUIRY through each SCSI path, because the kernel reports a path as running even if its port lacks the LUN.
 package actor VolumeProbe {
     private static let interval = Duration.seconds(5)
@@ -44,7 +44,10 @@ package actor VolumeProbe {
                     await inquirePaths(of: disk, in: &group)
                     guard pending[disk] == nil else { continue }
                     pending[disk] = .now
-                    group.addTask { await self.probe(disk) }
+                    group.addTask {
+                        await self.probe(disk)
+                        await self.checkReservation(disk)
+                    }
                 }
             }
         }
@@ -79,6 +82,13 @@ package actor VolumeProbe {
                 return
             } catch { storage.logger.debug("cannot read a volume", metadata: ["disk": "\(id)", "error": "\(error)"]) }
             guard await pause(for: .milliseconds(500)) else { return }
+        }
+    }
+
+    private func checkReservation(_ id: DiskID) async {
+        guard let disk = await storage.connectedDisk(id) else { return }
+        do { try await access.checkReservation(on: disk) } catch {
+            storage.logger.info("cannot read the reservation of a volume", metadata: ["disk": "\(id)", "error": "\(error)"])
         }
     }
 

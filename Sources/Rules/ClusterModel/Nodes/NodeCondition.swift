@@ -30,7 +30,7 @@ public struct VolumeCondition: Hashable, Sendable, Codable {
     public enum Access: String, Hashable, Sendable, Codable, CaseIterable {
         /// The node can run VMs from the volume, and fence other nodes from it.
         case registered
-        /// The node can run VMs from the volume, which does not support persistent reservations.
+        /// The node can run VMs from the volume, which does not support persistent reservations or is reserved by another system.
         case unreserved
         /// The node is connected to the volume, but has not registered yet.
         case pending

@@ -83,7 +83,7 @@ struct FencingForecast {
         guard let unreserved = condition.volumes.first(where: { $0.access == .unreserved }) else {
             return "\(node.name) is not registered with all volumes yet."
         }
-        let cause = "The volume \(unreserved.label) does not support persistent reservations"
+        let cause = "The volume \(unreserved.label) is reserved by another system or does not support persistent reservations"
         guard victim.fenceDevice != nil else { return "\(cause), and \(victim.name) has no fence device and no watchdog." }
         let result = condition.fenceDevices[victim.name.rawValue] == false ? "failed its last test" : "has no recent test"
         return "\(cause), and the fence device \(result) from \(node.name). Run: apus node fencing \(victim.name) --test"

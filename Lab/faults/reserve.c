@@ -1,0 +1,36 @@
+/* reserve INITIATOR URL clear|take: removes all registrations from a LUN. `take` then reserves it with a key of another system. */
+#include <iscsi/iscsi.h>
+#include <iscsi/scsi-lowlevel.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+static void require(struct iscsi_context *session, int condition) {
+    if (condition) return;
+    fprintf(stderr, "reserve: %s\n", iscsi_get_error(session));
+    exit(1);
+}
+
+static void change(struct iscsi_context *session, int lun, int action) {
+    struct scsi_persistent_reserve_out_basic keys = {.reservation_key = 1, .service_action_reservation_key = 1};
+    struct scsi_task *task = iscsi_persistent_reserve_out_sync(
+        session, lun, action, SCSI_PERSISTENT_RESERVE_SCOPE_LU, SCSI_PERSISTENT_RESERVE_TYPE_WRITE_EXCLUSIVE_REGISTRANTS_ONLY, &keys);
+    require(session, task && task->status == SCSI_STATUS_GOOD);
+    scsi_free_scsi_task(task);
+}
+
+int main(int argc, char **argv) {
+    if (argc != 4) return 64;
+    struct iscsi_context *session = iscsi_create_context(argv[1]);
+    struct iscsi_url *url = iscsi_parse_full_url(session, argv[2]);
+    require(session, url != NULL);
+    iscsi_set_session_type(session, ISCSI_SESSION_NORMAL);
+    require(session, iscsi_full_connect_sync(session, url->portal, url->lun) == 0);
+    change(session, url->lun, SCSI_PERSISTENT_RESERVE_REGISTER_AND_IGNORE_EXISTING_KEY);
+    change(session, url->lun, SCSI_PERSISTENT_RESERVE_CLEAR);
+    if (strcmp(argv[3], "take") == 0) {
+        change(session, url->lun, SCSI_PERSISTENT_RESERVE_REGISTER_AND_IGNORE_EXISTING_KEY);
+        change(session, url->lun, SCSI_PERSISTENT_RESERVE_RESERVE);
+    }
+    return 0;
+}
