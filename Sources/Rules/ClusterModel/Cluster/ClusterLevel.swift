@@ -23,6 +23,7 @@
 /// - 16: extent leases, transactions
 /// - 17: task receipts, protection events, the heartbeat timeout, quarantine that ends automatically
 /// - 18: the lean PCI layout, pause limits for drains, moves of stopped VMs
+/// - 19: failovers that await a commit, stale replicas, VM generation IDs, application-consistent points, scheduled rehearsals
 extension ClusterState {
     /// From here on what is written to the witness is encrypted.
     public static let sealingLevel = 7
@@ -44,6 +45,8 @@ extension ClusterState {
     public static let protectionLevel = 17
     /// From here on new VMs get the lean PCI layout, a VM can limit its pause during a drain, and stopped VMs can be moved.
     public static let migrationLevel = 18
+    /// From here on a site failover keeps its recovery points until it is committed, and VMs have a generation ID.
+    public static let recoveryLevel = 19
     /// How many extents a volume of this cluster can hold.
     public var extentLimit: Int { hasLevel(Self.volumeLevel) ? VolumeLimits.extentCount : VolumeLimits.legacyExtentCount }
     /// How long, in milliseconds, a new cluster writes nothing in clear to the witness although not all nodes have said what they understand.
