@@ -90,6 +90,8 @@ public struct IncomingOffer: Hashable, Sendable, Codable {
     public var postCopy: Bool
     /// What the machine's QEMU was built with (``HardwareLayout``); nil for 1.
     public var layout: Int?
+    /// The VM generation ID that the guest sees; nil if the layout has no such device.
+    public var generationID: UUID?
     /// What the guest last reported on the source; nil from older versions.
     public var guest: GuestInfo?
     /// Whether the source can send by a relay; nil from a version before there were any.
@@ -103,8 +105,9 @@ public struct IncomingOffer: Hashable, Sendable, Codable {
     public init(
         migration: UUID, machine: VirtualMachine, source: NodeName, epoch: UInt64, acceleration: Acceleration, qemuVersion: String,
         postCopy: Bool, layout: Int? = nil, hasRelay: Bool? = nil, guest: GuestInfo? = nil, trackedDisks: [String]? = nil,
-        multifdChannels: Int? = nil, concurrency: Int? = nil
+        multifdChannels: Int? = nil, concurrency: Int? = nil, generationID: UUID? = nil
     ) {
+        self.generationID = generationID
         self.concurrency = concurrency
         self.guest = guest
         self.migration = migration

@@ -305,7 +305,7 @@ package actor SourceRunner {
                     migration: id, machine: local.machine, source: tools.node, epoch: rules.epoch, acceleration: tools.acceleration,
                     qemuVersion: tools.qemuVersion, postCopy: order.postCopy, layout: local.process.layout.rawValue, hasRelay: true,
                     guest: await local.guestInfo, trackedDisks: trackedDisks, multifdChannels: channels,
-                    concurrency: tools.departures?.capacity))
+                    concurrency: tools.departures?.capacity, generationID: local.process.generationID))
             try await isReached
             transfer.trackedDisks = ready.trackedDisks ?? []
             // The setup resets the capabilities, so it must finish before multifd is enabled.

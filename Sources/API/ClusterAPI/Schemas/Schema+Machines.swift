@@ -150,6 +150,7 @@ extension VMStatus: Described {
             "planned": "Definition that takes effect at the next start.",
             "backedUpAt": "Point in time of the newest backup that a backup plan created.",
             "replication": "Role in replication. Absent if the VM has no counterpart at another site.",
+            "generationID": "VM generation ID. It changes when the VM is rolled back or copied. Absent if the guest has no such device.",
         ]
     }
 }

@@ -1,5 +1,5 @@
 public import ClusterModel
-import Foundation
+public import Foundation
 
 /// What the node adds to a machine's definition so that its QEMU can be started here.
 public struct MachineHostSettings: Hashable, Sendable {
@@ -27,6 +27,8 @@ public struct MachineHostSettings: Hashable, Sendable {
     public var isolatedNetwork: IsolatedNetwork?
     /// What the host offers to network adapters.
     public var vhostNet = VhostNet.unavailable(reason: "not requested")
+    /// The VM generation ID. ``HardwareLayout/generationID`` requires it, and earlier layouts ignore it.
+    public var generationID: UUID?
 
     public init(
         acceleration: Acceleration, folder: MachineFolder, attachments: [String: DiskAttachment], firmwareVariables: DiskAttachment? = nil,
@@ -75,6 +77,7 @@ public enum CommandLineError: Error, Hashable, Sendable, CustomStringConvertible
     case noTap(VMName, interface: String)
     case noFirmwareVariables(VMName)
     case noTPM(VMName)
+    case noGenerationID(VMName)
     /// unix(7): 107 bytes and a terminating zero.
     case socketPathTooLong(String)
 
@@ -86,6 +89,7 @@ public enum CommandLineError: Error, Hashable, Sendable, CustomStringConvertible
         case .noFirmwareVariables(let vm): "\(vm) uses UEFI but has no extent for its UEFI variables. Delete the VM and create it again."
         case .noTPM(let vm):
             "\(vm) cannot have a TPM on nodes that use a fixed node list. Set firmware: bios, or create a cluster: apus cluster create"
+        case .noGenerationID(let vm): "This node cannot read the generation ID of \(vm). Check `apus cluster status`, and try again."
         case .socketPathTooLong(let path):
             "\(path) exceeds the limit of 107 bytes for a Unix socket path. Use a shorter runtime directory."
         }
@@ -160,6 +164,7 @@ private struct Builder {
         if layout >= .pluggable { for port in places.pluggablePorts where !ports.contains(port) { add(port: port) } }
         if layout >= .wakeful { for state in ["s3", "s4"] { add("-global", HardwareLayout.disabling(state, places)) } }
         if layout >= .paravirtual { addBalloon() }
+        if layout >= .generationID { try addGenerationID() }
         // Nothing runs before the node service says `cont`, also not when a migration has come in: ownership is settled first.
         add("-S")
         if host.isIncoming || host.loadsMemory { add("-incoming", "defer") }
@@ -298,6 +303,11 @@ private struct Builder {
         add(device: ["driver": .text(HardwareLayout.balloonDriver), "id": "balloon", "free-page-reporting": true], at: places.balloon)
     }
 
+    private mutating func addGenerationID() throws(CommandLineError) {
+        guard let id = host.generationID else { throw .noGenerationID(definition.name) }
+        add("-device", GenerationIDDevice(id: id).options)
+    }
+
     private mutating func addTPM() throws(CommandLineError) {
         guard let variables = host.firmwareVariables else { throw .noFirmwareVariables(definition.name) }
         if case .iscsi = variables { throw .noTPM(definition.name) }
@@ -405,7 +415,7 @@ extension HardwareLayout {
     /// What a QEMU was built with, by its arguments. On i440FX ``watched`` and ``pluggable`` are one.
     init(arguments: [String]) {
         if arguments.contains(where: { $0.hasPrefix("{\"driver\":\"\(Self.balloonDriver)\"") }) {
-            self = .paravirtual
+            self = GenerationIDDevice.id(in: arguments) == nil ? .paravirtual : .generationID
             return
         }
         let isWakeful = [PCILayout.q35, .i440FX].contains { arguments.contains(Self.disabling("s4", $0)) }

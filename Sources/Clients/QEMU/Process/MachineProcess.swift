@@ -16,6 +16,8 @@ public struct MachineProcess: Sendable {
     public let opensTargetItself: Bool
     /// What it was built with.
     public let layout: HardwareLayout
+    /// The VM generation ID that its guest sees; nil if the layout has no such device.
+    public let generationID: UUID?
     /// The accelerator that it runs with, whatever the node uses for new VMs by now.
     public let acceleration: Acceleration
 
@@ -25,6 +27,7 @@ public struct MachineProcess: Sendable {
         self.handle = handle
         opensTargetItself = arguments.contains { $0.contains("\"driver\":\"iscsi\"") }
         layout = HardwareLayout(arguments: arguments)
+        generationID = GenerationIDDevice.id(in: arguments)
         acceleration = zip(arguments, arguments.dropFirst()).contains { $0 == "-accel" && $1 == "kvm" } ? .kvm : .tcg
     }
 

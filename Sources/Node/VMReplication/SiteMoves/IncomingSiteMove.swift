@@ -42,7 +42,7 @@ struct IncomingSiteMove: SitePart {
 
         guard case .released(let starts) = try await next(on: channel) else { throw Self.unexpected }
         try await SiteMoveCompletion(runtime: runtime).finishIncoming(
-            vm, peer: .released(handover: SiteHandover(move: offer.id, point: id, starts: starts)))
+            vm, peer: .released(handover: SiteHandover(move: offer.id, point: id, starts: starts, generationID: offer.generationID)))
         guard await vm.logEntry?.replication?.role == .primary else {
             throw vm.error(.failed, "The replica of \(vm.name) was reassigned to another node during the move.")
         }
@@ -78,7 +78,7 @@ struct IncomingSiteMove: SitePart {
             throw vm.error(.refused, "The replica of \(vm.name) has different hardware: \(parts.joined(separator: ", ")). Use --restart.")
         }
         guard let layout = guest.layout.flatMap(HardwareLayout.init(rawValue:)) else { throw Self.unexpected }
-        let local = try await vm.launchIncoming(guest, layout)
+        let local = try await vm.launchIncoming(guest, layout, generationID: offer.generationID)
         await local.poller.replace(with: GuestInfo(startedAt: offer.startedAt))
         var capabilities = MigrationSetup.capabilities(postCopy: false)
         capabilities[.dirtyBitmaps] = false

@@ -42,7 +42,7 @@ struct OutgoingSiteMove: SitePart {
                 order: control.order)
             let offer = SiteMoveOffer(
                 id: control.id, vm: definition.id, generation: move.generation, guest: checked.guest, hardware: definition.hardware,
-                startedAt: await vm.local?.guestInfo.startedAt)
+                startedAt: await vm.local?.guestInfo.startedAt, generationID: entry.generationID)
             do { try vm.update { $0.siteMove = move } } catch { throw vm.translate(error, while: "Moving \(vm.name)") }
             vm.enter(.copyingDisks)
             let outgoing = OutgoingSiteMove(vm: vm, control: control, move: move, offer: offer, local: vm.local, runtime: runtime)
@@ -137,7 +137,8 @@ struct OutgoingSiteMove: SitePart {
         try control.commit()
         let starts = await vm.stored.shouldRun
         try await Self.store(RecoveryPoint(id: last.point, capturedAt: last.capturedAt, receivedAt: Date()), in: vm)
-        try await vm.commit(.release(handover: SiteHandover(move: move.id, point: last.point, starts: starts))) { $0?.role == .replica }
+        let handover = SiteHandover(move: move.id, point: last.point, starts: starts, generationID: offer.generationID)
+        try await vm.commit(.release(handover: handover)) { $0?.role == .replica }
         control.update { $0.progress.phase = .resuming }
         await tools.departures.pausePoint.wait(at: "site-released")
         try await SiteMoveMessage.released(starts: starts).perform(on: channel, within: .seconds(60))

@@ -123,7 +123,9 @@ struct SiteMoveCompletion: SitePart {
             await vm.local?.set(.incoming, note: "A move was interrupted. The VM waits for the other site to hand it over or to keep it.")
         case .acquire(let handover):
             _ = try await replicas.promote(id, to: handover.point)
-            try await vm.commit(.acquire(generation: move.generation + 1, starts: handover.starts)) { $0?.role == .primary }
+            let change = ReplicationChange.acquire(
+                generation: move.generation + 1, starts: handover.starts, generationID: handover.generationID)
+            try await vm.commit(change) { $0?.role == .primary }
             await vm.tools.departures.pausePoint.wait(at: "site-acquired")
             try await advance(vm, move, hasMemory: hasMemory && handover.point == move.point?.id, peer: peer)
         case .resume:

@@ -52,6 +52,8 @@ struct SiteMoveOffer: Codable, Sendable {
     /// The ``VMDefinition/hardware`` that the memory needs.
     var hardware: [String: String]
     var startedAt: Date?
+    /// See ``SiteHandover/generationID``.
+    var generationID: UUID?
 }
 
 /// The reply to a request that succeeded and has no result.

@@ -122,9 +122,13 @@ struct SiteMoveService: SitePart {
                 allowsRestart: refusals(toRun: definition, as: nil, on: facts, named: name).isEmpty,
                 isBackedUp: !state.backupPlanNames(including: definition).isEmpty, hasFailover: state.nodes.count > 1)
         }
-        guard let best = verdicts.first(where: \.refusals.isEmpty) ?? verdicts.first else {
+        guard var best = verdicts.first(where: \.refusals.isEmpty) ?? verdicts.first else {
             throw error(
                 .refused, "Site \(label) has no active node\(wanted.map { " \($0)" } ?? "") that may run the VM. Run there: apus node list")
+        }
+        // Below this level, the log cannot store the ID, and the guest could not migrate to every node.
+        if guest?.layout ?? 0 >= HardwareLayout.generationID.rawValue, !state.hasLevel(ClusterState.recoveryLevel) {
+            best.refusals.append("Site \(label) does not support the generation ID of \(remote.name) yet. Update Apus on all its nodes.")
         }
         return best
     }

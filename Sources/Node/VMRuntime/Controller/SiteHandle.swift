@@ -17,7 +17,7 @@ package protocol SiteHandle: PowerHandle {
     func stopSuperseded() async
     func adopt() async
     func show(_ state: VMRunState?, note: String?)
-    func launchIncoming(_ guest: RunningGuest, _ layout: HardwareLayout) async throws -> LocalMachine
+    func launchIncoming(_ guest: RunningGuest, _ layout: HardwareLayout, generationID: UUID?) async throws -> LocalMachine
     func reconcile() async
 }
 

@@ -49,7 +49,8 @@ extension VMController {
                 try tools.store.save(stored)
                 // What could not be ended before, and nothing is noted of any more. The machine is its source's, so this must not run it.
                 try await unreachableProcess?.kill()
-                let built = try await build(offer.machine, layout, acceleration: offer.acceleration, incoming: true)
+                let built = try await build(
+                    offer.machine, layout, generationID: offer.generationID, acceleration: offer.acceleration, incoming: true)
                 local = built
                 await built.poller.replace(with: offer.guest ?? GuestInfo())
                 let machine = IncomingMachine(offer: offer, local: built, networks: tools.networks, logger: logger)

@@ -53,7 +53,8 @@ extension VMController {
         let before = rest.state
         rest.state = .starting
         defer { rest.state = before }
-        let started = try await build(machine, layout, acceleration: image.acceleration, incoming: false, loadsMemory: true)
+        let started = try await build(
+            machine, layout, generationID: logEntry?.generationID, acceleration: image.acceleration, incoming: false, loadsMemory: true)
         local = started
         notes.ranHere = true
         try update { $0.epoch = record?.epoch }

@@ -29,8 +29,9 @@ extension VMController {
             rest.state = .starting
             defer { rest.state = before }
             if let obstacle = host.obstacle(toStarting: machine.definition, on: node) { throw error(.refused, obstacle) }
-            let layout = await HardwareLayout(atLevel: registry.state?.level)
-            started = try await build(machine, layout, acceleration: host.acceleration, incoming: false)
+            let generationID = machine.definition.supportsGenerationID ? await logEntry?.generationID : nil
+            let layout = await HardwareLayout(atLevel: registry.state?.level, hasGenerationID: generationID != nil)
+            started = try await build(machine, layout, generationID: generationID, acceleration: host.acceleration, incoming: false)
             local = started
         }
         let epoch = record?.epoch
@@ -54,10 +55,12 @@ extension VMController {
 
     /// Builds the machine: adapters, QEMU, monitor. It does not run yet.
     func build(
-        _ machine: VirtualMachine, _ layout: HardwareLayout, acceleration: Acceleration, incoming: Bool, loadsMemory: Bool = false
+        _ machine: VirtualMachine, _ layout: HardwareLayout, generationID: UUID?, acceleration: Acceleration, incoming: Bool,
+        loadsMemory: Bool = false
     ) async throws -> LocalMachine {
         let launch = Launch(
-            machine: machine, folder: folder, layout: layout, acceleration: acceleration, isIncoming: incoming, loadsMemory: loadsMemory)
+            machine: machine, folder: folder, layout: layout, generationID: generationID, acceleration: acceleration, isIncoming: incoming,
+            loadsMemory: loadsMemory)
         var started: MachineProcess?
         copies.revision += 1
         isLaunching = true

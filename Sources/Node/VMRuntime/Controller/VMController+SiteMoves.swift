@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import Foundation
 import MachineRules
 import MigrationRules
 import NodeContext
@@ -24,10 +25,10 @@ extension VMController {
     func restartAfterShutdown() { since.restartDeadline = clock.now + .seconds(30 * 60) }
 
     /// Starts a QEMU that waits for the guest's memory. It does not write to the disks until the guest resumes.
-    func launchIncoming(_ guest: RunningGuest, _ layout: HardwareLayout) async throws -> LocalMachine {
+    func launchIncoming(_ guest: RunningGuest, _ layout: HardwareLayout, generationID: UUID?) async throws -> LocalMachine {
         let reasons = refusals(toRun: stored.machine.definition, as: guest, on: try await ownFacts(), named: node.rawValue)
         if let reason = await exclusion ?? reasons.first { throw error(.refused, "At the destination site: \(reason)") }
-        let built = try await build(stored.machine, layout, acceleration: guest.acceleration, incoming: true)
+        let built = try await build(stored.machine, layout, generationID: generationID, acceleration: guest.acceleration, incoming: true)
         local = built
         notes.ranHere = true
         return built

@@ -125,6 +125,7 @@ actor VMController: ManagedVM {
                 machine: stored.machine, state: state, owner: record?.owner, epoch: record?.epoch ?? 0,
                 processID: local?.process.processID ?? rest.silentProcess, note: note)
             status.guest = guest
+            status.generationID = local?.process.generationID
             return status
         }
     }

@@ -1,5 +1,6 @@
 import CloudInitSeed
 import ClusterModel
+import Foundation
 import Logging
 import NodeContext
 import NodeHost
@@ -25,6 +26,7 @@ struct Launch: Sendable {
     var machine: VirtualMachine
     var folder: MachineFolder
     var layout: HardwareLayout
+    var generationID: UUID?
     var acceleration: Acceleration
     /// QEMU waits for a migration, and its taps are not attached to their bridges yet.
     var isIncoming: Bool
@@ -63,6 +65,7 @@ struct QEMULauncher: VMLauncher, NodeComponent {
                 kernelNetworkFeatures: host.kernelNetworkFeatures, isIncoming: launch.isIncoming)
             settings.vhostNet = host.hypervisor.vhostNet
             settings.loadsMemory = launch.loadsMemory
+            settings.generationID = launch.generationID
             settings.origins = try await origins(user)
             var commandLine = try QEMUCommandLine(definition, layout: launch.layout, on: settings)
             try await commandLine.lendKernel(of: host.machineUser, to: user, in: folder)

@@ -155,6 +155,7 @@ extension VMStatus {
         status.policyRevision = state?.revision(of: .policy(vm: machine.name))
         status.ownerState = inLog.flatMap { state?.nodes[$0.owner]?.state }.flatMap { [.isolated, .down].contains($0) ? $0 : nil }
         status.namedAt = inLog?.naming?.time.date
+        if processID == nil { status.generationID = inLog?.generationIDAtStart }
         status.backedUpAt = inLog?.backups?.values.compactMap(\.madeAt).max()?.date
         return status
     }

@@ -126,6 +126,7 @@ struct VMCommand: AsyncParsableCommand {
                 ("Process", status.processID.map(String.init)),
                 ("Ownership", status.epoch == 1 ? "changed once" : "changed \(status.epoch) times"),
                 ("UUID", definition.id.uuidString.lowercased()),
+                ("Generation ID", status.generationID?.uuidString.lowercased()),
                 ("Memory", Units.mebibytes(definition.memoryMiB)),
                 (
                     "vCPUs",

@@ -39,6 +39,8 @@ public struct ClusterMachine: Hashable, Sendable, Codable {
     /// How often the VM has stopped being the primary at this site; nil for never. A recovery point records the count, and matches the
     /// disks only while the count is unchanged. From level 15 on.
     public var demotions: UInt64?
+    /// The VM generation ID, which tells the guest that it was rolled back or copied (decision 0074); nil below level 19.
+    public var generationID: UUID?
 
     /// The point from which a name refers to a VM. Earlier events and tasks with that name are about another VM.
     public struct Naming: Hashable, Sendable, Codable {

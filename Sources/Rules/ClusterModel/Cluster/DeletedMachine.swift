@@ -1,3 +1,5 @@
+import Foundation
+
 /// A deleted machine whose disks are still there: it can be had back until somebody needs their room.
 public struct DeletedMachine: Hashable, Sendable, Codable {
     public var machine: VirtualMachine
@@ -12,6 +14,8 @@ public struct DeletedMachine: Hashable, Sendable, Codable {
     public var replication: ReplicationState?
     /// See ``ClusterMachine/demotions``.
     public var demotions: UInt64?
+    /// See ``ClusterMachine/generationID``.
+    public var generationID: UUID?
     public var deletedAt: WallTime
     /// Who asked for it; nil where that is not known.
     public var deletedBy: String?

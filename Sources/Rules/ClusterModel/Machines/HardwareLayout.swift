@@ -14,19 +14,23 @@ public enum HardwareLayout: Int, Hashable, Sendable, OrderedCases {
     /// Also a balloon with free page reporting, KVM's paravirtual CPU features, at most 16 queues per disk, and network adapters with a
     /// larger receive ring that work with vhost-net on every kernel.
     case paravirtual = 5
+    /// Also the VM generation ID device.
+    case generationID = 6
 
     /// What a machine is booted with.
     ///
-    /// - Parameter level: The configuration's (``ClusterState/level``); nil where there is none. Below 9 some node may be of a version that
-    ///   builds only earlier layouts, and every machine must be able to move to every node.
-    public init(atLevel level: Int?) {
+    /// - Parameters:
+    ///   - level: The configuration's (``ClusterState/level``); nil where there is none. Below 9 some node may be of a version that
+    ///     builds only earlier layouts, and every machine must be able to move to every node.
+    ///   - hasGenerationID: Whether the VM has a generation ID, and its machine type supports the device.
+    public init(atLevel level: Int?, hasGenerationID: Bool = false) {
         self =
             switch level ?? 1 {
             case ...1: .basic
             case 2...3: .watched
             case 4...5: .pluggable
             case 6...8: .wakeful
-            default: .paravirtual
+            default: hasGenerationID ? .generationID : .paravirtual
             }
     }
 }

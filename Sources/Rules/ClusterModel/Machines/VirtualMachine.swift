@@ -173,6 +173,8 @@ public struct VMStatus: Hashable, Sendable, Codable {
     public var namedAt: Date?
     /// nil if the VM has no counterpart at another site.
     public var replication: ReplicationSummary?
+    /// The VM generation ID that the guest sees, or will see when it starts; nil if the guest has no such device.
+    public var generationID: UUID?
 
     public init(
         machine: VirtualMachine, state: VMRunState, owner: NodeName?, epoch: UInt64, processID: Int32? = nil, note: String? = nil,

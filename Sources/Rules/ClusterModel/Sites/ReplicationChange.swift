@@ -17,7 +17,9 @@ public enum ReplicationChange: Hashable, Sendable, Codable {
     /// The source gives the VM up and becomes its replica. Rejected after the cancellation.
     case release(handover: SiteHandover)
     /// The destination takes a VM that the source has released with this generation.
-    case acquire(generation: UInt64, starts: Bool)
+    ///
+    /// `generationID` is the ``SiteHandover/generationID``. Below level 19, all nodes ignore it.
+    case acquire(generation: UInt64, starts: Bool, generationID: UUID? = nil)
     /// An administrator makes the replica with this generation a stopped primary.
     case failOver(generation: UInt64)
     /// The other site has a primary with this higher generation.

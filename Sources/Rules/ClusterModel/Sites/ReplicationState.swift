@@ -71,8 +71,12 @@ public struct SiteHandover: Hashable, Sendable, Codable {
     public var point: UUID
     /// Whether the other site starts the VM.
     public var starts: Bool
+    /// The ``ClusterMachine/generationID`` that the VM keeps; nil if the source is below level 19.
+    public var generationID: UUID?
 
-    public init(move: UUID, point: UUID, starts: Bool) { (self.move, self.point, self.starts) = (move, point, starts) }
+    public init(move: UUID, point: UUID, starts: Bool, generationID: UUID? = nil) {
+        (self.move, self.point, self.starts, self.generationID) = (move, point, starts, generationID)
+    }
 }
 
 /// What a site reports to its peer about one VM. A claim comes from committed configuration, but can be outdated.

@@ -14,7 +14,8 @@ public enum SiteOwnership {
         case (.primary, .primary):
             return isNewer ? .supersede(generation: remote.generation) : nil
         case (.replica, .replica):
-            return isNewer ? remote.handover.map { .acquire(generation: remote.generation, starts: $0.starts) } : nil
+            return isNewer
+                ? remote.handover.map { .acquire(generation: remote.generation, starts: $0.starts, generationID: $0.generationID) } : nil
         case (.replica, .primary), (.superseded, .primary):
             return isNewer || remote.generation == local.generation && local.handover != nil ? follow : nil
         case (.primary, .replica), (.primary, .superseded):

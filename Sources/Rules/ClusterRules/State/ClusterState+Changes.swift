@@ -46,6 +46,7 @@ extension ClusterState {
         (deleted.savedState, deleted.snapshots) = (machine.savedState, machine.snapshots)
         deleted.replication = machine.replication
         deleted.demotions = machine.demotions
+        deleted.generationID = machine.generationID
         deletedMachines = (deletedMachines ?? []) + [deleted]
         recordEvent(.vmDeleted, node: machine.owner, vm: name, at: place)
         replaceDependency(name, with: nil, at: place)
@@ -78,6 +79,7 @@ extension ClusterState {
         machines[name]?.snapshots = deleted.snapshots
         machines[name]?.replication = deleted.replication
         machines[name]?.demotions = deleted.demotions
+        keepGenerationID(deleted.generationID, of: name, at: place)
         if deleted.savedState?.changedHardware(in: machine.definition).isEmpty == true { machines[name]?.savedState = deleted.savedState }
         dropDeletedMachines { $0.machine.definition.id == id }
         recordEvent(.vmUndeleted, node: owner, vm: name, with: ["macAddresses": replaced.isEmpty ? nil : replaced.eventField], at: place)

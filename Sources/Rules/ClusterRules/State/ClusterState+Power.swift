@@ -7,6 +7,7 @@ extension ClusterState {
         guard vm.epoch == epoch else { throw .staleEpoch(name, proposed: epoch, current: vm.epoch) }
         let code = try vm.apply(change)
         machines[name] = vm
+        if case .revert = change { renewGenerationID(of: name, at: place) }
         let snapshot: SnapshotName? =
             switch change {
             case .addSnapshot(let name, _), .removeSnapshot(let name), .revert(let name): name

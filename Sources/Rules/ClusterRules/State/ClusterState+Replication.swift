@@ -10,6 +10,11 @@ extension ClusterState {
         if vm.replication?.role.mayRun == false { (vm.desired, vm.isPaused, vm.savedState) = (.stopped, nil, nil) }
         if old.replication?.role == .primary, vm.isStandby { vm.demotions = (vm.demotions ?? 0) + 1 }
         machines[vm.name] = vm
+        if case .acquire(_, _, let generationID) = change {
+            keepGenerationID(generationID, of: vm.name, at: place)
+        } else if old.replication?.role == .replica, !vm.isStandby {
+            renewGenerationID(of: vm.name, at: place)
+        }
         guard let code, vm != old, let site = (vm.replication ?? old.replication)?.site else { return }
         let isWarning = code == .replicaFailedOver || code == .vmSuperseded
         recordEvent(code, isWarning ? .warning : .information, node: vm.owner, vm: vm.name, with: ["site": siteName(site)], at: place)
@@ -70,7 +75,7 @@ extension ClusterState {
             vm.become(.replica, generation: state.generation + 1)
             vm.replication?.handover = handover
             return .vmLeftSite
-        case .acquire(let generation, let starts):
+        case .acquire(let generation, let starts, _):
             try vm.require(vm.replication(in: .replica).generation < generation && generation < SiteOwnership.generationLimit)
             vm.become(.primary, generation: generation)
             vm.replication?.isAcquired = true
