@@ -16,6 +16,7 @@ extension NetworkReach: Described {
         [
             "bridge": "Bridge that VMs connect to. Absent if there is a problem.",
             "isUnlinked": "True if the uplink currently has no link.",
+            "lacksTrunks": "True if VMs have VLAN trunks on the uplink, but the bridge cannot provide them.",
             "bytesPerSecond": "Traffic that the node's VMs send and receive in the network.",
         ]
     }

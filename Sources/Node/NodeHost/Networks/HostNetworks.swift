@@ -171,6 +171,7 @@ package actor HostNetworks {
             guard let uplink = network.uplink else { continue }
             all[network.name.rawValue]?.bondProblem = look.bondProblems[uplink]
             all[network.name.rawValue]?.hostVLANs = look.hostVLANs[uplink]?.keys.sorted()
+            if look.wishes.trunks[uplink] != nil, look.ways[network.name]?.vlan == nil { all[network.name.rawValue]?.lacksTrunks = true }
         }
         return all
     }

@@ -92,6 +92,8 @@ public struct NetworkReach: Hashable, Sendable, Codable {
     public var bondProblem: String?
     /// The VLANs that a trunk cannot carry, because an interface of the host takes their frames; nil for none.
     public var hostVLANs: [Int]?
+    /// True if VMs have VLAN trunks on the uplink, but the bridge of this network cannot provide them; otherwise nil.
+    public var lacksTrunks: Bool?
     public init(bridge: String? = nil, problem: String? = nil) {
         self.bridge = bridge
         self.problem = problem

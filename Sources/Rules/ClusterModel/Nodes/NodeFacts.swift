@@ -94,7 +94,8 @@ public struct NodeFacts: Hashable, Sendable, Codable {
     /// Why an adapter cannot be plugged in here, after the name of the node; nil when it can.
     public func lack(for adapter: VMInterface) -> String? {
         guard let network = adapter.network else { return bridges.contains(adapter.bridge) ? nil : "has no bridge \(adapter.bridge)" }
-        return networks?[network.rawValue]?.bridge == nil ? "is not connected to network \(network)" : nil
+        guard let reach = networks?[network.rawValue], reach.bridge != nil else { return "is not connected to network \(network)" }
+        return adapter.vlans != nil && reach.lacksTrunks == true ? "cannot provide a VLAN trunk in network \(network)" : nil
     }
 
     /// Whether the way out of the node that an adapter would have has no link now.
