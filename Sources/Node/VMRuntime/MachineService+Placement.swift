@@ -25,6 +25,11 @@ extension MachineService {
         Route(Endpoints.adoptMachine) { try await $0.adopt($1.name()) },
     ]
 
+    /// Makes another node the owner of a stopped VM of this node.
+    package func moveStopped(_ name: VMName, to destination: NodeName) async throws {
+        try await OfflineMove.move(controller(of: name), to: destination, volumes: volumes)
+    }
+
     /// Moves a new VM of this node to the best node for its first start. The caller removes it from ``pendingStarts`` afterward.
     func placeIfNew(_ name: VMName) async throws(APIError) {
         guard let vm = roster[name], await vm.stored.awaitsPlacement == true, let state = await registry.state,

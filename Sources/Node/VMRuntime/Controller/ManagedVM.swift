@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import ClusterRules
 import Foundation
 import MachineRules
 import NodeContext
@@ -51,6 +52,6 @@ extension ManagedVM {
 
     /// The memory that is committed to the VM, in MiB, and its process ID; nil unless it has a QEMU or waits for its dependencies.
     var promise: (mebibytes: Int, process: Int32?)? {
-        local != nil || awaitsDependencies ? (HostMemory.needs(of: stored.machine.definition), local?.process.processID) : nil
+        local != nil || awaitsDependencies ? (stored.machine.definition.hostMemoryMiB, local?.process.processID) : nil
     }
 }

@@ -22,11 +22,6 @@ package struct HostMemory {
 
     /// Kept for the host itself: the kernel's caches, the services, a backup.
     static func reserve(of total: Int) -> Int { min(max(total / 32, 256), 4_096) }
-    /// QEMU's own memory beside that of its guest: some for itself, the page tables, and the caches of thin disks.
-    static func needs(of definition: VMDefinition) -> Int {
-        let caches = definition.disks.filter { $0.isThin == true }.reduce(0) { $0 + DiskAttachment.l2CacheBytes(forDiskOf: $1.byteCount) }
-        return definition.memoryMiB + definition.memoryMiB / 256 + 64 + Int(caches >> 20)
-    }
 }
 
 /// What nodes have for machines.
@@ -45,7 +40,7 @@ extension MachinePart {
         return HostMemory(total: host.total, promised: promised, available: max(available, 0))
     }
 
-    nonisolated func ownFacts() async throws(APIError) -> NodeFacts {
+    package nonisolated func ownFacts() async throws(APIError) -> NodeFacts {
         do {
             let memory = try await memory()
             let missing = HostFacts.missingPackages()

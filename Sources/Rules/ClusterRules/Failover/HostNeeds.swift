@@ -46,3 +46,23 @@ extension ClusterMachine {
         return vm
     }
 }
+
+extension ClusterState {
+    /// The fact that placement assumed in favor of a destination; nil if all facts that the VM needs are known.
+    func assumption(about node: NodeFacts, for vm: ClusterMachine) -> String? {
+        guard let condition = node.condition else { return "\(node.node) does not report its condition. Update Apus on that node." }
+        let needs = HostNeeds(of: vm.starting, images: images ?? [:])
+        if let disk = needs.disks.first(where: { condition.access(to: $0) ?? .pending == .pending }) {
+            return "\(node.node) has not confirmed its access to the volume \(volumes[disk] ?? disk.description) yet."
+        }
+        return condition.missingFiles == nil && !needs.files.isEmpty ? "\(node.node) cannot check the boot files of the VM." : nil
+    }
+}
+
+extension VMDefinition {
+    /// The memory of the guest and of QEMU: its own data, the page tables, and up to 1 GiB of L2 cache for each thin disk.
+    public var hostMemoryMiB: Int {
+        let caches: UInt64 = disks.filter { $0.isThin == true }.reduce(0) { $0 + min($1.byteCount / 8_192, 1 << 30) }
+        return memoryMiB + memoryMiB / 256 + 64 + Int(caches >> 20)
+    }
+}

@@ -38,6 +38,7 @@ struct NodePool {
     private struct Hardware: Hashable {
         var machineType: String
         var links: [String]
+        var trunks: [NetworkName]
         var packages: [HostPackage]
     }
 
@@ -48,6 +49,8 @@ struct NodePool {
 
     let ids: [NodeID]
     let facts: [NodeFacts]
+    /// Whether a VM also needs the memory of QEMU itself. A requested start counts that memory for the VMs that started before it.
+    var countsOverhead = false
     private var freeMiB: [Int]
     /// The number of VMs of each group, by node.
     private var groups: [String: [Int]] = [:]
@@ -75,7 +78,7 @@ struct NodePool {
         let cpu = cpuObstacles(for: machine.machine.definition)
         let hardware = support(for: machine.machine.definition)
         let (apart, together) = (policy.apart.flatMap { groups[$0] }, policy.together.flatMap { groups[$0] })
-        let (isRunning, neededMiB) = (machine.desired == .running, machine.neededMemory)
+        let (isRunning, neededMiB) = (machine.desired == .running, machine.neededMemory + overheadMiB(of: machine))
         let faults = faults(for: machine)
         var scores: [Score] = []
         scores.reserveCapacity(ids.count)
@@ -97,23 +100,26 @@ struct NodePool {
 
     /// Places a VM on a node.
     mutating func assign(_ machine: ClusterMachine, to index: Int) {
-        freeMiB[index] -= machine.neededMemory
+        freeMiB[index] -= machine.neededMemory + overheadMiB(of: machine)
         joinGroups(of: machine, at: index)
     }
 
     /// Explains why no node can run a VM. In a large cluster it lists only a few nodes, the possible owners first.
-    mutating func rejection(of machine: ClusterMachine) -> String {
+    ///
+    /// - Parameter node: Limits the explanation to one node of the pool.
+    mutating func rejection(of machine: ClusterMachine, on node: NodeName? = nil) -> String {
         guard !ids.isEmpty else { return "No node is available to run VMs." }
         let cpu = cpuObstacles(for: machine.machine.definition)
         let owners = machine.policy?.possibleOwners ?? []
         let allowed = ids.indices.filter { owners.contains(facts[$0].node) }
-        let listed = (allowed + ids.indices.filter { !allowed.contains($0) }).prefix(ids.count <= 5 ? 5 : 3).sorted()
+        let few = (allowed + ids.indices.filter { !allowed.contains($0) }).prefix(ids.count <= 5 ? 5 : 3).sorted()
+        let listed = node == nil ? few : ids.indices.filter { facts[$0].node == node }
         let faults = faults(for: machine)
         var reasons = listed.compactMap { index in
-            facts[index].lack(for: machine, free: freeMiB[index], cpuObstacle: cpu[index], fault: faults?[index])
+            facts[index].lack(for: machine, free: freeMiB[index] - overheadMiB(of: machine), cpuObstacle: cpu[index], fault: faults?[index])
                 .map { facts[index].node.rawValue + " " + $0 }
         }
-        if listed.count < ids.count { reasons.append("the other \(ids.count - listed.count) nodes cannot run the VM either") }
+        if node == nil, listed.count < ids.count { reasons.append("the other \(ids.count - listed.count) nodes cannot run the VM either") }
         return reasons.joined(separator: "; ") + "."
     }
 
@@ -146,6 +152,10 @@ struct NodePool {
         }
     }
 
+    private func overheadMiB(of machine: ClusterMachine) -> Int {
+        countsOverhead ? machine.machine.definition.hostMemoryMiB - machine.machine.definition.memoryMiB : 0
+    }
+
     private mutating func joinGroups(of machine: ClusterMachine, at index: Int) {
         let count = ids.count
         for case let group? in [machine.policy?.apart, machine.policy?.together] {
@@ -164,6 +174,7 @@ struct NodePool {
     private mutating func support(for definition: VMDefinition) -> [HardwareSupport] {
         let key = Hardware(
             machineType: definition.machineType, links: definition.interfaces.map(\.link),
+            trunks: definition.interfaces.compactMap { $0.vlans == nil ? nil : $0.network },
             packages: HostPackage.allCases.filter(definition.needs))
         if let known = hardwareCache[key] { return known }
         let found = facts.map {

@@ -58,7 +58,7 @@ struct FailureScenario {
             let target = placement.nodes[vm.name]
             let destination = target.flatMap { facts[$0] }
             let policy = vm.reasonToStayOff(at: now) ?? vm.crashPolicyObstacle
-            let doubt = target.flatMap { uncertain[$0] }.flatMap { assumption(about: $0, for: vm) }
+            let doubt = target.flatMap { uncertain[$0] }.flatMap { state.assumption(about: $0, for: vm) }
             let steps: [(cause: VMForecast.Cause, step: StepForecast)] = [
                 (.policy, StepForecast(succeeds: Certainty(policy == nil), reason: policy ?? "")),
                 (.quorum, quorumStep),
@@ -116,16 +116,6 @@ struct FailureScenario {
     private func isComplete(_ condition: NodeCondition?) -> Bool {
         guard let condition, condition.missingFiles != nil else { return false }
         return state.volumes.keys.allSatisfy { condition.access(to: $0) ?? .pending != .pending }
-    }
-
-    /// The fact that placement assumed in favor of a destination; nil if all facts that the VM needs are known.
-    private func assumption(about node: NodeFacts, for vm: ClusterMachine) -> String? {
-        guard let condition = node.condition else { return "\(node.node) does not report its condition. Update Apus on that node." }
-        let needs = HostNeeds(of: vm.starting, images: state.images ?? [:])
-        if let disk = needs.disks.first(where: { condition.access(to: $0) ?? .pending == .pending }) {
-            return "\(node.node) has not confirmed its access to the volume \(state.volumes[disk] ?? disk.description) yet."
-        }
-        return condition.missingFiles == nil && !needs.files.isEmpty ? "\(node.node) cannot check the boot files of the VM." : nil
     }
 }
 

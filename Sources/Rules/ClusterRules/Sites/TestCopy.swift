@@ -7,12 +7,27 @@ public enum TestCopy {
     public static let network = ClusterNetwork(
         name: NetworkName(unchecked: "failover-test"), uplink: nil, note: "Isolated network for test failovers")
 
+    /// An unused name for the copy of each replica: `VM-test`, or else `VM-test2` and so on. A long VM name is shortened.
+    public static func names(for replicas: [VMDefinition], in state: ClusterState) -> [VMName] {
+        var used = Set(state.machines.keys).union((state.deletedMachines ?? []).map(\.machine.name))
+        return replicas.map { replica in
+            // The name of an extent, VM/DISK, has at most 36 characters.
+            let disks = replica.disks.map(\.name) + (replica.firmware == .uefi ? [VirtualMachine.firmwareVariablesName] : [])
+            let limit = disks.map { 35 - $0.utf8.count }.min() ?? 63
+            var number = 1
+            while true {
+                let suffix = number == 1 ? "-test" : "-test\(number)"
+                let name = VMName(unchecked: replica.name.rawValue.prefix(max(limit - suffix.count, 1)) + suffix)
+                if used.insert(name).inserted { return name }
+                number += 1
+            }
+        }
+    }
+
     /// The definition of a copy. It keeps the MAC addresses, on which the guest's network settings can depend.
-    ///
-    /// - Throws: If the name of the copy is too long.
-    public static func definition(of replica: VMDefinition, id: UUID) throws(InvalidName) -> VMDefinition {
+    public static func definition(of replica: VMDefinition, named name: VMName, id: UUID) -> VMDefinition {
         var copy = replica
-        copy.name = try VMName("\(replica.name)-test")
+        copy.name = name
         copy.id = id
         copy.description = "Test copy of \(replica.name)"
         // Tags would add the copy to backup plans and replication rules.
@@ -40,18 +55,5 @@ public enum TestCopy {
         policy.readiness = replica.policy?.readiness
         policy.readinessTimeoutSeconds = replica.policy?.readinessTimeoutSeconds
         return policy
-    }
-
-    /// The node for new copies: that of the existing copies, or else the one that can run the most replicas and has the most free memory.
-    public static func node(for replicas: [ClusterMachine], among nodes: [NodeID: NodeFacts], in state: ClusterState) -> NodeName? {
-        let copies = state.machines.values.filter { $0.replication?.role == .test }
-        if let used = copies.compactMap({ $0.policy?.possibleOwners.first }).min() { return used }
-        let ranked = nodes.values.map { facts in
-            (
-                replicas.count { facts.cpuObstacle(for: $0.machine.definition) != nil }, facts.isQuarantined == true ? 1 : 0,
-                -facts.memoryAvailableMiB, facts.node
-            )
-        }
-        return ranked.min { $0 < $1 }?.3
     }
 }
