@@ -189,6 +189,7 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
         case .setNetwork, .removeNetwork: 8
         case .changeVolume: ClusterState.volumeLevel
         case .changeLeases: ClusterState.concurrencyLevel
+        case .changeReplicas(.setStale), .changeReplicas(.confirmResumed), .changeReplicas(.makeIndependent): ClusterState.recoveryLevel
         case .changeReplication, .changeReplicas, .changeSites: ClusterState.siteLevel
         case .changeBackups(let change): change.level
         case .nodeLate, .setIsolated, .requestFence: ClusterState.isolationLevel

@@ -36,6 +36,8 @@ public struct ClusterMachine: Hashable, Sendable, Codable {
     public var naming: Naming?
     /// nil if the VM has no counterpart at another site. From level 15 on.
     public var replication: ReplicationState?
+    /// nil unless replication was removed or interrupted by a deletion. From level 19 on.
+    public var formerReplication: FormerReplication?
     /// How often the VM has stopped being the primary at this site; nil for never. A recovery point records the count, and matches the
     /// disks only while the count is unchanged. From level 15 on.
     public var demotions: UInt64?

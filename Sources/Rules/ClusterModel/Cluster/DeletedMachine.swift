@@ -12,6 +12,8 @@ public struct DeletedMachine: Hashable, Sendable, Codable {
     public var snapshots: [String: SnapshotDetails]?
     /// See ``ClusterMachine/replication``. An undeleted replica must not become a VM that can start.
     public var replication: ReplicationState?
+    /// See ``ClusterMachine/formerReplication``.
+    public var formerReplication: FormerReplication?
     /// See ``ClusterMachine/demotions``.
     public var demotions: UInt64?
     /// See ``ClusterMachine/generationID``.

@@ -21,6 +21,8 @@ public struct ReplicaStatus: Hashable, Sendable, Codable {
     public var progress: ReplicationProgress?
     /// Why replication does not work, or why its status is unknown.
     public var problem: String?
+    /// True for a replica that the other site no longer updates; otherwise nil.
+    public var isStale: Bool?
 
     /// Creates the status from the configuration alone. Fails if the VM is not replicated.
     public init?(_ vm: ClusterMachine, in state: ClusterState) {
@@ -29,6 +31,7 @@ public struct ReplicaStatus: Hashable, Sendable, Codable {
         (site, role) = (state.siteName(replication.site), replication.role)
         (generation, settings) = (replication.generation, replication.settings)
         revision = Revision(of: replication.settings)
+        isStale = replication.isStale
     }
 }
 
@@ -55,9 +58,12 @@ public struct ReplicationSummary: Hashable, Sendable, Codable {
     public var site: String
     /// Whether the cluster warns about the lag.
     public var isLate: Bool
+    /// See ``ReplicaStatus/isStale``.
+    public var isStale: Bool?
 
     /// Summarizes the replication state of a VM.
     public init(_ replication: ReplicationState, in state: ClusterState) {
         (role, site, isLate) = (replication.role, state.siteName(replication.site), replication.isLate == true)
+        isStale = replication.isStale
     }
 }

@@ -41,4 +41,10 @@ public enum ReplicationBatch: Hashable, Sendable, Codable {
     case applyRules
     /// Raises or clears the lag warning of VMs.
     case setLate(vms: [UUID], isLate: Bool, reason: String?)
+    /// Marks replicas that the other site no longer updates, or removes the mark.
+    case setStale(vms: [UUID], isStale: Bool)
+    /// Records that the other site did not take these primaries over while their replication was interrupted.
+    case confirmResumed(vms: [UUID])
+    /// Allows VMs that are no longer replicated to run at both sites.
+    case makeIndependent(vms: [UUID])
 }

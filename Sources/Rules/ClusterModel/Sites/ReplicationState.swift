@@ -10,6 +10,8 @@ public struct ReplicationState: Hashable, Sendable, Codable {
     public var settings: ReplicationSettings
     /// True while the cluster warns about the lag; otherwise nil.
     public var isLate: Bool?
+    /// True on a replica that the other site no longer updates; otherwise nil. From level 19 on.
+    public var isStale: Bool?
     /// The planned move that this primary has begun. A guest that was stopped for it must not resume while this is set.
     public var move: UUID?
     /// Set on a replica from its release until the other site is known to own the VM.
@@ -85,6 +87,8 @@ public struct SiteClaim: Hashable, Sendable, Codable {
     public var role: ReplicationRole
     public var generation: UInt64
     public var handover: SiteHandover?
+    /// True for a primary that still has its ``FormerReplication``; otherwise nil.
+    public var isResumed: Bool?
 
     public init(vm: UUID, _ state: ReplicationState) {
         (self.vm, role, generation, handover) = (vm, state.role, state.generation, state.handover)

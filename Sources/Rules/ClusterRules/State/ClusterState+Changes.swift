@@ -45,6 +45,7 @@ extension ClusterState {
             machine: machine.machine, epoch: epoch, policy: machine.policy, deletedAt: place.time, deletedBy: place.requestedBy)
         (deleted.savedState, deleted.snapshots) = (machine.savedState, machine.snapshots)
         deleted.replication = machine.replication
+        deleted.formerReplication = machine.formerReplication
         deleted.demotions = machine.demotions
         deleted.generationID = machine.generationID
         deletedMachines = (deletedMachines ?? []) + [deleted]
@@ -78,6 +79,7 @@ extension ClusterState {
         keepInBackups(deleted.machine.definition, as: name)
         machines[name]?.snapshots = deleted.snapshots
         machines[name]?.replication = deleted.replication
+        trackUndeletion(of: name, from: deleted)
         machines[name]?.demotions = deleted.demotions
         keepGenerationID(deleted.generationID, of: name, at: place)
         if deleted.savedState?.changedHardware(in: machine.definition).isEmpty == true { machines[name]?.savedState = deleted.savedState }

@@ -7,6 +7,7 @@ extension ClusterState {
         guard let old = machine(withID: id) else { throw .invalidSetting("The VM \(id.uuidString.lowercased()) does not exist.") }
         var vm = old
         let code = try apply(change, to: &vm)
+        trackInterruption(of: &vm, since: old.replication)
         if vm.replication?.role.mayRun == false { (vm.desired, vm.isPaused, vm.savedState) = (.stopped, nil, nil) }
         if old.replication?.role == .primary, vm.isStandby { vm.demotions = (vm.demotions ?? 0) + 1 }
         machines[vm.name] = vm

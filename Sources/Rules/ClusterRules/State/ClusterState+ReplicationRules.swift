@@ -32,6 +32,11 @@ extension ClusterState {
                 try next.changeReplication(.configure(site: rule.site, settings: rule.settings), of: vm.machine.definition.id, at: place)
             }
         case .setLate(let vms, let isLate, let reason): next.setLate(Set(vms), isLate, reason: reason, at: place)
+        case .setStale(let vms, let isStale):
+            next.changeMachines(withIDs: vms) { if $0.replication?.role == .replica { $0.replication?.isStale = isStale ? true : nil } }
+        case .confirmResumed(let vms): next.changeMachines(withIDs: vms) { if $0.replication != nil { $0.formerReplication = nil } }
+        case .makeIndependent(let vms):
+            next.changeMachines(withIDs: vms) { if $0.replication == nil { $0.formerReplication?.generation = nil } }
         }
         self = next
     }

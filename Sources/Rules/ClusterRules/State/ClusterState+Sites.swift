@@ -54,6 +54,7 @@ extension ClusterState {
             recordEvent(
                 byPeer ? .siteRevoked : .siteRemoved, byPeer ? .warning : .information, with: ["site": site.name.rawValue], at: place)
         case .restore(let machine, let owner, let epoch, var replication, let demotions):
+            if !hasLevel(Self.recoveryLevel) { replication.isStale = nil }
             try addMachine(machine, owner: owner, epoch: epoch, at: place)
             replication.move = nil
             machines[machine.name]?.replication = replication
@@ -117,6 +118,10 @@ extension ClusterState {
         for (name, entry) in machines where entry.replication?.site == replaced { machines[name]?.replication?.site = site.id }
         for (index, entry) in (deletedMachines ?? []).enumerated() where entry.replication?.site == replaced {
             deletedMachines?[index].replication?.site = site.id
+        }
+        for (name, entry) in machines where entry.formerReplication?.site == replaced { machines[name]?.formerReplication?.site = site.id }
+        for (index, entry) in (deletedMachines ?? []).enumerated() where entry.formerReplication?.site == replaced {
+            deletedMachines?[index].formerReplication?.site = site.id
         }
         for (index, rule) in (replicationRules ?? []).enumerated() where rule.site == replaced && hasLevel(Self.protectionLevel) {
             replicationRules?[index].site = site.id
