@@ -39,6 +39,7 @@ struct NodeMetrics {
         var backups: [VMName: WallTime] = [:]
         /// nil while they cannot be read.
         var disks: [SharedDiskStatus]?
+        var rehearsals: [RehearsalRecord] = []
     }
 
     var page: MetricsPage {
@@ -195,6 +196,30 @@ extension NodeMetrics.Cluster {
             "Unix time of the newest backup of a VM in a backup plan, or 0 if the VM has no backup.",
             backups.sorted { $0.key < $1.key }.map { (["machine": $0.key.rawValue], Double($0.value.rawValue) / 1_000) })
         addDisks(to: &text)
+        addRehearsals(to: &text)
+    }
+
+    private func addRehearsals(to text: inout MetricsText) {
+        func add(_ name: String, _ help: String, _ value: (RehearsalRecord) -> Int?) {
+            let samples = rehearsals.compactMap { record -> (MetricsText.Labels, Double)? in
+                value(record).map { (["rehearsal": record.schedule.name.rawValue], Double($0)) }
+            }
+            text.add(.gauge, "apus_rehearsal_" + name, help, samples)
+        }
+        func addForVMs(_ name: String, _ help: String, _ value: (RehearsedVM) -> Int?) {
+            let samples = rehearsals.flatMap { record in
+                (record.result?.vms ?? []).compactMap { vm -> (MetricsText.Labels, Double)? in
+                    value(vm).map { (["rehearsal": record.schedule.name.rawValue, "machine": vm.name.rawValue], Double($0)) }
+                }
+            }
+            text.add(.gauge, "apus_rehearsal_machine_" + name, help, samples)
+        }
+        add("passed", "Whether the last completed rehearsal passed.") { $0.result.map { $0.problem == nil ? 1 : 0 } }
+        add("overdue", "Whether a scheduled rehearsal is overdue.") { $0.isOverdue ? 1 : 0 }
+        add("timestamp_seconds", "Unix time of the last result of a rehearsal.") { $0.completedAt.map { Int($0.rawValue / 1_000) } }
+        add("recovery_seconds", "Time until all VMs of the last rehearsal were ready.") { $0.result?.recoverySeconds }
+        addForVMs("verified", "Whether the guest responded in the last rehearsal.") { $0.recoverySeconds == nil ? 0 : 1 }
+        addForVMs("recovery_seconds", "Time until the guest responded in the last rehearsal.") { $0.recoverySeconds }
     }
 
     private func add(_ protection: ProtectionReport, of cluster: String, to text: inout MetricsText) {

@@ -120,8 +120,5 @@ actor BackupCoordinator {
 
 extension BackupPlan {
     /// nil where its time zone is not known.
-    var clock: ClockOffset? {
-        guard let zone = TimeZone(identifier: timeZone) else { return nil }
-        return { time in Int64(zone.secondsFromGMT(for: time.date)) * 1_000 }
-    }
+    var clock: ClockOffset? { TimeZone(identifier: timeZone)?.clockOffset }
 }

@@ -20,7 +20,7 @@ package struct ReplicationService: ClusterComponent {
 
     /// The endpoints that this component handles.
     package static let routes: [Route<ReplicationService>] = [
-        settingsRoutes, statusRoutes, pointRoutes,
+        settingsRoutes, statusRoutes, pointRoutes, rehearsalRoutes,
         Route.group(SiteFailover.routes) { SiteFailover(service: $0.machines, runtime: $0.runtime) },
         Route.group(SiteMoveService.routes) { $0.moves },
     ].flatMap { (group: [Route<ReplicationService>]) in group }
@@ -47,6 +47,7 @@ package struct ReplicationService: ClusterComponent {
             group.addTask { await OwnershipEnforcer(runtime: runtime).run() }
             group.addTask { await applyRules() }
             group.addTask { await monitorLag() }
+            group.addTask { await RehearsalCoordinator(log: context, service: machines, runtime: runtime).run() }
         }
         await pointReader.close()
     }

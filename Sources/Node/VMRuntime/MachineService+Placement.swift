@@ -16,6 +16,7 @@ extension MachineService {
     /// The endpoints for the start order and the destination of one VM.
     static let placementRoutes: [Route<MachineService>] = [
         .onOwner(Endpoints.readiness) { _, vm, _ in await ReadinessCheck.run(vm) },
+        .onOwner(Endpoints.guestReadiness) { _, vm, _ in await ReadinessCheck.runRequiringResponse(vm) },
         .onOwner(Endpoints.bestNode, needsQuorumTo: "migrate a VM") { _, vm, _ in try await DestinationSearch.bestNode(vm) },
         .onOwner(Endpoints.moveMachine, needsQuorumTo: "move a VM") { service, vm, call in
             try await OfflineMove.move(vm, to: call.body.node, volumes: service.volumes)

@@ -13,7 +13,7 @@ extension EndpointDescription {
         Endpoints.setPolicy.description, Endpoints.setUser.description, Endpoints.setReceiver.description, Endpoints.setNetwork.description,
         Endpoints.setBackupPlan.description, Endpoints.setSite.description, Endpoints.addReplicas.description,
         Endpoints.setFenceDevice.description, Endpoints.setFencingOrder.description, Endpoints.setQuorum.description,
-        Endpoints.setMemory.description, Endpoints.setBalancing.description,
+        Endpoints.setMemory.description, Endpoints.setBalancing.description, Endpoints.setRehearsal.description,
     ]
 
     /// Parses the revision header of a request to this endpoint.

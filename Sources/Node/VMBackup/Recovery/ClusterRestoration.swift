@@ -51,6 +51,7 @@ package struct ClusterRestoration: Sendable {
         if isFirst { try await restoreSettings() }
         try await restoreDependencies()
         try await restoreReplicationRules()
+        try await restoreRehearsals()
         try await restorePeople()
         let plans = try await restorePlans(backup.backupPlans ?? [])
         let started = startsMachines ? try await start(report) : nil
@@ -163,6 +164,13 @@ package struct ClusterRestoration: Sendable {
         return sites.map {
             "Site \($0.name) does not trust this new cluster yet. Run `apus site token --replace NAME` there, then `apus site add "
                 + "\($0.name)` here."
+        }
+    }
+
+    private func restoreRehearsals() async throws {
+        let state = try await state()
+        for schedule in backup.rehearsals ?? [] where state.rehearsals?[schedule.name] == nil {
+            try await order(.changeRehearsals(change: .set(schedule: schedule))) { $0.rehearsals?[schedule.name] != nil }
         }
     }
 

@@ -15,6 +15,8 @@ package struct BackupParts: Sendable {
     var origin: BackupOrigin?
     /// The UUID of the replica, if the VM is a test copy of a recovery point.
     var testOf: UUID?
+    /// The rehearsal that the test copy belongs to.
+    package var rehearsal: UUID?
 
     package init(variables: [UInt8]? = nil, origin: BackupOrigin? = nil, testOf: UUID? = nil) {
         (self.variables, self.origin, self.testOf) = (variables, origin, testOf)

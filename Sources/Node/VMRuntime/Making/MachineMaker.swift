@@ -118,7 +118,8 @@ package actor MachineMaker: MachinePart {
         machine.origin = parts?.origin
         return try await self.complete(machine, progress, awaitsPlacement: request.startsOnBestNode) { [machine] () async throws in
             if let replica = parts?.testOf {
-                let command = ClusterCommand.changeReplication(vm: machine.definition.id, change: .createTest(original: replica))
+                let command = ClusterCommand.changeReplication(
+                    vm: machine.definition.id, change: .createTest(original: replica, rehearsal: parts?.rehearsal))
                 try await self.registry.settle(command, requestedBy: nil) { $0.machines[machine.name]?.replication?.role == .test }
             }
             try await self.fill(machine, machine.origin == nil ? sources : [:], original, parts?.variables, progress)

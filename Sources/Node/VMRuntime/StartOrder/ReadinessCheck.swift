@@ -1,3 +1,4 @@
+import ClusterAPI
 import ClusterModel
 import Executors
 import Foundation
@@ -29,6 +30,27 @@ enum ReadinessCheck {
                 : ReadinessStatus(.ready, "\(name) has been running for at least \(seconds) s.")
         case .port(let port, let address): return await check(port, at: address, of: local.machine.definition, guest: guest)
         }
+    }
+
+    /// Like ``run(_:)``, but the guest must respond. If its own check does not contact it, the criteria of a backup verification apply.
+    static func runRequiringResponse(_ vm: isolated some ManagedVM) async -> ReadinessStatus {
+        let name = vm.name
+        let status = await run(vm)
+        guard status.state == .ready else { return status }
+        switch await vm.registry.state?.machines[name]?.policy?.readiness {
+        case .agent, .port: return status
+        case nil, .delay: break
+        }
+        guard let local = vm.local else { return ReadinessStatus(.notReady, "\(name) is not running.") }
+        let guest = await local.guestInfo
+        if guest.reportedAt != nil { return ReadinessStatus(.ready, "The guest agent of \(name) has responded.") }
+        let definition = await local.machine.definition
+        let ports = await VerifyBackupRequest.usualPorts.mapAtOnce { await check(UInt16($0), at: nil, of: definition, guest: guest) }
+        return ports.values.first { $0.state == .ready }
+            ?? ReadinessStatus(
+                .notReady,
+                "Neither the guest agent nor a common port of \(name) responds. If the guest boots, install qemu-guest-agent in it, or "
+                    + "set ready=port:ADDRESS/PREFIX:PORT at the primary site.")
     }
 
     private static func check(

@@ -42,14 +42,19 @@ package final class ReadinessMonitor: Sendable {
     }
 
     /// Asks the owner according to the log. A failed node can still report a VM that is about to restart elsewhere.
-    package static func check(_ name: VMName, in state: ClusterState, from local: some MachinePart) async -> ReadinessStatus {
+    package static func check(
+        _ name: VMName, in state: ClusterState, from local: some MachinePart, requiresResponse: Bool = false
+    ) async -> ReadinessStatus {
         guard let owner = state.machines[name].flatMap({ state.nodes[$0.owner] }), owner.presence == .up else {
             return ReadinessStatus(.notReady, "The node of \(name) is down or isolated.")
         }
-        if owner.name == local.node, let vm = local.roster[name] { return await ReadinessCheck.run(vm) }
+        if owner.name == local.node, let vm = local.roster[name] {
+            return await requiresResponse ? ReadinessCheck.runRequiringResponse(vm) : ReadinessCheck.run(vm)
+        }
         guard let peer = local.peers.client(of: owner.name, waiting: .seconds(5)) else {
             return ReadinessStatus(.notReady, "\(name) is not running.")
         }
-        do { return try await peer.call(Endpoints.readiness, name) } catch { return ReadinessStatus(.notReady, error.message) }
+        let endpoint = requiresResponse ? Endpoints.guestReadiness : Endpoints.readiness
+        do { return try await peer.call(endpoint, name) } catch { return ReadinessStatus(.notReady, error.message) }
     }
 }

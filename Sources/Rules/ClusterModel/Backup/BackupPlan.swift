@@ -69,8 +69,12 @@ public struct BackupPlan: Hashable, Sendable, Codable {
         return keep.mistake
     }
 
-    /// `01:30`. Events store it, so do not change the format.
-    public var time: String { [minute / 60, minute % 60].map { $0 < 10 ? "0\($0)" : "\($0)" }.joined(separator: ":") }
+    /// The start time, such as `01:30`.
+    public var time: String { Self.time(ofMinute: minute) }
+    /// Formats minutes after midnight. Events store the result, so do not change the format.
+    public static func time(ofMinute minute: Int) -> String {
+        [minute / 60, minute % 60].map { $0 < 10 ? "0\($0)" : "\($0)" }.joined(separator: ":")
+    }
     /// `every day at 01:30`, `every 4 h from 01:30`
     public var schedule: String {
         guard let intervalMinutes else { return "every day at \(time)" }

@@ -30,6 +30,8 @@ public struct ClusterBackup: Hashable, Sendable, Codable {
     public var sites: [PeerSite]?
     /// The tag rules for replication; nil for none, and in backups of earlier versions.
     public var replicationRules: [ReplicationRule]?
+    /// The rehearsal schedules; nil in backups of earlier versions.
+    public var rehearsals: [RehearsalSchedule]?
 
     /// - Returns: nil before the cluster was formed, and after its end.
     public init?(of state: ClusterState) {
@@ -52,6 +54,7 @@ public struct ClusterBackup: Hashable, Sendable, Codable {
         receivers = (state.receivers ?? [:]).values.map(\.receiver).sorted { $0.name < $1.name }
         signOn = state.signOn
         replicationRules = state.replicationRules
+        rehearsals = state.rehearsals?.records.map(\.schedule)
         sites = state.sites.flatMap { $0.peers.isEmpty ? nil : $0.peers.values.sorted { $0.name < $1.name } }
         networks = state.machineNetworks.flatMap { $0.isEmpty ? nil : $0.values.sorted { $0.name < $1.name } }
         backupPlans = state.backups.flatMap { $0.plans.isEmpty ? nil : $0.plans.values.map(\.plan).sorted { $0.name < $1.name } }

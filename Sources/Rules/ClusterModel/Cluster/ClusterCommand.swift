@@ -41,6 +41,8 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
     case recordBalancing(move: BalanceMove)
     /// Records that protections were lost or restored. From level 17 on.
     case recordProtection(change: ProtectionChange)
+    /// Changes a rehearsal schedule, or records the progress of a rehearsal. From level 19 on.
+    case changeRehearsals(change: RehearsalChange)
     /// The last machine has left a draining node.
     case nodeDrained(node: NodeID)
     /// A quarantined node has been stable since the failure with this ``ClusterNode/lossIndex``. From level 17 on.
@@ -181,6 +183,7 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
         case .nodeUpdated, .endUpdate: 5
         case .setMemoryPromise: 6
         case .recordProtection: ClusterState.protectionLevel
+        case .changeRehearsals, .changeReplication(_, .createTest(_, rehearsal: .some)): ClusterState.recoveryLevel
         case .endQuarantine: ClusterState.protectionLevel
         case .setBalancing, .recordBalancing: ClusterState.operationsLevel
         case .endSession, .takeProof, .renewAuthority: 7

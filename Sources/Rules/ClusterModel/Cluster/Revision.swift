@@ -43,6 +43,7 @@ public enum SettingsKey: Hashable, Sendable, Codable {
     case site(name: SiteName)
     case replication(vm: VMName)
     case replicationRule(tag: MachineTag)
+    case rehearsal(name: RehearsalName)
     case fenceDevice(node: NodeName)
     case fencingOrder, quorum, memory, balancing
 
@@ -71,6 +72,7 @@ extension ClusterState {
         case .site(let name): sites?.peers[name]?.revision ?? .absent
         case .replication(let vm): Revision(of: machines[vm]?.replication?.settings)
         case .replicationRule(let tag): Revision(of: replicationRules?.first { $0.tag == tag })
+        case .rehearsal(let name): Revision(of: rehearsals?[name]?.schedule)
         case .fenceDevice(let name): Revision(of: node(named: name)?.fenceDevice.map { FenceDevice(agent: $0.agent, options: $0.options) })
         case .fencingOrder: Revision(of: fencingOrder ?? [])
         case .quorum: Revision(of: quorum)

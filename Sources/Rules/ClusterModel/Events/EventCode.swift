@@ -70,6 +70,13 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
     case replicationDisabled = "replication-disabled"
     case replicationRuleSet = "replication-rule-set"
     case replicationRuleRemoved = "replication-rule-removed"
+    case rehearsalScheduled = "rehearsal-scheduled"
+    case rehearsalRemoved = "rehearsal-removed"
+    case rehearsalStarted = "rehearsal-started"
+    case rehearsalPassed = "rehearsal-passed"
+    case rehearsalFailed = "rehearsal-failed"
+    case rehearsalAborted = "rehearsal-aborted"
+    case rehearsalOverdue = "rehearsal-overdue"
     case replicationLate = "replication-late"
     case replicationCaughtUp = "replication-caught-up"
     case replicaCreated = "replica-created"
@@ -151,6 +158,9 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
             .updateStarted, .updateCompleted, .updateFailed, .nodeUpdated:
             .noted
         case .memoryOvercommitSet: .memoryChanged
+        case .rehearsalScheduled, .rehearsalRemoved, .rehearsalStarted, .rehearsalPassed, .rehearsalFailed, .rehearsalAborted,
+            .rehearsalOverdue:
+            .noted
         case .replicationRuleSet, .replicationRuleRemoved, .replicationLate, .replicationCaughtUp: .noted
         case .balancingSet, .vmBalancing, .protectionLost, .protectionRestored, .backupsEnded: .noted
         case .replicationConfigured, .replicationDisabled, .replicaCreated, .replicaFailedBack: .machineChanged

@@ -9,7 +9,7 @@ public enum ReplicationChange: Hashable, Sendable, Codable {
     /// Makes a VM that is still being created a replica.
     case createReplica(site: UUID, generation: UInt64, settings: ReplicationSettings)
     /// Makes a VM that is still being created a test copy of a replica.
-    case createTest(original: UUID)
+    case createTest(original: UUID, rehearsal: UUID? = nil)
     /// The source starts a planned move.
     case beginMove(id: UUID)
     /// The source keeps the VM. Rejected after the release.

@@ -20,6 +20,8 @@ public struct ReplicationState: Hashable, Sendable, Codable {
     public var isAcquired: Bool?
     /// For a test copy, the UUID of its replica.
     public var original: UUID?
+    /// For a test copy that the cluster removes automatically, the ID of its rehearsal.
+    public var rehearsal: UUID?
 
     public init(site: UUID, role: ReplicationRole, generation: UInt64, settings: ReplicationSettings) {
         (self.site, self.role, self.generation, self.settings) = (site, role, generation, settings)

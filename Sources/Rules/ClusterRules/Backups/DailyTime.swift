@@ -27,6 +27,16 @@ public struct DailyTime: Hashable, Sendable {
         return [today - 1, today, today + 1].lazy.map { moment($0, offset) }.first { $0 > now } ?? moment(today + 2, offset)
     }
 
+    /// The first time after a moment that is on a day of the week. nil stands for any day.
+    public func next(after now: WallTime, on weekday: Weekday?, _ offset: @escaping ClockOffset) -> WallTime {
+        guard let index = weekday.flatMap({ Weekday.allCases.firstIndex(of: $0) }) else { return next(after: now, offset) }
+        let yesterday = Self.days(now, offset) - 1
+        // Day 4 was a Monday.
+        let distance: Int64 = (Int64(index) + 4 - yesterday) % 7
+        let day = yesterday + (distance + 7) % 7
+        return moment(moment(day, offset) > now ? day : day + 7, offset)
+    }
+
     /// Days since 1970 by the clocks on the wall.
     static func days(_ time: WallTime, _ offset: ClockOffset) -> Int64 {
         let local = time.rawValue + offset(time)

@@ -24,7 +24,7 @@ public struct ProtectionAssessment: Sendable {
         }
         let witness = state.witnessImpact
         var report = ProtectionReport(
-            problems: nodes.problems + vms.problems + state.backupPlanProblems
+            problems: nodes.problems + vms.problems + state.backupPlanProblems + state.rehearsalProblems
                 + state.quorumProblems(impacts + [witness].compactMap(\.self)), machines: vms.machines)
         (report.nodes, report.witness) = (impacts, witness)
         self.report = report

@@ -55,13 +55,15 @@ extension ClusterState {
             try vm.require(vm.machine.isIncomplete == true && vm.replication == nil && generation < SiteOwnership.generationLimit)
             vm.replication = ReplicationState(site: site, role: .replica, generation: generation, settings: settings)
             return .replicaCreated
-        case .createTest(let original):
+        case .createTest(let original, let rehearsal):
+            if let rehearsal, !isRehearsalRunning(rehearsal) { throw .invalidSetting("The rehearsal for \(vm.name) has ended.") }
             guard let replica = try machine(withID: original)?.replication(in: .replica) else {
                 throw .invalidSetting("The replica for \(vm.name) was deleted.")
             }
             try vm.require(vm.machine.isIncomplete == true && vm.replication == nil)
             vm.replication = ReplicationState(site: replica.site, role: .test, generation: 0, settings: replica.settings)
             vm.replication?.original = original
+            vm.replication?.rehearsal = rehearsal
             return nil
         case .beginMove(let id):
             if try vm.replication(in: .primary).move != id { try vm.requireNoSiteMove() }

@@ -61,6 +61,7 @@ extension Precondition {
         case .site(let name): "Site \(name)"
         case .replication(let vm): "The replication of \(vm)"
         case .replicationRule(let tag): "The replication rule for the tag \(tag)"
+        case .rehearsal(let name): "Rehearsal \(name)"
         case .fenceDevice(let node): "The fence device of \(node)"
         case .fencingOrder: "The fencing order"
         case .quorum: "The quorum configuration"

@@ -98,6 +98,9 @@ struct LegacyEventText {
         case .vmChangesCleared: "Nothing of \(f.vm) waits for its next start any more."
         case .vmRenamed: "\(f.previousName) is called \(f.vm) now."
         case .vmPolicyChanged: "Where and when \(f.vm) runs was changed."
+        case .rehearsalScheduled, .rehearsalRemoved, .rehearsalStarted, .rehearsalPassed, .rehearsalFailed, .rehearsalAborted,
+            .rehearsalOverdue:
+            code.rawValue
         case .replicationRuleSet, .replicationRuleRemoved, .replicationLate, .replicationCaughtUp: code.rawValue
         // These events do not occur below level 14.
         case .nodeQuarantineEnded, .vmDependencyRemoved, .vmBalancing, .balancingSet, .protectionLost, .protectionRestored,

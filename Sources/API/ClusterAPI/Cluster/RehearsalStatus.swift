@@ -1,0 +1,29 @@
+import ClusterModel
+import Foundation
+
+/// A rehearsal schedule with its last result.
+public struct RehearsalStatus: Hashable, Sendable, Codable {
+    public var schedule: RehearsalSchedule
+    public var revision: Revision
+    public var verdict: RehearsalVerdict
+    public var result: RehearsalResult?
+    public var completedAt: Date?
+    public var nextAt: Date?
+    public var task: UUID?
+    public var phase: RehearsalPhase?
+    public var abortReason: String?
+    public var waitReason: String?
+
+    /// Creates the status without ``nextAt`` and ``waitReason``, which depend on the time.
+    public init(_ record: RehearsalRecord, run: RehearsalRun?) {
+        (schedule, revision) = (record.schedule, Revision(of: record.schedule))
+        verdict = record.result?.problem != nil ? .failed : record.isOverdue ? .overdue : record.result == nil ? .pending : .passed
+        (result, completedAt, abortReason) = (record.result, record.completedAt?.date, record.abort?.reason)
+        if let run, run.name == schedule.name { (task, phase) = (run.id, run.phase) }
+    }
+}
+
+/// The state of a rehearsal schedule. It is `pending` until the first result.
+public enum RehearsalVerdict: String, Hashable, Sendable, Codable, CaseIterable {
+    case pending, passed, failed, overdue
+}

@@ -1,0 +1,27 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import Logging
+import NodeContext
+import VMRuntime
+
+extension SiteFailover {
+    /// Cancels the current rehearsal, frees its memory and space, and postpones scheduled ones. An error must not stop the real failover.
+    func interruptRehearsal() async {
+        guard await registry.state?.rehearsals != nil else { return }
+        do {
+            let change = RehearsalChange.yieldToFailover(reason: "A site failover canceled the rehearsal.")
+            try await registry.settle(.changeRehearsals(change: change), requestedBy: requester) { _ in true }
+            let state = try await currentState()
+            if !state.rehearsalCopies.isEmpty { _ = await removeRehearsalCopies(in: state) }
+        } catch { logger.warning("failed to cancel the rehearsal before a failover", metadata: ["error": "\(error)"]) }
+    }
+
+    /// Removes the copies of a rehearsal that has ended. Returns false if the leader has to try again.
+    func removeRehearsalCopies(in state: ClusterState) async -> Bool {
+        let problem: String?
+        do { problem = try await removeCopies(state.rehearsalCopies).compactMap(\.problem).first } catch { problem = "\(error)" }
+        if let problem { logger.warning("failed to remove the copies of a rehearsal, will retry", metadata: ["error": "\(problem)"]) }
+        return problem == nil
+    }
+}
