@@ -197,7 +197,7 @@ enum Samples {
     static let allocation = AllocationRequest(definition: definition, volume: "csv1", owner: n1)
     static let offer = IncomingOffer(
         migration: id, machine: machine, source: n1, epoch: 7, acceleration: .kvm, qemuVersion: "7.2.9",
-        postCopy: false, layout: 2)
+        postCopy: false, layout: 2, generationID: id)
     static let ready = IncomingReady(address: "10.72.0.2", port: 49_152)
     static let frame = CapturedFrame(interface: "lan", bytes: Data((0..<70).map { UInt8($0) }))
     static let resume = ResumeRequest(migration: id, epoch: 8, frames: [frame, frame])

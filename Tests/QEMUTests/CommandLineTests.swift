@@ -25,17 +25,21 @@ enum Sample {
             definition: definition, extents: [:], firmwareVariables: nil, ownershipSlot: OwnershipSlot(disk: DiskID("LUN2"), index: 0))
     }
 
+    static let generationID = UUID()
+
     static func settings(
         for definition: VMDefinition, folder: String = "/run/apus/machines/web1", isIncoming: Bool = false,
         attachment: (VMDisk) -> DiskAttachment = { .nbd(socket: "/run/apus/data.sock", export: "web1/" + $0.name) }
     ) -> MachineHostSettings {
-        MachineHostSettings(
+        var settings = MachineHostSettings(
             acceleration: .tcg, folder: MachineFolder(path: folder),
             attachments: Dictionary(uniqueKeysWithValues: definition.disks.map { ($0.name, attachment($0)) }),
             taps: Dictionary(
                 uniqueKeysWithValues: definition.interfaces.enumerated().map {
                     ($0.element.name, TapDevice(machine: definition.id, adapter: $0.offset).name)
                 }), isIncoming: isIncoming)
+        settings.generationID = generationID
+        return settings
     }
 
     static func commandLine(
@@ -253,8 +257,8 @@ struct CommandLineTests {
                 devices.compactMap { device in
                     device.range(of: #""bus":.*"addr":"[^"]*""#, options: .regularExpression).map { String(device[$0]) }
                 })
-            // The console is not on the PCI bus, nor are the agent's port and the device for panics.
-            #expect(addresses.count == devices.count - (layout == .basic ? 1 : 3))
+            // The console is not on the PCI bus, nor are the agent's port, the device for panics and the generation ID.
+            #expect(addresses.count == devices.count - (layout == .basic ? 1 : 3) - (layout >= .generationID ? 1 : 0))
         }
         let (channels, watchdog) = layout == .basic ? (0, 0) : (1, 1)
         let virtioDevices = 1 + 8 + 16 + channels + (layout >= .paravirtual ? 1 : 0)

@@ -779,6 +779,7 @@ interface VMSelection {
 interface VMStatus {
   backedUpAt?: string  // Point in time of the newest backup that a backup plan created.
   epoch: number  // Counter of ownership changes.
+  generationID?: string  // VM generation ID. It changes when the VM is rolled back or copied. Absent if the guest has no such device.
   guest?: GuestInfo  // What the running guest reports. The guest controls these values, so treat them as untrusted.
   isPausedByUser?: boolean  // True if a user has paused the VM. Otherwise absent.
   machine: VirtualMachine

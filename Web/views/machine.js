@@ -124,7 +124,7 @@ function Loads({ load }) {
 const priorities = { high: 'High', normal: 'Normal', low: 'Low' }
 
 /** @param {{ machine: VMStatus }} props */
-const Settings = ({ machine: { machine: { definition }, policy, replication } }) => h('dl.facts',
+const Settings = ({ machine: { machine: { definition }, policy, replication, generationID } }) => h('dl.facts',
   replication && together(
     h('dt', 'Replication'), h('dd', h('a', { href: `${pageOf('replication')}?vm=${definition.name}` }, roleText(replication)))),
   h('dt', 'CPU model'), h('dd', definition.cpuModel),
@@ -136,4 +136,5 @@ const Settings = ({ machine: { machine: { definition }, policy, replication } })
   policy?.isExcludedFromBalancing && together(h('dt', 'Balancing'), h('dd', 'Excluded')),
   h('dt', 'Priority'), h('dd', priorities[policy?.priority ?? 'normal']),
   h('dt', 'Preferred owners'), h('dd', listed(policy?.preferredOwners ?? [], 'then') || 'Any'),
-  h('dt', 'UUID'), h('dd', h('small', definition.id)))
+  h('dt', 'UUID'), h('dd', h('small', definition.id)),
+  generationID && together(h('dt', 'Generation ID'), h('dd', h('small', generationID))))

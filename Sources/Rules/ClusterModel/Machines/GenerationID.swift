@@ -1,7 +1,7 @@
 import Foundation
 
 extension VMDefinition {
-    /// Whether the machine type supports the VM generation ID device. It needs the firmware interface of version 2.9.
+    /// Whether the machine type supports the VM generation ID device. The device was added in QEMU 2.9.
     public var supportsGenerationID: Bool {
         let version = machineType.split(separator: "-").last?.split(separator: ".").compactMap { Int($0) } ?? []
         return !version.lexicographicallyPrecedes([2, 9])
