@@ -40,17 +40,35 @@ extension ReplicationService {
         let state = try await memberView().state
         let site = request.site.flatMap { state.sites?.peers[$0] }
         if let name = request.site, site == nil { throw error(.notFound, "There is no paired site \(name). See: apus site list") }
-        let ids = try request.selection.resolve(in: state) { vm in
+        let selected = try request.selection.resolve(in: state) { vm in
             vm.replication.map { $0.role == .primary && $0.settings.isTemporary != true } ?? (vm.machine.isIncomplete != true)
-        }.map(\.machine.definition.id)
+        }
+        let ids = selected.map(\.machine.definition.id)
         let keys: [SettingsKey] =
             request.selection.tag.map { [.replicationRule(tag: $0)] } ?? (request.selection.names ?? []).map { .replication(vm: $0) }
         guard revision == nil || keys.count == 1 else { throw error(.invalid, "With a revision, select one VM or one tag.") }
+        let target = site ?? state.replicationRules?.first { $0.tag == request.selection.tag }.flatMap { state.site($0.site) }
+        let confirmation = try await checkCopies(of: selected.filter { $0.replication == nil }, at: target)
         try await change(
-            [.changeReplicas(batch: .add(vms: ids, tag: request.selection.tag, site: site?.id, options: options))],
+            [.changeReplicas(batch: .add(vms: ids, tag: request.selection.tag, site: site?.id, options: options))] + confirmation,
             if: keys.flatMap { $0.expecting(revision) })
         let after = try await memberView().state
         return ids.compactMap { after.machine(withID: $0).flatMap { ReplicaStatus($0, in: after) } }
+    }
+
+    /// Rejects VMs that the other site has taken over while they were not replicated.
+    ///
+    /// - Returns: The command that confirms the other VMs. If the site is unreachable, a later poll confirms them.
+    private func checkCopies(of vms: [ClusterMachine], at site: PeerSite?) async throws(APIError) -> [ClusterCommand] {
+        let inquiry = vms.map { VMIdentity($0.machine.definition) }
+        guard let site, !vms.isEmpty else { return [] }
+        let timeout = Duration.seconds(runtime.state.contacts[site.id].failedAt == nil ? 5 : 1)
+        guard let report = await ClaimExchange(runtime: runtime).report(of: site.id, about: inquiry, within: timeout) else { return [] }
+        for vm in vms {
+            if let obstacle = SiteConflict.obstacle(toReplicating: vm, to: site.name, report: report) { throw error(.refused, obstacle) }
+        }
+        let resumed = vms.filter { $0.formerReplication != nil }.map(\.machine.definition.id).filter { report[$0].copy == nil }
+        return resumed.isEmpty ? [] : [.changeReplicas(batch: .confirmResumed(vms: resumed))]
     }
 
     private func remove(_ request: RemoveReplicasRequest) async throws(APIError) -> [ReplicaStatus] {
@@ -67,9 +85,15 @@ extension ReplicationService {
         for vm in selected { try checkRemoval(of: vm, request, in: state) }
         let statuses = selected.compactMap { ReplicaStatus($0, in: state) }
         try await change(.changeReplicas(batch: .remove(vms: statuses.filter { $0.role != .replica }.map(\.id), tag: tag)))
+        if request.force == true, state.hasLevel(ClusterState.recoveryLevel) {
+            try await change(.changeReplicas(batch: .makeIndependent(vms: selected.map(\.machine.definition.id))))
+        }
         for replica in statuses where replica.role == .replica {
             guard try await memberView().state.machines[replica.name]?.replication?.role == .replica else { continue }
-            try await machines.deleteMachine(replica.name)
+            // A replica that can be undeleted would block the next replication of its VM.
+            let purges = state.hasLevel(ClusterState.protectionLevel)
+            try await machines.deleteMachine(replica.name, purges: purges)
+            if !purges { try await machines.discardMachine(replica.id) }
         }
         // A VM that another rule covers is still replicated.
         let after = try await memberView().state
@@ -77,6 +101,7 @@ extension ReplicationService {
     }
 
     private func checkRemoval(of vm: ClusterMachine, _ request: RemoveReplicasRequest, in state: ClusterState) throws(APIError) {
+        if vm.replication == nil, vm.formerReplication != nil, request.force == true { return }
         guard let replication = vm.replication else { throw error(.refused, "\(vm.name) is not replicated. See: apus replica list") }
         switch replication.role {
         case .test: throw error(.refused, "\(vm.name) is a test copy. End the test with `apus replica test --stop`.")

@@ -78,6 +78,7 @@ extension ReplicationService {
             } catch { status.problem = error.message }
         case .superseded, .test: break
         }
+        if status.isStale == true { status.problem = "The replica is stale, because site \(status.site) no longer replicates the VM." }
         if state.site(replication.site) == nil { status.problem = "The other site is no longer paired. See: apus site list" }
         status.lagSeconds = newest.map { max(0, Date().timeIntervalSince($0)) }
         status.health = status.health(isLate: replication.isLate == true)

@@ -9,23 +9,6 @@ import NodeContext
 import SiteLink
 import VMRuntime
 
-/// The roles that a site has for the VMs that it replicates with one peer.
-struct OwnershipReport: Hashable, Sendable, Codable {
-    var claims: Set<SiteClaim> = []
-    /// The primaries that the site runs or is about to start.
-    var running: Set<UUID> = []
-
-    init(of state: ClusterState, for site: UUID) {
-        for entry in state.machines.values {
-            guard let replication = entry.replication, replication.site == site, replication.role != .test else { continue }
-            claims.insert(SiteClaim(vm: entry.machine.definition.id, replication))
-            if entry.desired == .running { running.insert(entry.machine.definition.id) }
-        }
-        // A failover would start the replica of the deleted VM beside its replacement.
-        running.formUnion(state.replacedPrimaries(replicatedTo: site))
-    }
-}
-
 /// Both ends of the `ownership` service, through which each node polls the claims of the paired sites.
 struct ClaimExchange: SitePart {
     let runtime: SiteRuntime
@@ -33,6 +16,8 @@ struct ClaimExchange: SitePart {
     /// A request has a report only to announce a failover. A reply has one unless it equals the previous one on the channel.
     private struct Message: Sendable, Codable {
         var report: OwnershipReport?
+        /// The VMs that the client asks about; nil if they are those of the previous request on the channel.
+        var inquiry: Set<VMIdentity>?
         /// Whether the client closes the channel after the reply.
         var isLast: Bool?
     }
@@ -66,8 +51,14 @@ struct ClaimExchange: SitePart {
             do {
                 try await SiteConnector(environment: environment).withChannel(to: site, service: .ownership, target: .anyNode) { channel in
                     var known: OwnershipReport?
+                    var asked: Set<VMIdentity>?
                     repeat {
-                        known = try await exchange(Message(), on: channel, previous: known, within: Self.timeout)
+                        let state = await registry.state ?? ClusterState()
+                        let inquiry = OwnershipReport.inquiry(of: state, for: site)
+                        let request = Message(inquiry: inquiry == asked ? nil : inquiry)
+                        let report = try await exchange(request, on: channel, previous: known, within: Self.timeout)
+                        (known, asked) = (report, inquiry)
+                        if peers.isCoordinator, gate.mayStart { await propose(SiteConflict.updates(from: report, of: site, in: state)) }
                     } while await clock.sleep(about: Self.interval)
                 }
             } catch { recordFailure(of: site, reason: "\(error)") }
@@ -76,26 +67,63 @@ struct ClaimExchange: SitePart {
         contacts.forget(site)
     }
 
+    private func propose(_ batches: [ReplicationBatch]) async {
+        do {
+            for batch in batches { try await registry.settle(.changeReplicas(batch: batch), requestedBy: nil) { _ in false } }
+        } catch { logger.warning("failed to record the report of a paired site, will retry", metadata: ["reason": "\(error)"]) }
+    }
+
+    /// Asks a site about any VMs. The report is not stored, because it lacks the other VMs.
+    ///
+    /// - Returns: nil if the site has not responded in time.
+    func report(of site: UUID, about vms: [VMIdentity], within timeout: Duration) async -> OwnershipReport? {
+        let result = await connect(to: site, within: timeout) { channel in
+            try await channel.send(Message(inquiry: Set(vms), isLast: true))
+            return try await channel.receive(Message.self, within: timeout).report
+        }
+        if case .success(let report) = result { return report }
+        recordFailure(of: site, reason: Self.reason(for: result, within: timeout))
+        return nil
+    }
+
+    /// What a site has of some VMs; nil if it has not responded in time or runs an older release.
+    func inquire(_ site: UUID, about vms: [VMIdentity], within timeout: Duration) async -> [UUID: PeerVM]? {
+        await report(of: site, about: vms, within: timeout)?.vms
+    }
+
     /// Requests a site's claims now.
     ///
     /// - Parameter report: This site's claims after a failover. The other site stops its superseded guests before it responds.
     /// - Returns: Whether the site has responded in time.
     func ask(_ site: UUID, announcing report: OwnershipReport? = nil, within timeout: Duration) async -> Bool {
         let began = clock.now
+        let inquiry = await registry.state.map { OwnershipReport.inquiry(of: $0, for: site) }
+        let result = await connect(to: site, within: timeout) { channel in
+            try await exchange(Message(report: report, inquiry: inquiry, isLast: true), on: channel, previous: nil, within: timeout)
+        }
+        // On a slow link, the open channel of the poll can respond before a new one is established.
+        if contacts[site].hasResponded(since: began) { return true }
+        recordFailure(of: site, reason: Self.reason(for: result, within: timeout), isProbe: true)
+        return false
+    }
+
+    /// Runs `body` on a new channel. Returns nil after the timeout.
+    private func connect(
+        to site: UUID, within timeout: Duration, _ body: @escaping @Sendable (SiteChannel) async throws -> OwnershipReport?
+    ) async -> Result<OwnershipReport?, any Error>? {
         let request = Task {
             await Result { () async throws in
                 try await SiteConnector(environment: environment).withChannel(to: site, service: .ownership, target: .anyNode) { channel in
-                    try await exchange(Message(report: report, isLast: true), on: channel, previous: nil, within: timeout)
+                    try await body(channel)
                 }
             }
         }
-        let result = await request.value(until: .now + timeout)
-        request.cancel()
-        // On a slow link, the open channel of the poll can respond before a new one is established.
-        if contacts[site].hasResponded(since: began) { return true }
-        let reason = if case .failure(let error) = result { "\(error)" } else { "no response within \(timeout)" }
-        recordFailure(of: site, reason: reason, isProbe: true)
-        return false
+        defer { request.cancel() }
+        return await request.value(until: .now + timeout)
+    }
+
+    private static func reason(for result: Result<OwnershipReport?, any Error>?, within timeout: Duration) -> String {
+        if case .failure(let error) = result { "\(error)" } else { "no response within \(timeout)" }
     }
 
     private func exchange(
@@ -123,14 +151,16 @@ struct ClaimExchange: SitePart {
     /// Responds to a peer until it closes the channel.
     func serve(_ channel: SiteChannel) async throws {
         var sent: OwnershipReport?
+        var inquiry: Set<VMIdentity>?
         repeat {
             let request = try await channel.receive(Message.self, within: .seconds(30))
+            inquiry = request.inquiry ?? inquiry
             if let report = request.report { try await accept(report, of: channel.site.id) }
             // A node without quorum may not know of a failover.
             guard let view = await registry.view, view.standing.isCurrent else {
                 throw error(.unreachable, "\(node) has no quorum and cannot report the ownership of VMs.")
             }
-            let report = OwnershipReport(of: view.state, for: channel.site.id)
+            let report = OwnershipReport(of: view.state, for: channel.site.id, answering: inquiry)
             try await channel.send(Message(report: report == sent ? nil : report))
             sent = report
             if request.isLast == true { return }

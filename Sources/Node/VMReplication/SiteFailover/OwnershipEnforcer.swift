@@ -56,6 +56,10 @@ struct OwnershipEnforcer: SitePart {
             if entry.owner == registry.nodeID, let vm = tools.handle(of: name) { try await completeHandover(vm) }
             return
         }
+        if let claim = claim(to: entry), SiteConflict.defers(claim, for: entry) {
+            // Only the owner knows whether a guest is still shutting down.
+            guard entry.owner == registry.nodeID, let vm = tools.handle(of: name), await vm.process == nil else { return }
+        }
         do { try await commit(change, to: entry) } catch {
             // Another node may have made the same change.
             if let current = await registry.state?.machines[name], step(for: current) == change { throw error }
@@ -67,8 +71,7 @@ struct OwnershipEnforcer: SitePart {
     }
 
     private func step(for entry: ClusterMachine) -> ReplicationChange? {
-        guard let local = entry.replication, let remote = claim(to: entry) else { return nil }
-        return SiteOwnership.step(local: local, remote: remote)
+        claim(to: entry).flatMap { SiteConflict.step(for: entry, claim: $0) }
     }
 
     /// Why a VM that the other site has released must not be acquired; nil if it may be, or was not released.
@@ -98,7 +101,8 @@ struct OwnershipEnforcer: SitePart {
         guard contact.failedAt == nil, contact.hasResponded(since: clock.now - .seconds(5)),
             !entries.contains(where: { $0.replication?.role == .primary && startGate.isSuperseded($0) })
         else { return false }
-        let ids = Set(entries.map(\.machine.definition.id))
+        // After a forced failover, the VM must be able to start although the other site keeps running its copy.
+        let ids = Set(entries.map(\.machine.definition.id).filter { contact.report?[$0].isRunning != true })
         ClearanceFile(runtime: runtime).update { SiteClearance(sites: $0.sites + [site], vms: $0.vms.filter { !ids.contains($0) }) }
         return true
     }

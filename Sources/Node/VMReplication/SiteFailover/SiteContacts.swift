@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import ClusterRules
 import Executors
 import Foundation
 import Synchronization
@@ -7,9 +8,8 @@ import Synchronization
 /// What this node has last heard from each paired site. Times come from the node's monotonic clock.
 final class SiteContacts: Sendable {
     struct Contact {
-        var claims: [UUID: SiteClaim] = [:]
-        /// The primaries that the site runs or is about to start.
-        var running: Set<UUID> = []
+        /// The latest report, however old it is.
+        var report: OwnershipReport?
         /// When the latest request that got a response was sent.
         var respondedAt: Duration?
         /// When a request last failed; nil after a response.
@@ -30,12 +30,17 @@ final class SiteContacts: Sendable {
     subscript(site: UUID) -> Contact { contacts.withLock { $0[site] } ?? Contact() }
 
     /// The latest claim of a site. Only the site that a VM is replicated with has a say in it.
-    func claim(of vm: UUID, at site: UUID) -> SiteClaim? { self[site].claims[vm] }
+    func claim(of vm: UUID, at site: UUID) -> SiteClaim? { self[site].report?.claims[vm] }
 
     /// Stores a report, unless a newer one has overtaken it.
     func record(_ report: OwnershipReport, of site: UUID, at time: Duration) {
-        let contact = Contact(claims: Dictionary(report.claims.map { ($0.vm, $0) }) { $1 }, running: report.running, respondedAt: time)
-        contacts.withLock { if $0[site]?.hasResponded(since: time) != true { $0[site] = contact } }
+        contacts.withLock { contacts in
+            guard contacts[site]?.hasResponded(since: time) != true else { return }
+            var merged = report
+            // The announcement of a failover answers no inquiry.
+            merged.vms = report.vms ?? contacts[site]?.report?.vms
+            contacts[site] = Contact(report: merged, respondedAt: time)
+        }
         changes.put(())
     }
 

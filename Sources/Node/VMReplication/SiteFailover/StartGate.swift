@@ -5,7 +5,7 @@ import Foundation
 import NodeContext
 import VMRuntime
 
-/// Gathers the facts for ``SiteStartGate`` before a replicated VM starts.
+/// Gathers the facts for ``SiteStartGate`` and ``SiteConflict`` before the start of a VM that is or was replicated.
 struct StartGate: SitePart {
     let runtime: SiteRuntime
 
@@ -14,19 +14,24 @@ struct StartGate: SitePart {
 
     /// Why the VM must not start now; nil if it may. A known link outage causes no delay.
     func obstacle(toStarting entry: ClusterMachine) async -> String? {
-        guard let replication = entry.replication, replication.role != .test, let state = await registry.state else { return nil }
+        guard let id = entry.counterpartSite, entry.siteGeneration != nil, let state = await registry.state else { return nil }
         if let obstacle = state.replicationObstacle(toStarting: entry) { return obstacle }
-        let (site, name) = (state.site(replication.site), state.siteName(replication.site))
-        let contact = contacts[replication.site]
+        let (site, name) = (state.site(id), state.siteName(id))
+        let (contact, vm) = (contacts[id], entry.machine.definition.id)
         var isReachable = contact.hasResponded(since: clock.now - .seconds(1))
-        if let site, !isReachable, !contact.hasFailed(since: clock.now - .seconds(60)) {
-            let needsResponse = facts(of: entry, policy: site.ifUnreachable)?.decision == .wait
+        // Unless the other site has a replica, it may have started a copy since its last report.
+        let mayConflict = contact.report.map { $0.claims[vm]?.role.mayRun != false } ?? false
+        if let site, !isReachable || mayConflict, !contact.hasFailed(since: clock.now - .seconds(60)) {
+            let needsResponse = mayConflict || facts(of: entry, policy: site.ifUnreachable)?.decision == .wait
             isReachable = await ClaimExchange(runtime: runtime).ask(site.id, within: .seconds(needsResponse ? 3 : 1))
         }
         var facts = facts(of: entry, policy: site?.ifUnreachable)
         facts?.isReachable = isReachable
         switch facts?.decision {
-        case .start, nil: return nil
+        case .start, nil:
+            guard let report = contacts[id].report else { return nil }
+            let isConfirmed = facts?.isConfirmed == true
+            return SiteConflict.obstacle(toStarting: entry, report: report, isReachable: isReachable, isConfirmed: isConfirmed, in: state)
         case .deny: return "Site \(name) took over \(entry.name) in a failover. See: apus replica list"
         case .wait:
             return "Site \(name) is unreachable and may have taken over \(entry.name). Wait for the site, or check that the VM has not "
@@ -37,7 +42,8 @@ struct StartGate: SitePart {
     private func facts(of entry: ClusterMachine, policy: UnreachableSitePolicy?) -> SiteStartGate? {
         guard let local = entry.replication else { return nil }
         let id = entry.machine.definition.id
-        var facts = SiteStartGate(local: local, policy: policy, claim: contacts.claim(of: id, at: local.site))
+        let claim = contacts.claim(of: id, at: local.site).flatMap { SiteConflict.defers($0, for: entry) ? nil : $0 }
+        var facts = SiteStartGate(local: local, policy: policy, claim: claim)
         if policy != nil {
             let clearance = ClearanceFile(runtime: runtime).current
             (facts.hadContact, facts.isConfirmed) = (clearance.sites.contains(local.site), clearance.vms.contains(id))

@@ -42,10 +42,8 @@ public enum SiteConflict {
     }
 
     /// The change that a claim requires in the local log; nil for none.
-    ///
-    /// - Parameter isPoweredOff: Whether the VM is known to have no QEMU process.
-    public static func step(for vm: ClusterMachine, claim: SiteClaim, isPoweredOff: Bool) -> ReplicationChange? {
-        let isStopped = isPoweredOff && vm.desired == .stopped && vm.savedState == nil
+    public static func step(for vm: ClusterMachine, claim: SiteClaim) -> ReplicationChange? {
+        let isStopped = vm.desired == .stopped && vm.savedState == nil
         guard let local = vm.replication, isStopped || !defers(claim, for: vm) else { return nil }
         return SiteOwnership.step(local: local, remote: claim)
     }
