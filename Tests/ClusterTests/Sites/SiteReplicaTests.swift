@@ -35,6 +35,10 @@ struct SiteReplicaTests {
 
             try await dr.apus("site set hq --quota 1G --network br9=br0")
             try await dr.apus("vm delete web1 --yes")
+            try await hq.expectRejection(of: "replica sync web1", "apus vm restore")
+            try await dr.apus("vm restore web1")
+            #expect(try await !guest.points(at: dr).isEmpty)
+            try await dr.apus("replica remove web1 --yes")
             try await hq.apus("replica sync web1")
             #expect(try await dr.machine(guest.name).definition.interfaces.map(\.bridge) == ["br0"])
         }

@@ -7,6 +7,7 @@ import Logging
 import MachineRules
 import NodeContext
 import NodeStorage
+import RecoveryPoints
 import VMDefinitions
 import VMRuntime
 
@@ -63,6 +64,12 @@ struct ReplicaSetup: SitePart {
         if entry.replication?.settings != offer.settings {
             let command = ClusterCommand.changeReplication(vm: id, change: .configure(site: site, settings: offer.settings))
             try await registry.settle(command, requestedBy: requester) { $0.machine(withID: id)?.replication?.settings == offer.settings }
+        }
+        // The next poll would remove the mark too, but the primary site can fail before it.
+        if entry.replication?.isStale == true {
+            try await registry.settle(.changeReplicas(batch: .setStale(vms: [id], isStale: false)), requestedBy: requester) {
+                $0.machine(withID: id)?.replication?.isStale == nil
+            }
         }
         var policy = try mapping(in: state).policy(for: offer.policy, current: entry.policy)
         // The other site may have been updated first.
@@ -131,14 +138,13 @@ struct ReplicaSetup: SitePart {
         }
     }
 
-    /// A deleted VM still holds the UUID. The peer may replace only a deleted counterpart of its own VM.
+    /// A deleted VM still holds the UUID.
     private func purgeDeletedCopy(in state: ClusterState) async throws {
-        guard let deleted = state.deletedMachines?.first(where: { $0.machine.definition.id == id }) else { return }
-        guard deleted.replication?.site == site || deleted.isDiscarded == true else {
-            throw error(
-                .refused,
-                "The other site keeps a deleted VM with the same UUID. Remove it there with `apus vm restore \(id.uuidString.lowercased())` "
-                    + "and `apus vm delete --purge`.")
+        guard let deleted = try ReplicaAdmission.replaceableCopy(of: id, from: site, in: state) else { return }
+        if deleted.isDiscarded != true, deleted.machine.hasJournal == true {
+            let journal = deleted.machine.extents(of: VirtualMachine.journalName)
+            let points = try await RecoveryPointStore.points(in: storage.bytes(of: journal))
+            if points.contains(where: \.isPinned) { throw ReplicaAdmission.rejection(keeping: deleted, for: site) }
         }
         try await allocator.change(.discard(machine: id))
     }

@@ -103,6 +103,7 @@ struct SiteMoveService: SitePart {
             let mapping = ReplicaMapping(from: site, in: state, directories: configuration.directories)
             definition = try mapping.definition(for: remote, images: [:])
             if replica == nil {
+                _ = try ReplicaAdmission.replaceableCopy(of: remote.id, from: site.id, in: state)
                 _ = try mapping.volume(for: volume)
                 try ReplicaSetup.checkQuota(toCreate: definition, for: site.id, in: state)
             }

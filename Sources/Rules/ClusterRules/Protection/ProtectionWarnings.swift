@@ -37,7 +37,11 @@ extension ClusterState {
                     "Deleting \(vm.name) stops its replication. Site \(site) keeps the replica until you run there: "
                         + "apus replica remove \(vm.name)")
             case .replica: warnings.append("\(vm.name) is a replica. Without it, the VM at site \(site) cannot fail over to this site.")
-            case .superseded, .test: break
+            case .superseded:
+                warnings.append(
+                    "\(vm.name) can have writes that site \(site) lacks. That site cannot replicate the VM while this copy can be "
+                        + "undeleted. To keep the writes and resume replication, use: apus replica failback \(vm.name)")
+            case .test: break
             }
         }
         let dependents = machines(startingAfter: vm.name).filter { !deleted.contains($0) }

@@ -17,7 +17,9 @@ public enum ReplicaAdmission {
     public static func check(_ vm: ClusterMachine, from site: UUID, generation: UInt64) throws(ReplicaRejection) {
         // The message must not reveal the name of an unrelated VM.
         guard let local = vm.replication, local.site == site, local.role != .test else {
-            throw ReplicaRejection("The other site has a VM with the same UUID that is not a replica. Delete that VM there.")
+            throw ReplicaRejection(
+                "The other site has a VM with the same UUID that is not a replica. Check which copy has the current data, and delete "
+                    + "the other one.")
         }
         guard local.role != .superseded else {
             throw ReplicaRejection("The other site keeps its old copy of the VM. Run there: apus replica failback \(vm.name)")
@@ -33,6 +35,25 @@ public enum ReplicaAdmission {
         throw ReplicaRejection(
             "The other site keeps a replica of \(vm.name) from earlier replication. Resume replication with `apus replica add`, or run "
                 + "there: apus replica remove \(vm.name)")
+    }
+
+    /// The deleted VM that must be purged before a replica with its UUID is created; nil if there is none.
+    ///
+    /// - Throws: If an administrator has deleted the VM without purging it. The source of a move is replaceable, because the peer has
+    ///   received all its writes.
+    public static func replaceableCopy(of id: UUID, from site: UUID, in state: ClusterState) throws(ReplicaRejection) -> DeletedMachine? {
+        guard let deleted = state.deletedMachines?.first(where: { $0.machine.definition.id == id }) else { return nil }
+        let hasMoved = deleted.replication.map { $0.site == site && $0.role == .replica && $0.settings.isTemporary == true } ?? false
+        guard hasMoved || deleted.isDiscarded == true else { throw rejection(keeping: deleted, for: site) }
+        return deleted
+    }
+
+    /// Explains that a deleted VM prevents the creation of a replica.
+    public static func rejection(keeping deleted: DeletedMachine, for site: UUID) -> ReplicaRejection {
+        let resumes = deleted.replication?.site == site ? "Then keep it to resume replication, or remove it" : "Then remove it"
+        return ReplicaRejection(
+            "The other site keeps a deleted VM with the same UUID, which can have data that this site lacks. Undelete it there with "
+                + "`apus vm restore \(deleted.machine.definition.id.uuidString.lowercased())`. \(resumes) with `apus vm delete --purge`.")
     }
 
     /// The volume space of a peer's replicas, including their journals.
