@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { selectionOf, typedMappings } from '../state/replication.js'
-import { ageText, mappingText } from '../words/replication.js'
+import { ageText, mappingText, roleText } from '../words/replication.js'
 
 test('edited mappings remove the entries that are no longer listed', () => {
   assert.deepEqual(typedMappings('lan = br1, dmz=br2', { lan: 'br0', old: 'br3' }), { lan: 'br1', dmz: 'br2', old: '' })
@@ -12,5 +12,8 @@ test('edited mappings remove the entries that are no longer listed', () => {
 test('a VM named all does not select all VMs', () => {
   assert.deepEqual(['vm:all', 'tag:all', 'all'].map(selectionOf), [{ names: ['all'] }, { tag: 'all' }, { all: true }])
 })
+
+test('a stale replica is not shown as merely late', () =>
+  assert.equal(roleText({ role: 'replica', site: 'hq', isLate: true, isStale: true }), 'Replica from hq (stale)'))
 
 test('an unknown lag differs from no lag', () => assert.deepEqual([undefined, 0.2, 12.6, 90].map(ageText), ['-', '0 s', '13 s', '1 min 30 s']))

@@ -564,6 +564,7 @@ interface ReplicaStatus {
   generation: number  // Counter of ownership changes between the sites.
   health: ReplicationHealth
   id: string
+  isStale?: boolean  // True for a replica that the other site no longer updates.
   lagSeconds?: number  // Age of the newest recovery point. Absent if none is known.
   name: string
   owner?: string
@@ -791,7 +792,7 @@ interface VMStatus {
   policy?: MachinePolicy  // High availability policy. Absent for the default policy.
   policyRevision?: string
   processID?: number
-  replication?: { isLate: boolean, role: ReplicationRole, site: string }  // Role in replication. Absent if the VM has no counterpart at another site.
+  replication?: { isLate: boolean, isStale?: boolean, role: ReplicationRole, site: string }  // Role in replication. Absent if the VM has no counterpart at another site.
   savedAt?: string  // Time of the saved state that the next start continues from. The state of a saved VM is `stopped`.
   state: VMRunState
 }

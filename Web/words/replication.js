@@ -5,8 +5,8 @@ import { duration } from './times.js'
 /** @type {Record<ReplicationRole, string>} */
 const roles = { primary: 'Replicated to', replica: 'Replica from', superseded: 'Superseded by', test: 'Test copy from' }
 
-/** @param {{ role: ReplicationRole, site: string, isLate?: boolean }} replication */
-export const roleText = ({ role, site, isLate }) => `${roles[role]} ${site}${isLate ? ' (late)' : ''}`
+/** @param {{ role: ReplicationRole, site: string, isLate?: boolean, isStale?: boolean }} replication */
+export const roleText = ({ role, site, isLate, isStale }) => `${roles[role]} ${site}${isStale ? ' (stale)' : isLate ? ' (late)' : ''}`
 
 /** @type {Record<ReplicationHealth, Condition>} */
 const healths = {
@@ -15,7 +15,8 @@ const healths = {
 }
 
 /** @param {ReplicaStatus} status */
-export const replicaCondition = ({ role, health }) => role === 'superseded' ? warning('Needs failback') : healths[health]
+export const replicaCondition = ({ role, health, isStale }) =>
+  isStale ? warning('Stale') : role === 'superseded' ? warning('Needs failback') : healths[health]
 
 /** @param {number | undefined} seconds */
 export const ageText = seconds => seconds === undefined ? '-' : seconds < 0.5 ? '0 s' : duration(Math.round(seconds) * 1000)

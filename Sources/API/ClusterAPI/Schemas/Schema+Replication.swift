@@ -43,13 +43,19 @@ extension RecoveryPoint: Described {
     }
 }
 extension ReplicationSummary: Described {
-    public static var notes: [String: Note] { ["site": "Name of the other site.", "isLate": "Whether the cluster warns about the lag."] }
+    public static var notes: [String: Note] {
+        [
+            "site": "Name of the other site.", "isLate": "Whether the cluster warns about the lag.",
+            "isStale": "True for a replica that the other site no longer updates.",
+        ]
+    }
 }
 extension ReplicaStatus: Described {
     public static var notes: [String: Note] {
         [
             "site": "Name of the other site, or its ID if the pairing was revoked.",
             "generation": "Counter of ownership changes between the sites.",
+            "isStale": "True for a replica that the other site no longer updates.",
             "lagSeconds": "Age of the newest recovery point. Absent if none is known.",
             "pointCount": "Number of recovery points. Only for a replica.", "progress": "Only for a primary.",
         ]
@@ -67,7 +73,7 @@ extension RemoveReplicasRequest: Described {
     public static var notes: [String: Note] {
         [
             "selection": "A tag also removes its rule.", "deletesReplicas": "Must be true if the selection contains a replica.",
-            "force": "Must be true if the selection contains a superseded VM, which can then run at both sites.",
+            "force": "Allows the VMs to run at both sites. Must be true if the selection contains a superseded VM.",
         ]
     }
 }

@@ -55,9 +55,9 @@ struct RemoveReplicas: RemoteCommand {
     static let configuration = CommandConfiguration(
         commandName: "remove", abstract: "Stop the replication of VMs, or delete their replicas.",
         discussion: """
-            At the site that owns a VM, this command stops replication. The replica stays, because a site cannot delete data at its \
-            peer. Then run the command at the other site to delete the replica and its recovery points. --tag also removes the rule \
-            for the tag.
+            At the site that owns a VM, this command stops replication. The replica stays and becomes stale, because a site cannot \
+            delete data at its peer. Then run the command at the other site to permanently delete the replica and its recovery points. \
+            --tag also removes the rule for the tag.
 
             EXAMPLES
               apus replica remove web
@@ -65,7 +65,7 @@ struct RemoveReplicas: RemoteCommand {
             """)
     @OptionGroup var vms: VMSelectionOptions
     @Flag(help: "Do not ask for confirmation before deleting replicas.") var yes = false
-    @Flag(help: "Make a VM that the other site took over independent. It can then run at both sites.") var force = false
+    @Flag(help: "Make the VM independent of its copy at the other site. It can then run at both sites.") var force = false
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
@@ -76,13 +76,15 @@ struct RemoveReplicas: RemoteCommand {
         }
         if !yes, !replicas.isEmpty {
             let names = replicas.map(\.name.rawValue).joined(separator: ", ")
-            try Question(text: "Delete the replica and all recovery points of \(names)?", refusal: "Nothing was changed.")
+            try Question(text: "Permanently delete the replica and all recovery points of \(names)?", refusal: "Nothing was changed.")
                 .confirmExplicitly()
         }
         let request = RemoveReplicasRequest(selection: vms.selection, deletesReplicas: !replicas.isEmpty, force: force)
         let removed = try await client.call(Endpoints.removeReplicas, body: request)
         try show(removed) {
-            let lines = removed.map(Self.result) + (tag.map { ["VMs that get the tag \($0) are not replicated automatically."] } ?? [])
+            let independent = vms.names.filter { name in force && !removed.contains { $0.name == name } }
+            var lines = removed.map(Self.result) + independent.map { "\($0) is now independent of its copy at the other site." }
+            lines += (tag.map { ["VMs that get the tag \($0) are not replicated automatically."] } ?? [])
             return lines.isEmpty ? "No VM is replicated." : lines.joined(separator: "\n")
         }
     }

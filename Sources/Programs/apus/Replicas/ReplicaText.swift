@@ -9,7 +9,8 @@ enum ReplicaText {
         for status in statuses {
             let settings = status.health == .inactive ? nil : status.settings
             table.add(
-                status.name.rawValue, status.role.rawValue, status.site, status.owner?.rawValue, status.health.rawValue,
+                status.name.rawValue, status.role.rawValue, status.site, status.owner?.rawValue,
+                status.isStale == true ? "stale" : status.health.rawValue,
                 status.lagSeconds.map(ReplicaUnits.duration), settings.map { ReplicaUnits.duration(Double($0.intervalSeconds)) },
                 settings.map { "\($0.keepHours) h" }, settings?.bytesPerSecond.map(ReplicaUnits.bandwidth), note(status))
         }
@@ -52,6 +53,6 @@ enum ReplicaText {
             case .superseded: "superseded by \(summary.site)"
             case .test: "test copy"
             }
-        return text + (summary.isLate ? " (late)" : "")
+        return text + (summary.isStale == true ? " (stale)" : summary.isLate ? " (late)" : "")
     }
 }

@@ -40,7 +40,7 @@ struct VMFindings {
                 faults[ProtectionAlert(.backup, vm: id)] = .some(result.backup.reason)
             }
         }
-        problems = groups.map { Self.problem(for: $0, $1.names, reason: $1.reason, in: state) }
+        problems = groups.map { Self.problem(for: $0, $1.names, reason: $1.reason, in: state) } + state.replicationProblems
     }
 
     private mutating func add(
@@ -49,6 +49,7 @@ struct VMFindings {
         guard status.state != .off else { return }
         states[ProtectionAlert(kind, vm: vm.machine.definition.id)] = status.state
         guard status.state == .unprotected || status.state == .unknown else { return }
+        if kind == .replica, vm.replication.flatMap(ReplicationFault.init) != nil { return }
         let group = Group(kind: kind, isUnknown: status.state == .unknown, owner: kind == .failover ? vm.owner : nil, cause: cause)
         groups[group, default: ([], status.reason)].names.append(vm.name)
     }

@@ -78,21 +78,16 @@ extension ReplicaStatus {
 
 extension ClusterState {
     /// The warnings of `apus cluster status` about replication.
-    public var replicationWarnings: [String] {
-        let late = machinesBySite { $0.isLate == true && $0.role.hasLag }.map { site, vms in
-            "Replication of \(vms) with site \(site) is late. A failover would lose more data than planned. See: apus replica list"
-        }
-        let superseded = machinesBySite { $0.role == .superseded }.map { site, vms in
-            "Site \(site) took over \(vms) in a failover, and replication has stopped. To resume it, run: apus replica failback --all"
-        }
-        return (late + superseded).sorted()
-    }
+    public var replicationWarnings: [String] { replicationProblems.map { "\($0.message) \($0.remedy)" } }
 
-    private func machinesBySite(where matches: (ReplicationState) -> Bool) -> [String: VMSelection] {
-        var names: [String: [VMName]] = [:]
+    /// The faults of replication that the log records, grouped by site.
+    var replicationProblems: [ProtectionProblem] {
+        var groups: [String: [ReplicationFault: [VMName]]] = [:]
         for vm in machines.values {
-            if let replication = vm.replication, matches(replication) { names[siteName(replication.site), default: []].append(vm.name) }
+            guard let replication = vm.replication, let fault = ReplicationFault(replication) else { continue }
+            groups[siteName(replication.site), default: [:]][fault, default: []].append(vm.name)
         }
-        return names.mapValues { VMSelection(names: $0.sorted()) }
+        let problems: [ProtectionProblem] = groups.flatMap { site, faults in faults.map { $0.problem(of: $1.sorted(), site: site) } }
+        return problems.sorted { $0.message < $1.message }
     }
 }
