@@ -6,6 +6,7 @@ public struct SiteFailoverRequest: Hashable, Sendable, Codable, Described {
     public var vms: VMSelection
     public var point: String?
     public var force: Bool?
+    public var commit: Bool?
 
     /// Creates the request.
     public init(vms: VMSelection, point: String? = nil, force: Bool? = nil) {
@@ -22,6 +23,7 @@ public struct SiteFailoverRequest: Hashable, Sendable, Codable, Described {
     public static var notes: [String: Note] {
         [
             "point": "For a failover or test of one VM, the ID of a recovery point or a unique prefix. Absent for the newest point.",
+            "commit": "Commit the failover at once. This deletes the other recovery points, unless they are pinned.",
             "force": "Fail over although the primary site responds and runs the VM.",
         ]
     }
@@ -85,7 +87,7 @@ public struct SiteFailoverResult: Hashable, Sendable, Codable, Described {
 public struct SiteFailoverStep: Hashable, Sendable, Codable, Described {
     /// What the owner does. `inspect` only finds the recovery point.
     public enum Action: String, Hashable, Sendable, Codable, CaseIterable, Described {
-        case inspect, promote, start, confirm
+        case inspect, promote, start, confirm, commit
         case failBack = "fail-back"
         case createCopy = "create-copy"
         case removeCopy = "remove-copy"
@@ -94,6 +96,8 @@ public struct SiteFailoverStep: Hashable, Sendable, Codable, Described {
     public var action: Action
     public var vm: UUID
     public var point: String?
+    /// See ``SiteFailoverRequest/commit``.
+    public var commit: Bool?
 
     /// Creates the step.
     public init(_ action: Action, vm: UUID, point: String? = nil) { (self.action, self.vm, self.point) = (action, vm, point) }

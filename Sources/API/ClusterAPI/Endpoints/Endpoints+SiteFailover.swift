@@ -10,6 +10,11 @@ extension Endpoints {
         .post, "/v1/site-failover/start", "Take over replicated VMs from their primary site and start them", for: .operators,
         role: .administrator, deadline: .seconds(36_000), isCancelable: true, task: { request, _ in "Failing over \(request.vms)" },
         taskSubject: { $0.vms.description })
+    /// `apus replica commit`.
+    public static let commitFailovers = Endpoint<SiteFailoverRequest, [SiteFailoverResult]>(
+        .post, "/v1/site-failover/commit", "Commit failovers, and delete the recovery points that they have kept", for: .operators,
+        role: .administrator, deadline: .seconds(36_000), isCancelable: true,
+        task: { request, _ in "Committing the failover of \(request.vms)" }, taskSubject: { $0.vms.description })
     /// `apus replica failback`.
     public static let failBackReplicas = Endpoint<SiteFailoverRequest, [SiteFailoverResult]>(
         .post, "/v1/site-failover/failback", "Make superseded VMs replicas, and keep their disks as pinned recovery points",

@@ -42,6 +42,14 @@ extension RecoveryPoint: Described {
         ]
     }
 }
+extension UncommittedFailover: Described {
+    public static var notes: [String: Note] {
+        [
+            "point": "ID of the recovery point that the VM started from. The other points are kept until the failover is committed.",
+            "isRestoring": "Whether the point is not completely restored yet. If the failover was interrupted, repeat it.",
+        ]
+    }
+}
 extension ReplicationSummary: Described {
     public static var notes: [String: Note] {
         [

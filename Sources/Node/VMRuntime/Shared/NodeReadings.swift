@@ -144,6 +144,7 @@ extension VMStatus {
     func with(_ state: ClusterState?) -> VMStatus {
         let inLog = state?.machines[machine.name]
         var status = self
+        status.uncommittedFailover = inLog?.uncommittedFailover
         if let state { status.replication = inLog?.replication.map { ReplicationSummary($0, in: state) } }
         (status.policy, status.planned) = (inLog?.policy, inLog?.planned)
         (status.savedAt, status.isPausedByUser) = (inLog?.savedState?.savedAt.date, inLog?.isPaused)

@@ -193,6 +193,9 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
         case .changeVolume: ClusterState.volumeLevel
         case .changeLeases: ClusterState.concurrencyLevel
         case .changeReplicas(.setStale), .changeReplicas(.confirmResumed), .changeReplicas(.makeIndependent): ClusterState.recoveryLevel
+        case .changeReplication(_, .failOver(_, .some)), .changeReplication(_, .switchPoint), .changeReplication(_, .finishRestore),
+            .changeReplication(_, .commitFailover):
+            ClusterState.recoveryLevel
         case .changeReplication, .changeReplicas, .changeSites: ClusterState.siteLevel
         case .changeBackups(let change): change.level
         case .nodeLate, .setIsolated, .requestFence: ClusterState.isolationLevel

@@ -41,6 +41,8 @@ public struct ClusterMachine: Hashable, Sendable, Codable {
     /// How often the VM has stopped being the primary at this site; nil for never. A recovery point records the count, and matches the
     /// disks only while the count is unchanged. From level 15 on.
     public var demotions: UInt64?
+    /// Set while the journal keeps the recovery points from before a failover. From level 19 on.
+    public var uncommittedFailover: UncommittedFailover?
     /// The VM generation ID, which tells the guest that it was rolled back or copied (decision 0074); nil below level 19.
     public var generationID: UUID?
 

@@ -82,6 +82,8 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
     case replicaCreated = "replica-created"
     case replicaFailedOver = "replica-failed-over"
     case replicaFailedBack = "replica-failed-back"
+    case failoverPointChanged = "failover-point-changed"
+    case failoverCommitted = "failover-committed"
     case vmSuperseded = "vm-superseded"
     case vmLeftSite = "vm-left-site"
     case vmArrivedAtSite = "vm-arrived-at-site"
@@ -166,6 +168,7 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
         case .replicationConfigured, .replicationDisabled, .replicaCreated, .replicaFailedBack: .machineChanged
         case .replicaFailedOver, .vmSuperseded, .vmLeftSite, .vmArrivedAtSite: .machineMoved
         case .vmDependencyRemoved: .machineChanged
+        case .failoverPointChanged, .failoverCommitted: .machineChanged
         case .siteTokenCreated, .sitePaired, .siteChanged, .siteRemoved, .siteRevoked, .siteKeyAccepted: .noted
         case .nodeAdded: .nodeAdded
         case .nodeEvicted: .nodeEvicted

@@ -113,6 +113,8 @@ struct EventText {
         case .replicationDisabled: "\(f.vm) is no longer replicated to site \(f.site)."
         case .replicaCreated: "Site \(f.site) started to replicate \(f.vm) to this cluster."
         case .replicaFailedOver: "\(f.vm) failed over from site \(f.site) to this cluster."
+        case .failoverPointChanged: "\(f.vm) was switched to another recovery point. Its writes since the failover were discarded."
+        case .failoverCommitted: "The failover of \(f.vm) was committed. Its recovery points at this site were deleted, except pinned ones."
         case .replicaFailedBack: "\(f.vm) is now a replica of the VM at site \(f.site)."
         case .vmSuperseded: "Site \(f.site) took over \(f.vm) in a failover. The VM cannot run in this cluster."
         case .vmLeftSite: "\(f.vm) was moved to site \(f.site)."

@@ -173,6 +173,8 @@ public struct VMStatus: Hashable, Sendable, Codable {
     public var namedAt: Date?
     /// nil if the VM has no counterpart at another site.
     public var replication: ReplicationSummary?
+    /// Set until the failover to this site is committed.
+    public var uncommittedFailover: UncommittedFailover?
     /// The VM generation ID that the guest sees, or will see when it starts; nil if the guest has no such device.
     public var generationID: UUID?
 

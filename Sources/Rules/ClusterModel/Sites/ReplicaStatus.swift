@@ -17,6 +17,8 @@ public struct ReplicaStatus: Hashable, Sendable, Codable {
     public var lagSeconds: Double?
     /// The number of recovery points of a replica.
     public var pointCount: Int?
+    /// Set until the failover to this site is committed.
+    public var uncommittedFailover: UncommittedFailover?
     /// The counters and the current step of a primary.
     public var progress: ReplicationProgress?
     /// Why replication does not work, or why its status is unknown.
@@ -31,6 +33,7 @@ public struct ReplicaStatus: Hashable, Sendable, Codable {
         (site, role) = (state.siteName(replication.site), replication.role)
         (generation, settings) = (replication.generation, replication.settings)
         revision = Revision(of: replication.settings)
+        uncommittedFailover = vm.uncommittedFailover
         isStale = replication.isStale
     }
 }

@@ -21,7 +21,15 @@ public enum ReplicationChange: Hashable, Sendable, Codable {
     /// `generationID` is the ``SiteHandover/generationID``. Below level 19, all nodes ignore it.
     case acquire(generation: UInt64, starts: Bool, generationID: UUID? = nil)
     /// An administrator makes the replica with this generation a stopped primary.
-    case failOver(generation: UInt64)
+    ///
+    /// `keeping` begins an ``UncommittedFailover`` to that recovery point. Without it, the failover is committed.
+    case failOver(generation: UInt64, keeping: UUID? = nil)
+    /// Stops a VM with an uncommitted failover, before its disks are restored to another recovery point.
+    case switchPoint(point: UUID)
+    /// The disks hold this recovery point of an uncommitted failover, so the VM may start.
+    case finishRestore(point: UUID)
+    /// The recovery points of an uncommitted failover were deleted.
+    case commitFailover
     /// The other site has a primary with this higher generation.
     case supersede(generation: UInt64)
     /// An administrator makes a superseded VM a replica.

@@ -47,6 +47,7 @@ extension ClusterState {
         deleted.replication = machine.replication
         deleted.formerReplication = machine.formerReplication
         deleted.demotions = machine.demotions
+        deleted.uncommittedFailover = machine.uncommittedFailover
         deleted.generationID = machine.generationID
         deletedMachines = (deletedMachines ?? []) + [deleted]
         recordEvent(.vmDeleted, node: machine.owner, vm: name, at: place)
@@ -81,6 +82,7 @@ extension ClusterState {
         machines[name]?.replication = deleted.replication
         trackUndeletion(of: name, from: deleted)
         machines[name]?.demotions = deleted.demotions
+        machines[name]?.uncommittedFailover = deleted.uncommittedFailover
         keepGenerationID(deleted.generationID, of: name, at: place)
         if deleted.savedState?.changedHardware(in: machine.definition).isEmpty == true { machines[name]?.savedState = deleted.savedState }
         dropDeletedMachines { $0.machine.definition.id == id }

@@ -16,14 +16,15 @@ extension ClusterState {
         } else if old.replication?.role == .replica, !vm.isStandby {
             renewGenerationID(of: vm.name, at: place)
         }
-        guard let code, vm != old, let site = (vm.replication ?? old.replication)?.site else { return }
-        let isWarning = code == .replicaFailedOver || code == .vmSuperseded
-        recordEvent(code, isWarning ? .warning : .information, node: vm.owner, vm: vm.name, with: ["site": siteName(site)], at: place)
+        guard let code, vm != old else { return }
+        let site = (vm.replication ?? old.replication).map { siteName($0.site) }
+        let isWarning = code == .replicaFailedOver || code == .vmSuperseded || code == .failoverPointChanged
+        recordEvent(code, isWarning ? .warning : .information, node: vm.owner, vm: vm.name, with: ["site": site], at: place)
     }
 
     /// Why the role of a VM forbids a start; nil if it does not.
     public func replicationObstacle(toStarting vm: ClusterMachine) -> String? {
-        guard let replication = vm.replication, !replication.role.mayRun else { return nil }
+        guard let replication = vm.replication, !replication.role.mayRun else { return vm.incompleteFailoverProblem }
         let site = siteName(replication.site)
         return replication.role == .replica
             ? "\(vm.name) is a replica of a VM at site \(site). Use `apus replica test` or `apus replica failover` to start it."
@@ -46,6 +47,7 @@ extension ClusterState {
             vm.replication = state
             return .replicationConfigured
         case .disable:
+            try vm.requireRestoredDisks()
             _ = try vm.replication(in: .primary, .superseded)
             try vm.requireNoSiteMove()
             vm.replication = nil
@@ -57,7 +59,8 @@ extension ClusterState {
             return .replicaCreated
         case .createTest(let original, let rehearsal):
             if let rehearsal, !isRehearsalRunning(rehearsal) { throw .invalidSetting("The rehearsal for \(vm.name) has ended.") }
-            guard let replica = try machine(withID: original)?.replication(in: .replica) else {
+            let source = machine(withID: original)
+            guard let replica = try source?.replication(in: source?.canSwitchPoint == true ? .primary : .replica) else {
                 throw .invalidSetting("The replica for \(vm.name) was deleted.")
             }
             try vm.require(vm.machine.isIncomplete == true && vm.replication == nil)
@@ -66,6 +69,7 @@ extension ClusterState {
             vm.replication?.rehearsal = rehearsal
             return nil
         case .beginMove(let id):
+            try vm.requireRestoredDisks()
             if try vm.replication(in: .primary).move != id { try vm.requireNoSiteMove() }
             vm.replication?.move = id
             return nil
@@ -84,10 +88,25 @@ extension ClusterState {
             vm.replication?.isAcquired = true
             if starts { vm.desired = .running }
             return .vmArrivedAtSite
-        case .failOver(let generation):
+        case .failOver(let generation, let point):
             try vm.require(vm.replication(in: .replica).generation == generation)
             vm.become(.primary, generation: generation + 1)
+            vm.uncommittedFailover = point.map(UncommittedFailover.init(restoring:))
             return .replicaFailedOver
+        case .switchPoint(let point):
+            try vm.require(vm.canSwitchPoint)
+            try vm.requireNoSiteMove()
+            vm.uncommittedFailover = UncommittedFailover(restoring: point)
+            (vm.desired, vm.isPaused, vm.savedState) = (.stopped, nil, nil)
+            return .failoverPointChanged
+        case .finishRestore(let point):
+            try vm.require(vm.uncommittedFailover?.point == point)
+            vm.uncommittedFailover?.isRestoring = false
+            return nil
+        case .commitFailover:
+            try vm.requireRestoredDisks()
+            vm.uncommittedFailover = nil
+            return .failoverCommitted
         case .supersede(let generation):
             try vm.require(vm.replication(in: .primary).generation < generation && generation < SiteOwnership.generationLimit)
             vm.become(.superseded, generation: generation)
@@ -120,6 +139,10 @@ extension ClusterMachine {
 
     fileprivate func require(_ isCurrent: Bool) throws(CommandRejection) {
         guard isCurrent else { throw .invalidSetting("The replication state of \(name) has changed. See: apus replica list") }
+    }
+
+    fileprivate func requireRestoredDisks() throws(CommandRejection) {
+        if let incompleteFailoverProblem { throw .invalidSetting(incompleteFailoverProblem) }
     }
 
     fileprivate mutating func become(_ role: ReplicationRole, generation: UInt64) {
