@@ -48,12 +48,14 @@ extension ThinImage {
 
     /// Enlarges the disk as its guest sees it, durably. It is safe to repeat. The image must not be open.
     ///
+    /// - Parameter allowsShrinking: Whether a smaller size discards the end of the disk. Snapshots keep their size.
     /// - Returns: The image in its space, which may have grown.
     @discardableResult
-    public func resize(to byteCount: UInt64, grow: Grow? = nil) async throws -> ThinImage {
+    public func resize(to byteCount: UInt64, allowsShrinking: Bool = false, grow: Grow? = nil) async throws -> ThinImage {
+        let command = ["resize", "-q"] + (allowsShrinking ? ["--shrink"] : [])
         let space = GrowingBytes(room, grow: grow)
         try await ImageTool.serving(space) { input in
-            let result = try await Confinement.process("qemu-img", ["resize", "-q", ImageTool.name(.input, "qcow2"), String(byteCount)])
+            let result = try await Confinement.process("qemu-img", command + [ImageTool.name(.input, "qcow2"), String(byteCount)])
                 .run(input: .transferred(input))
             guard result.isSuccess else {
                 throw ImageProblem("The thin disk", "cannot be resized: \(ImageTool.Refusal(result.errors).words).")
@@ -62,6 +64,9 @@ extension ThinImage {
         try await space.synchronize()
         return ThinImage(in: space.space)
     }
+
+    /// Whether the image has snapshots. It reads only `nb_snapshots` in the header (docs/interop/qcow2.txt), and starts no process.
+    public func hasSnapshots() async throws -> Bool { try await room.read(at: 0, count: 4_096)[60..<64].contains { $0 != 0 } }
 
     /// Runs `qemu-nbd` for one client.
     private static func export(_ space: GrowingBytes, writable: Bool, listener: Int32) async throws {

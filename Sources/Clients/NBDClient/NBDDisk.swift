@@ -45,9 +45,11 @@ public actor NBDDisk {
         }
     }
 
-    /// Makes a range read as zeros.
+    /// Makes a range read as zeros. A qcow2 image keeps the clusters of the range, so writing to them again needs no space.
     public func zero(at offset: UInt64, count: UInt64) throws {
-        try send(Int(count)) { nbd_aio_zero($0, UInt64($2), offset + UInt64($1), nbd_completion_callback(), 0) }
+        try send(Int(count)) {
+            nbd_aio_zero($0, UInt64($2), offset + UInt64($1), nbd_completion_callback(), UInt32(LIBNBD_CMD_FLAG_NO_HOLE))
+        }
     }
 
     /// Returns the first extent of a range of less than 4 GiB, and whether the server knows that it contains only zeros.

@@ -33,8 +33,11 @@ struct BlockDevice: Sendable {
     }
 
     /// Writes full blocks, up to the end of the disk. Blocks of zeros take no space on a thin disk.
-    func write(_ blocks: [Int: [UInt8]]) async throws {
-        let zeros = Set(blocks.filter { $0.value.isAllZero }.keys)
+    func write(_ blocks: [Int: [UInt8]]) async throws { try await write(blocks, allocating: []) }
+
+    /// Like ``write(_:)``, but some blocks take space even if they contain only zeros.
+    func write(_ blocks: [Int: [UInt8]], allocating allocated: Set<Int>) async throws {
+        let zeros = Set(blocks.filter { !allocated.contains($0.key) && $0.value.isAllZero }.keys)
         try await withThrowingTaskGroup(of: Void.self) { group in
             for run in Self.runs(zeros) {
                 group.addTask { try await bytes.zero(at: UInt64(run.lowerBound * blockSize), count: UInt64(byteCount(of: run))) }
@@ -44,6 +47,16 @@ struct BlockDevice: Sendable {
                 group.addTask { try await bytes.write(data, at: UInt64(run.lowerBound * blockSize)) }
             }
             try await group.waitForAll()
+        }
+    }
+
+    /// Fills the disk with zeros from an offset. It skips unallocated ranges, for which a thin disk would have to add metadata.
+    func clear(from start: UInt64) async throws {
+        var offset = start
+        while offset < bytes.byteCount {
+            let run = await bytes.run(at: offset)
+            if !run.isZero { try await bytes.zero(at: offset, count: run.end - offset) }
+            offset = run.end
         }
     }
 

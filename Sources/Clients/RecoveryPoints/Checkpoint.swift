@@ -17,6 +17,12 @@ struct Checkpoint: Sendable {
     var headerSlot = 1
     var overflowSlots: [Int] = []
 
+    /// The number of slots that data must leave free, so that points can still be deleted or restored when the journal is full.
+    var reserveCount: Int {
+        let pageCounts = catalog.entries.map { $0.maps.values.reduce(0) { $0 + $1.pages.words.count } }
+        return 8 + 2 * overflowSlots.count + (pageCounts.max() ?? 0)
+    }
+
     /// Reads the newest valid checkpoint.
     static func read(from journal: JournalReader) async throws -> Checkpoint {
         guard journal.slotCount >= 2 else { throw RecoveryPointError.damaged("it is smaller than its headers") }

@@ -6,6 +6,7 @@ final class Cycle {
     private let history: PointHistory
     private let disks: [String: BlockDevice]
     private let blockSize: Int
+    private let stagedDisks: Set<String>
     /// Staged blocks that are not in the catalog's maps yet.
     private var recent: [String: [Int: SlotReference]] = [:]
     private var journal: JournalWriter { history.journal }
@@ -15,14 +16,22 @@ final class Cycle {
         let before = history.catalog
         self.history = history
         blockSize = history.shared.blockSize
-        disks = try names.reduce(into: [:]) { disks, name in
-            let size = before.attachedDisks.contains(name) ? before.basePoint?.diskByteCounts[name] : nil
-            disks[name] = try history.shared.disk(name, atLeast: size ?? 0)
-        }
-        try await history.discardStaged(except: resuming ? names : [])
         // Points also expire here, because a cycle cannot reach its commit while the journal is full.
         try await history.expire(now: now)
-        if history.catalog.entries.count != before.entries.count || history.catalog.staged.count != before.staged.count {
+        let (catalog, needed) = (history.catalog, history.catalog.neededDisks.intersection(names))
+        stagedDisks = needed
+        disks = try names.reduce(into: [:]) { disks, name in
+            let size = catalog.lastIndex(with: name).flatMap { catalog.entries[$0].point.diskByteCounts[name] }
+            disks[name] = try history.shared.disk(name, atLeast: needed.contains(name) ? size ?? 0 : 0)
+        }
+        try await history.discardStaged(except: resuming ? needed : nil)
+        // If the cycle never commits, its new disks contain nothing of value.
+        let added = before.base == nil ? [] : names.subtracting(before.attachedDisks)
+        if !added.isEmpty { history.catalog.retiredDisks = added.union(before.retiredDisks ?? []) }
+        let after = history.catalog
+        if after.entries.count != before.entries.count || after.staged.count != before.staged.count
+            || after.resumeToken != before.resumeToken || after.retiredDisks != before.retiredDisks
+        {
             try await history.save()
         }
     }
@@ -56,7 +65,16 @@ final class Cycle {
     func saveProgress() async throws {
         guard !recent.isEmpty else { return }
         try await updateMaps()
+        try await journal.ensureReserve(for: history.catalog)
         try await history.save()
+    }
+
+    /// Makes all writes durable, and then the token that describes them.
+    func save(resumeToken: Data) async throws {
+        guard resumeToken.count <= 256 << 10 else { throw RecoveryPointError.invalidRequest("the resume token exceeds 256 KiB") }
+        for (name, disk) in disks.sorted(by: { $0.key < $1.key }) where !isStaged(name) { try await disk.bytes.synchronize() }
+        history.catalog.resumeToken = resumeToken
+        if recent.isEmpty { try await history.save() } else { try await saveProgress() }
     }
 
     /// Frees the blocks that were staged after the last checkpoint.
@@ -65,32 +83,34 @@ final class Cycle {
         recent = [:]
     }
 
-    func commit(id: UUID, capturedAt: Date, metadata: Data, now: Date, keep: Duration) async throws -> StoredPoint {
+    func commit(
+        id: UUID, capturedAt: Date, metadata: Data, isApplicationConsistent: Bool, now: Date, keep: Duration
+    ) async throws -> StoredPoint {
         try await updateMaps()
         let staged = history.catalog.staged
         for (name, disk) in disks.sorted(by: { $0.key < $1.key }) {
             if !isStaged(name) { try await disk.bytes.synchronize() }
-            // A damaged block must be detected while the previous point still exists.
-            if let map = staged[name] { try await history.read([map], of: name, byteCount: disk.bytes.byteCount) { _ in } }
+            if let map = staged[name] { try await history.prepareWrites([map], to: name, byteCount: disk.bytes.byteCount) }
         }
-        let keepUntil = Retention.keepUntil(after: history.catalog.points, now: now, keep: keep)
+        let keepUntil = Retention.keepUntil(
+            after: history.catalog.points, isApplicationConsistent: isApplicationConsistent, now: now, keep: keep)
         let point = StoredPoint(
             id: id, capturedAt: capturedAt, receivedAt: now, keepUntil: keepUntil, isPinned: false, metadata: metadata,
-            diskByteCounts: disks.mapValues(\.bytes.byteCount))
+            diskByteCounts: disks.mapValues(\.bytes.byteCount), isApplicationConsistent: isApplicationConsistent ? true : nil)
         try history.append(point)
         try await history.expire(now: now)
-        if let previous = history.catalog.entries.indices.dropLast().last {
-            for name in history.catalog.entries[previous].point.diskByteCounts.keys.sorted() {
-                try await history.preserve(name, at: previous, before: disks[name] == nil ? nil : staged[name] ?? BlockMap())
-            }
+        for (name, map) in staged.sorted(by: { $0.key < $1.key }) {
+            guard let previous = history.catalog.lastIndex(with: name, before: history.catalog.entries.count - 1) else { continue }
+            try await history.preserve(name, at: previous, before: map)
         }
+        try await journal.ensureReserve(for: history.catalog)
         history.catalog.pending = staged.isEmpty ? nil : .apply
         try await history.save()
         try await history.finishPendingWork()
         return point
     }
 
-    private func isStaged(_ name: String) -> Bool { history.catalog.attachedDisks.contains(name) }
+    private func isStaged(_ name: String) -> Bool { stagedDisks.contains(name) }
 
     private func stage(_ references: [Int: SlotReference], for name: String) async throws {
         for (number, reference) in references {

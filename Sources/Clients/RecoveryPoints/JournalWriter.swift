@@ -14,7 +14,7 @@ final class JournalWriter {
     private var busyCount = 0
     /// No slot below this one is free.
     private var searchStart = 0
-    /// The number of slots that data must leave free, so that points can still be deleted or restored when the journal is full.
+    /// See ``Checkpoint/reserveCount``.
     private var reserveCount = 0
     private var hasUnflushedSlots = false
 
@@ -33,6 +33,25 @@ final class JournalWriter {
         let data = blocks.filter { !$0.value.isAllZero }.sorted { $0.key < $1.key }
         let references = try await append(data.map(\.value), leaving: reserveCount)
         return blocks.mapValues { _ in .zeroBlock }.merging(zip(data.map(\.key), references)) { $1 }
+    }
+
+    /// Copies blocks to the lowest free slots. It can use the reserve, because the caller frees the originals.
+    func copy(_ references: [Int: SlotReference]) async throws -> [Int: SlotReference] {
+        let blocks = try await reader.blocks(references).sorted { $0.key < $1.key }
+        return Dictionary(uniqueKeysWithValues: zip(blocks.map(\.key), try await append(blocks.map(\.value), leaving: 0)))
+    }
+
+    /// Returns the map with one of its pages in the lowest free slot.
+    func moving(page number: Int, of map: BlockMap) async throws -> BlockMap {
+        var moved = map
+        moved.pages[number] = try await append([reader.block(map.pages[number])], leaving: 0)[0]
+        free(map.pages[number])
+        return moved
+    }
+
+    /// Enlarges the journal if map pages have used a part of the reserve, or if `catalog` needs a larger one.
+    func ensureReserve(for catalog: Catalog) async throws {
+        try await ensureCapacity(used.setBitCount + 2 + Checkpoint(catalog: catalog, overflowSlots: checkpoint.overflowSlots).reserveCount)
     }
 
     /// Returns the map with new references for some blocks, and frees the slots that they replace.
@@ -96,6 +115,7 @@ final class JournalWriter {
     /// Makes the catalog and all stored blocks durable, atomically.
     func save(_ catalog: Catalog) async throws {
         var next = Checkpoint(catalog: catalog, sequence: checkpoint.sequence + 1, headerSlot: 1 - checkpoint.headerSlot)
+        used.removeTrailingZeros()
         next.catalog.usedSlots = used
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
@@ -120,8 +140,7 @@ final class JournalWriter {
         protected = used
         for slot in [0, 1] + checkpoint.overflowSlots { protected[bit: slot] = true }
         (busyCount, searchStart) = (protected.setBitCount, 0)
-        let pageCounts = checkpoint.catalog.entries.map { $0.maps.values.reduce(0) { $0 + $1.pages.words.count } }
-        reserveCount = 8 + 2 * checkpoint.overflowSlots.count + (pageCounts.max() ?? 0)
+        reserveCount = checkpoint.reserveCount
     }
 
     private func append(_ blocks: [[UInt8]], leaving reserve: Int) async throws -> [SlotReference] {

@@ -27,11 +27,15 @@ final class PointHistory {
         for (name, size) in sizes.sorted(by: { $0.key < $1.key }) where pending == .revert || catalog.staged[name] != nil {
             let disk = try shared.disk(name, atLeast: size)
             try await read(catalog.chain(from: index, disk: name), of: name, byteCount: size, into: disk.write)
-            if pending == .revert, disk.bytes.byteCount > size { try await disk.bytes.zero(at: size, count: disk.bytes.byteCount - size) }
+            if pending == .revert { try await disk.clear(from: size) }
             try await disk.bytes.synchronize()
         }
         try await discardStaged()
-        try await dropEntries(from: index + 1)
+        // The disks of the base point need no maps now. Older points inherit the blocks of the other disks.
+        for newer in catalog.entries.indices[index...].reversed() where newer > index || !catalog.entries[index].point.isPinned {
+            for name in sizes.keys { if let map = catalog.entries[newer].maps.removeValue(forKey: name) { try await journal.free(map) } }
+            if newer > index { try await remove(at: newer) }
+        }
         catalog.pending = nil
         try await save()
     }
@@ -43,17 +47,25 @@ final class PointHistory {
         if point.id != catalog.base || catalog.attachedDisks != Set(point.diskByteCounts.keys) {
             let newer = catalog.points[(index + 1)...]
             for other in newer where !other.isPinned { try shared.requireUnused(other.id) }
-            // A damaged point must be detected while the newer points still exist.
-            for (name, size) in point.diskByteCounts {
-                try await read(catalog.chain(from: index, disk: name), of: name, byteCount: size) { _ in }
+            for (name, size) in point.diskByteCounts.sorted(by: { $0.key < $1.key }) {
+                try await prepareWrites(catalog.chain(from: index, disk: name), to: name, byteCount: size)
             }
             try await moveBefore(point, pinned: newer.filter(\.isPinned))
             try await discardStaged()
-            (catalog.base, catalog.attachedDisks, catalog.pending) = (point.id, Set(point.diskByteCounts.keys), .revert)
+            catalog.setBase(point)
+            catalog.pending = .revert
             try await save()
         }
         try await finishPendingWork()
         return point
+    }
+
+    /// Verifies the blocks that a commit or revert will write, and allocates them on a thin disk. After its checkpoint, the operation
+    /// cannot be undone, so damage and lack of space must be detected first.
+    func prepareWrites(_ chain: [BlockMap], to name: String, byteCount: UInt64) async throws {
+        var reservation = BlockReservation(on: try shared.disk(name, atLeast: byteCount))
+        try await read(chain, of: name, byteCount: byteCount) { try await reservation?.add($0) }
+        try await reservation?.finish()
     }
 
     /// Moves pinned points to the front of the sequence, where they survive a revert to `target`.
@@ -64,14 +76,15 @@ final class PointHistory {
             catalog.entries.filter { pinned.contains($0.point) } + catalog.entries.filter { !pinned.contains($0.point) }
     }
 
-    /// Drops the points that depend on the disks, without a checkpoint.
+    /// Drops all points except the pinned ones that do not depend on the disks, without a checkpoint.
     func detach() async throws -> [StoredPoint] {
         let points = catalog.points
-        let keptCount = catalog.entries[..<points.count].lastIndex(where: \.isSelfContained).map { $0 + 1 } ?? 0
-        try await dropEntries(from: keptCount)
+        func isKept(_ entry: Catalog.Entry) -> Bool { entry.point.isPinned && entry.isSelfContained }
+        for map in catalog.entries.filter({ !isKept($0) }).flatMap(\.maps.values) { try await journal.free(map) }
+        catalog.entries = catalog.entries.filter(isKept)
         try await discardStaged()
         (catalog.base, catalog.attachedDisks, catalog.pending) = (nil, [], nil)
-        return Array(points[keptCount...])
+        return points.filter { !catalog.points.contains($0) }
     }
 
     /// Adds a point as the new base point, without a checkpoint.
@@ -81,7 +94,7 @@ final class PointHistory {
             throw RecoveryPointError.invalidRequest("recovery point \(point.id) already exists")
         }
         catalog.entries.append(Catalog.Entry(point: point))
-        (catalog.base, catalog.attachedDisks) = (point.id, Set(point.diskByteCounts.keys))
+        catalog.setBase(point)
     }
 
     /// Removes the points that have expired and have no reader, without a checkpoint.
@@ -93,19 +106,21 @@ final class PointHistory {
 
     /// Removes a point, and passes the blocks that its predecessor needs to the predecessor.
     func remove(at index: Int) async throws {
-        let older = index > 0 ? catalog.entries[index - 1] : nil
         for (name, map) in catalog.entries.remove(at: index).maps.sorted(by: { $0.key < $1.key }) {
-            let olderMap = older?.maps[name] ?? BlockMap()
-            if let size = older?.point.diskByteCounts[name], !olderMap.isComplete {
-                catalog.entries[index - 1].maps[name] = try await journal.merging(map, into: olderMap, blockCount: blockCount(size))
+            let older = catalog.lastIndex(with: name, before: index)
+            let olderMap = older.flatMap { catalog.entries[$0].maps[name] } ?? BlockMap()
+            if let older, let size = catalog.entries[older].point.diskByteCounts[name], !olderMap.isComplete {
+                catalog.entries[older].maps[name] = try await journal.merging(map, into: olderMap, blockCount: blockCount(size))
             } else {
                 try await journal.free(map)
             }
         }
     }
 
-    func discardStaged(except kept: Set<String> = []) async throws {
-        for (name, map) in catalog.staged where !kept.contains(name) {
+    /// Frees the staged blocks. The resume token stays valid only if `kept` is given and covers all of them.
+    func discardStaged(except kept: Set<String>? = nil) async throws {
+        if kept?.isSuperset(of: catalog.staged.keys) != true { catalog.resumeToken = nil }
+        for (name, map) in catalog.staged where kept?.contains(name) != true {
             try await journal.free(map)
             catalog.staged[name] = nil
         }
@@ -117,21 +132,51 @@ final class PointHistory {
 
     /// Copies blocks of a point into its own map: those that `changes` will overwrite, or all of them.
     func preserve(_ name: String, at index: Int, before changes: BlockMap? = nil) async throws {
-        var map = catalog.entries[index].maps[name] ?? BlockMap()
-        guard let size = catalog.entries[index].point.diskByteCounts[name], !map.isComplete else { return }
-        let chain = catalog.chain(from: index + 1, disk: name)
-        try await forEachPage(of: [changes ?? BlockMap(isComplete: true)], byteCount: size) { page, numbers in
-            let existing = try await journal.reader.page(map.pages[page])
-            var copies: [Int: SlotReference] = [:]
-            for batch in numbers.filter({ existing[$0 % existing.count] == .absent }).batches {
-                try Task.checkCancellation()
-                let blocks = try await journal.reader.read(batch, through: chain) { try shared.disk(name, atLeast: size) }
-                copies.merge(try await journal.store(blocks).filter { changes != nil || $0.value != .zeroBlock }) { $1 }
-            }
-            map = try await journal.updating(map, with: copies)
+        guard let size = catalog.entries[index].point.diskByteCounts[name], catalog.entries[index].maps[name]?.isComplete != true else {
+            return
         }
-        map.isComplete = changes == nil
-        catalog.entries[index].maps[name] = map
+        guard let changes else {
+            while try await !continueFullCopy(of: name, at: index) {}
+            return
+        }
+        try await forEachPage(of: [changes], byteCount: size) { try await copy($1, inPage: $0, of: name, at: index, includingZeros: true) }
+    }
+
+    /// Copies the next 64 MiB of a point's disk into its own map. Returns whether the map is complete.
+    func continueFullCopy(of name: String, at index: Int) async throws -> Bool {
+        let map = catalog.entries[index].maps[name] ?? BlockMap()
+        guard let size = catalog.entries[index].point.diskByteCounts[name], !map.isComplete else { return true }
+        let (start, count, perPage) = (map.copiedBlockCount ?? 0, blockCount(size), journal.reader.blocksPerPage)
+        let pageEnd = min((start / perPage + 1) * perPage, count)
+        let isEmpty = try await isZero(start..<pageEnd, of: name, after: index)
+        let end = isEmpty ? pageEnd : min(start + perPage / 8, pageEnd)
+        if !isEmpty { try await copy(Array(start..<end), inPage: start / perPage, of: name, at: index, includingZeros: false) }
+        catalog.entries[index].maps[name, default: map].copiedBlockCount = end < count ? end : nil
+        catalog.entries[index].maps[name]?.isComplete = end == count
+        return end == count
+    }
+
+    /// Whether the later entries and the disk are known to have no data for some blocks of one page.
+    private func isZero(_ numbers: Range<Int>, of name: String, after index: Int) async throws -> Bool {
+        try Task.checkCancellation()
+        let chain = catalog.chain(from: index + 1, disk: name)
+        guard chain.allSatisfy({ $0.pages[numbers.lowerBound / journal.reader.blocksPerPage] == .absent }) else { return false }
+        if chain.last?.isComplete == true { return true }
+        let run = try await shared.disk(name, atLeast: 0).bytes.run(at: UInt64(numbers.lowerBound * shared.blockSize))
+        return run.isZero && run.end >= numbers.upperBound * shared.blockSize
+    }
+
+    private func copy(_ numbers: [Int], inPage page: Int, of name: String, at index: Int, includingZeros: Bool) async throws {
+        let (map, size) = (catalog.entries[index].maps[name] ?? BlockMap(), catalog.entries[index].point.diskByteCounts[name] ?? 0)
+        let chain = catalog.chain(from: index + 1, disk: name)
+        let existing = try await journal.reader.page(map.pages[page])
+        var copies: [Int: SlotReference] = [:]
+        for batch in numbers.filter({ existing[$0 % existing.count] == .absent }).batches {
+            try Task.checkCancellation()
+            let blocks = try await journal.reader.read(batch, through: chain) { try shared.disk(name, atLeast: size) }
+            copies.merge(try await journal.store(blocks).filter { includingZeros || $0.value != .zeroBlock }) { $1 }
+        }
+        catalog.entries[index].maps[name] = try await journal.updating(map, with: copies)
     }
 
     /// Reads and verifies all blocks that the maps contain.
@@ -154,11 +199,6 @@ final class PointHistory {
             }
             if !numbers.isEmpty { try await body(page, numbers.filter { $0 < count }.sorted()) }
         }
-    }
-
-    private func dropEntries(from index: Int) async throws {
-        for map in catalog.entries[index...].flatMap(\.maps.values) { try await journal.free(map) }
-        catalog.entries.removeSubrange(index...)
     }
 
     func blockCount(_ byteCount: UInt64) -> Int { (Int(byteCount) + shared.blockSize - 1) / shared.blockSize }

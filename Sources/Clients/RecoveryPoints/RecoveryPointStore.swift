@@ -16,7 +16,7 @@ public final class RecoveryPointStore: Sendable {
     /// A journal of this size is sufficient for the first copy.
     public static let minimumJournalByteCount: UInt64 = 1 << 20
 
-    private let shared: SharedState
+    let shared: SharedState
     private let grow: Grow
     private let gate = SerialGate()
     // Safe: only code inside `gate` accesses these two.
@@ -29,9 +29,9 @@ public final class RecoveryPointStore: Sendable {
         try await journal.synchronize()
     }
 
-    /// Lists the points of a journal without its disks. For an open store, use ``points``.
-    public static func points(in journal: any ImageBytes) async throws -> [StoredPoint] {
-        try await Checkpoint.read(from: JournalReader(journal, blockSize: blockByteCount)).catalog.points
+    /// Describes a journal without its disks. For an open store, use ``summary``.
+    public static func summary(of journal: any ImageBytes) async throws -> JournalSummary {
+        JournalSummary(try await Checkpoint.read(from: JournalReader(journal, blockSize: blockByteCount)), blockSize: blockByteCount)
     }
 
     /// Opens a store without writing to it. The next cycle or revert finishes any interrupted commit.
@@ -50,6 +50,8 @@ public final class RecoveryPointStore: Sendable {
     public var points: [StoredPoint] { shared.snapshot.checkpoint.catalog.points }
     /// The point that the next cycle builds on. It is nil before the first commit and after ``detach()``.
     public var basePoint: StoredPoint? { shared.snapshot.checkpoint.catalog.basePoint }
+    /// The points and the space that they need.
+    public var summary: JournalSummary { JournalSummary(shared.snapshot.checkpoint, blockSize: shared.blockSize) }
     /// The journal space that blocks and their maps use.
     public var usedJournalByteCount: UInt64 { UInt64(shared.snapshot.checkpoint.catalog.usedSlots.setBitCount * shared.blockSize) }
 
@@ -68,9 +70,11 @@ public final class RecoveryPointStore: Sendable {
         try await change { history in
             self.endCycle()
             try await history.finishPendingWork()
-            guard let index = history.catalog.baseIndex, history.catalog.attachedDisks.remove(name) != nil else { return }
-            try await history.discardStaged(except: history.catalog.attachedDisks)
-            try await history.preserve(name, at: index)
+            let index = history.catalog.neededDisks.contains(name) ? history.catalog.lastIndex(with: name) : nil
+            history.catalog.attachedDisks.remove(name)
+            history.catalog.resumeToken = nil
+            try await history.discardStaged(except: history.catalog.neededDisks.subtracting([name]))
+            if let index { try await history.preserve(name, at: index) }
             try await history.save()
         }
     }
@@ -79,10 +83,10 @@ public final class RecoveryPointStore: Sendable {
 
     /// Starts a cycle, and removes expired points.
     ///
-    /// A disk that is not part of the base point is written directly and keeps the writes of interrupted cycles. Compare it by hashes.
+    /// A disk that no point depends on is written directly and keeps the writes of interrupted cycles. Compare it by hashes.
     ///
     /// - Parameters:
-    ///   - disks: The disks of the next point, or nil for all. The others can be deleted after the commit.
+    ///   - disks: The disks of the next point, or nil for all. Keep the others while they are ``JournalSummary/neededDisks``.
     ///   - resuming: Whether to keep the saved blocks of an interrupted cycle. The sender must then compare all hashes.
     ///   - now: The receiver's time.
     public func beginCycle(disks: Set<String>? = nil, resuming: Bool = false, now: Date) async throws {
@@ -106,6 +110,13 @@ public final class RecoveryPointStore: Sendable {
     /// Fills entire blocks with zeros.
     public func zero(_ disk: String, in range: Range<UInt64>) async throws { try await inCycle { try await $0.zero(disk, in: range) } }
 
+    /// Makes the writes of the cycle durable, together with a token of at most 256 KiB that the store does not interpret.
+    public func saveCycle(resumeToken: Data) async throws { try await inCycle { try await $0.save(resumeToken: resumeToken) } }
+
+    /// The token of the last ``saveCycle(resumeToken:)``; nil after a commit, or if writes that preceded it may have been discarded.
+    /// Starting a cycle can discard it too.
+    public var resumeToken: Data? { shared.snapshot.checkpoint.catalog.resumeToken }
+
     /// Ends the current cycle, if any, and saves its blocks for a cycle that resumes it.
     public func suspendCycle() async throws {
         try await change { _ in
@@ -119,12 +130,15 @@ public final class RecoveryPointStore: Sendable {
     /// - Parameters:
     ///   - metadata: At most 256 KiB.
     ///   - now: The receiver's time.
-    ///   - keep: How long to keep this point if it is the first one in its hour.
+    ///   - keep: How long to keep this point if it is the first, or the first application-consistent, point in its hour.
     @discardableResult
-    public func commit(id: UUID, capturedAt: Date, metadata: Data, now: Date, keep: Duration) async throws -> StoredPoint {
+    public func commit(
+        id: UUID, capturedAt: Date, metadata: Data, now: Date, keep: Duration, isApplicationConsistent: Bool = false
+    ) async throws -> StoredPoint {
         try await inCycle { cycle in
             self.cycle = nil
-            return try await cycle.commit(id: id, capturedAt: capturedAt, metadata: metadata, now: now, keep: keep)
+            return try await cycle.commit(
+                id: id, capturedAt: capturedAt, metadata: metadata, isApplicationConsistent: isApplicationConsistent, now: now, keep: keep)
         }
     }
 
@@ -166,7 +180,7 @@ public final class RecoveryPointStore: Sendable {
     /// Copies the nonzero blocks of each pinned point into the journal, so that the point survives ``detach()``. It copies a point once.
     public func preservePinnedPoints() async throws {
         try await change { history in
-            for (point, entry) in zip(history.catalog.points, history.catalog.entries) where point.isPinned && !entry.isSelfContained {
+            for point in history.catalog.uncopiedPinnedPoints {
                 try await self.cycle?.saveProgress()
                 try await history.makeSelfContained(point)
                 try await history.save()
@@ -174,7 +188,7 @@ public final class RecoveryPointStore: Sendable {
         }
     }
 
-    /// Hands the disks to a guest. Deletes and returns the points that depend on the disks. Reads of those points then fail.
+    /// Hands the disks to a guest. Deletes and returns all points except the pinned ones that were copied into the journal.
     @discardableResult
     public func detach() async throws -> [StoredPoint] {
         try await change { history in
@@ -194,6 +208,7 @@ public final class RecoveryPointStore: Sendable {
             let (disks, isRepeated) = (self.shared.snapshot.disks, history.catalog.base == id)
             for disk in disks.values { try await disk.synchronize() }
             _ = try await history.detach()
+            history.catalog.retiredDisks = nil
             if isRepeated, history.catalog.entries.last?.point.id == id { try await history.remove(at: history.catalog.index(of: id)) }
             let point = StoredPoint(
                 id: id, capturedAt: capturedAt, receivedAt: now, isPinned: isPinned, metadata: metadata,
@@ -221,7 +236,7 @@ public final class RecoveryPointStore: Sendable {
 
     // MARK: Serialization
 
-    private func endCycle() {
+    func endCycle() {
         cycle?.abandon()
         cycle = nil
     }
@@ -240,7 +255,7 @@ public final class RecoveryPointStore: Sendable {
     }
 
     /// Runs one change at a time. An error is handled like a crash: the next change starts from the checkpoint in the journal.
-    private func change<Value: Sendable>(_ body: @Sendable (PointHistory) async throws -> Value) async throws -> Value {
+    func change<Value: Sendable>(_ body: @Sendable (PointHistory) async throws -> Value) async throws -> Value {
         try await gate.run {
             let current = if let history { history } else { try await load(shared.snapshot.journal) }
             do { return try await body(current) } catch {

@@ -4,9 +4,10 @@ import Foundation
 ///
 /// A commit fixes the expiration time of its own point only, so a sender cannot make earlier hourly points expire.
 enum Retention {
-    /// Returns the expiration time of a new point if it is the first one in its hour, and otherwise nil.
-    static func keepUntil(after points: [StoredPoint], now: Date, keep: Duration) -> Date? {
-        let isFirst = !points.contains { $0.keepUntil != nil && hour(of: $0.receivedAt) == hour(of: now) }
+    /// Returns the expiration time of a new point if it is the first, or the first application-consistent, point in its hour.
+    static func keepUntil(after points: [StoredPoint], isApplicationConsistent: Bool, now: Date, keep: Duration) -> Date? {
+        let kept = points.filter { $0.keepUntil != nil && hour(of: $0.receivedAt) == hour(of: now) }
+        let isFirst = isApplicationConsistent ? !kept.contains { $0.isApplicationConsistent == true } : kept.isEmpty
         return isFirst && keep > .zero ? now.addingTimeInterval(keep / .seconds(1)) : nil
     }
 

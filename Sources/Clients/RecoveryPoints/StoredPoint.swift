@@ -16,4 +16,6 @@ public struct StoredPoint: Hashable, Codable, Sendable {
     public var metadata: Data
     /// The size of each disk, by name.
     public var diskByteCounts: [String: UInt64]
+    /// True if the guest's file systems were frozen at the instant; otherwise nil.
+    public var isApplicationConsistent: Bool?
 }
