@@ -25,7 +25,8 @@ struct AdmissionTests {
     func consistency() {
         for operation: VMOperation in [.start, .restartAfterCrash, .backUp, .clone, .snapshot, .convertDisks, .moveToSite, .replicate] {
             #expect(operation.admission(during: .interruptedRevert) != .run, "\(operation)")
-            #expect(operation.admission(during: .standby) == .refuse, "\(operation)")
+            // A conversion preserves the content, so a replica allows it.
+            #expect(operation.admission(during: .standby) == (operation == .convertDisks ? .run : .refuse), "\(operation)")
         }
     }
 

@@ -8,8 +8,10 @@ extension ThinImage {
     public typealias Grow = @Sendable (_ minimum: UInt64) async throws -> any ImageBytes
 
     /// Provides the disk as its guest sees it, through `qemu-nbd`. When this call returns, all writes are durable and the image is closed.
+    ///
+    /// `snapshot` selects a snapshot for reading. Its clusters do not change, so QEMU may write to the image meanwhile.
     public nonisolated(nonsending) func withGuestBytes<Value>(
-        writable: Bool, grow: Grow? = nil, _ body: nonisolated(nonsending) (any ImageBytes) async throws -> Value
+        writable: Bool, grow: Grow? = nil, snapshot: String? = nil, _ body: nonisolated(nonsending) (any ImageBytes) async throws -> Value
     ) async throws -> Value {
         let path = "/tmp/apus-thin-\(UUID().uuidString).sock"
         let listener = try withExtendedLifetime(ImageSocket.listen(at: path, for: geteuid())) { fcntl($0.number, F_DUPFD_CLOEXEC, 0) }
@@ -17,7 +19,7 @@ extension ThinImage {
         guard listener >= 0 else { throw ImageProblem(path, "cannot be served: \(FileBytes.systemMessage()).") }
         let (space, client) = (GrowingBytes(room, grow: grow), NBDDisk())
         // This is not a child task, because a cancellation would kill qemu-nbd and leak clusters in the image. It is awaited below.
-        let server = Task { await Result(of: { try await Self.export(space, writable: writable, listener: listener) }) }
+        let server = Task { await Result(of: { try await Self.export(space, writable: writable, snapshot: snapshot, listener: listener) }) }
         var isConnected = false
         let result: Result<Value, any Error>
         do {
@@ -68,11 +70,16 @@ extension ThinImage {
     /// Whether the image has snapshots. It reads only `nb_snapshots` in the header (docs/interop/qcow2.txt), and starts no process.
     public func hasSnapshots() async throws -> Bool { try await room.read(at: 0, count: 4_096)[60..<64].contains { $0 != 0 } }
 
+    /// The same image, for snapshot operations whose tables may need more space.
+    public func growing(with grow: @escaping Grow) -> ThinImage { ThinImage(in: GrowingBytes(room, grow: grow)) }
+
     /// Runs `qemu-nbd` for one client.
-    private static func export(_ space: GrowingBytes, writable: Bool, listener: Int32) async throws {
+    private static func export(_ space: GrowingBytes, writable: Bool, snapshot: String?, listener: Int32) async throws {
         // The confined process cannot create a socket, so it inherits the listener as descriptor 3. See sd_listen_fds(3).
         let script = #"exec 3<&0 </dev/null; LISTEN_FDS=1 LISTEN_PID=$$ exec qemu-nbd "$@""#
-        let arguments = ["-c", script, "sh", writable ? "--cache=writeback" : "--read-only", ImageTool.name(.output, "qcow2")]
+        let selection: [String] = snapshot.map { ["--load-snapshot=snapshot.name=\($0)"] } ?? []
+        let mode = writable ? "--cache=writeback" : "--read-only"
+        let arguments = ["-c", script, "sh", mode] + selection + [ImageTool.name(.output, "qcow2")]
         // The image may be idle for any length of time. The client has a timeout for each request.
         try await ImageTool.serving(space, silence: .seconds(Int32.max)) { output in
             let result = try await Confinement.process("sh", arguments)

@@ -163,6 +163,7 @@ struct NodeMetrics {
         add(.gauge, "interval_seconds", "Configured replication interval of a VM.") { Double($0.settings.intervalSeconds) }
         add(.gauge, "late", "Whether the replication of a VM exceeds its lag limit.") { $0.health == .late ? 1 : 0 }
         add(.gauge, "stale", "Whether the other site no longer updates a replica.") { $0.isStale == true ? 1 : 0 }
+        add(.gauge, "uncommitted", "Whether the failover of a VM awaits a commit.") { $0.uncommittedFailover == nil ? 0 : 1 }
         add(.gauge, "recovery_points", "Number of recovery points of a replica.") { $0.pointCount.map { Double($0) } }
         add(.counter, "cycles_total", "Completed replication cycles of a VM.") { $0.progress.map { Double($0.cycles) } }
         add(.counter, "changed_bytes_total", "Size of the changed blocks of a VM.") { $0.progress.map { Double($0.changedBytes) } }

@@ -25,7 +25,9 @@ public enum SiteMoveRules {
         }
         if hasSnapshots { reasons.append("\(vm) has snapshots, which cannot move to another site. Delete them first.") }
         if entry.planned != nil { reasons.append("\(vm) has pending changes, which would be lost. Restart it first to apply them.") }
-        if entry.machine.detached != nil {
+        if entry.machine.detached != nil, entry.uncommittedFailover != nil {
+            reasons.append("\(vm) has detached disks that its recovery points may need. First run: apus replica commit \(vm)")
+        } else if entry.machine.detached != nil {
             reasons.append("\(vm) has detached disks, which do not move to another site. Attach or delete them first.")
         }
         if isLive, definition.cdroms?.contains(where: { $0.image != nil }) == true {

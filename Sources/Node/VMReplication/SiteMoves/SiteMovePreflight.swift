@@ -30,7 +30,7 @@ struct SiteMovePreflight: Sendable {
         let entry = try await vm.entryForPowerChange()
         let hasSnapshots =
             entry.machine.definition.hasThinDisks
-            ? try await !Snapshots.all(vm).isEmpty : false
+            ? try await Snapshots.all(vm).contains { $0.name.rawValue != UncommittedFailover.snapshotName } : false
         let process = vm.local?.process
         let guest = (request.restart == true ? nil : process).map {
             RunningGuest(host: vm.node, layout: $0.layout.rawValue, acceleration: $0.acceleration, cpuVendor: vm.host.cpu.vendor)

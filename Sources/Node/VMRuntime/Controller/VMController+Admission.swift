@@ -30,6 +30,8 @@ extension VMController {
         func blocks(_ condition: VMActivity) -> Bool { ![.run, .finishFirst].contains(operation.admission(during: condition)) }
         // A power-off must not depend on the log.
         let entry = blocks(.standby) || blocks(.interruptedRevert) ? await logEntry : nil
+        // An operation that needs a complete revert also needs a completely restored recovery point.
+        if operation.admission(during: .interruptedRevert) != .run, let problem = entry?.incompleteFailoverProblem { return problem }
         guard let condition = conditions(entry).first(where: blocks) else { return nil }
         guard condition == .standby, let state = await registry.state, let entry, let replication = entry.replication else {
             return condition.obstacle(to: operation, on: name)

@@ -15,8 +15,7 @@ enum DiskConversion {
             guard vm.local == nil, await vm.logEntry?.savedState == nil else {
                 throw vm.error(.refused, "The disks of \(vm.name) cannot be converted while it is running or saved. Shut it down first.")
             }
-            // A pending definition names the old format.
-            let machine = try await Reconfiguration.applyPending(vm, to: Snapshots.finishSnapshots(vm))
+            let machine = try await finishPendingChanges(vm)
             let disks = try await select(vm, request, of: machine)
             // A thick disk is read twice, and a thin one is written over zeros.
             progress.begin(total: disks.reduce(0) { $0 + 2 * $1.byteCount })
@@ -29,6 +28,19 @@ enum DiskConversion {
                 if disk == disks.last { await DiskMove.clearAwayMoves(vm) } else { try await DiskMove.endMoves(vm) }
             }
         }
+    }
+
+    /// A pending definition names the old format. A replica must not apply one, or complete a revert, because its points need the disks.
+    private static func finishPendingChanges(_ vm: isolated some VMHandle) async throws -> VirtualMachine {
+        guard let entry = await vm.logEntry, entry.isStandby else {
+            return try await Reconfiguration.applyPending(vm, to: Snapshots.finishSnapshots(vm))
+        }
+        guard entry.replication?.role == .replica, entry.planned == nil, entry.machine.reverting == nil else {
+            throw vm.error(
+                .refused, "The disks of \(vm.name) can be converted only after its replication has resumed. See: apus replica list")
+        }
+        try await vm.refreshStored()
+        return vm.stored.machine
     }
 
     private static func select(

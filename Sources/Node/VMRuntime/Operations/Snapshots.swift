@@ -36,6 +36,9 @@ package enum Snapshots {
             do {
                 let machine = try await finishSnapshots(vm)
                 try requireThin(vm, machine)
+                guard request.name.rawValue != UncommittedFailover.snapshotName else {
+                    throw vm.error(.invalid, "The snapshot name \(request.name) is reserved for site failovers. Choose another name.")
+                }
                 try await checkDetails(vm, of: request)
                 if let known = try await list(vm).first(where: { $0.name == request.name }) {
                     let disks = (known.disks ?? []).joined(separator: ", ")
@@ -114,6 +117,7 @@ package enum Snapshots {
     static func delete(_ vm: isolated some VMHandle, _ snapshot: SnapshotName) async throws(APIError) {
         try await vm.withOperationLock(for: .snapshot) { () async throws(APIError) in
             do {
+                try await requireNoFailover(vm, using: snapshot)
                 // Of one that was half made nothing is left then, which is what is wanted.
                 let isPartial = vm.stored.machine.partialSnapshot == snapshot
                 _ = try await finishSnapshots(vm)
@@ -133,6 +137,7 @@ package enum Snapshots {
     static func revert(_ vm: isolated some PowerHandle, to snapshot: SnapshotName) async throws(APIError) {
         try await vm.withOperationLock(for: .snapshot) { () async throws(APIError) in
             do {
+                try await requireNoFailover(vm, using: snapshot)
                 var machine = try await finishSnapshots(vm)
                 guard let kept = try await list(vm).first(where: { $0.name == snapshot }) else { throw unknown(vm, snapshot) }
                 guard machine.definition.disks.contains(where: { kept.disks?.contains($0.name) == true }) else {
@@ -157,6 +162,14 @@ package enum Snapshots {
                 if wasRunning { try await vm.boot() }
             } catch { throw vm.translate(error, while: "Reverting \(vm.name)") }
         }
+    }
+
+    private static func requireNoFailover(_ vm: isolated some VMHandle, using snapshot: SnapshotName) async throws(APIError) {
+        guard snapshot.rawValue == UncommittedFailover.snapshotName, await vm.logEntry?.uncommittedFailover != nil else { return }
+        throw vm.error(
+            .refused,
+            "Snapshot \(snapshot) holds the recovery points of an uncommitted failover. Select one with "
+                + "`apus replica failover \(vm.name) --point ID`, or delete them with: apus replica commit \(vm.name)")
     }
 
     // MARK: What was interrupted
@@ -240,7 +253,8 @@ package enum Snapshots {
         }
     }
 
-    private static func remove(_ vm: isolated some VMHandle, _ snapshot: SnapshotName) async throws {
+    /// Deletes a snapshot from all disks that have it. The caller holds the operation lock.
+    package static func remove(_ vm: isolated some VMHandle, _ snapshot: SnapshotName) async throws {
         try await vm.local?.deleteSnapshot(snapshot.rawValue)
         let machine = vm.stored.machine
         for disk in try await restingDisks(vm, of: machine, vm.local) {

@@ -7,7 +7,7 @@ extension VMHandle {
 
     /// Runs work that moves or frees the extents of the VM, under its lock. If the VM is a replica, uploads and readers stop first.
     func suspendingReplica(_ body: nonisolated(nonsending) () async throws -> Void) async throws {
-        guard await logEntry?.isStandby == true else { return try await body() }
+        guard let entry = await logEntry, entry.isStandby || entry.uncommittedFailover != nil else { return try await body() }
         let resume = try await tools.secondSite.suspendReplica(stored.machine.definition.id, tools)
         do { try await body() } catch {
             await resume()

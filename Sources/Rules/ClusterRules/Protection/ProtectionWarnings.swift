@@ -67,6 +67,9 @@ extension ClusterState {
                 "After the move, this site no longer backs up \(vm.name), and site \(site.name) \(cause). "
                     + "Add the VM to a plan there with `apus backup add`.")
         }
+        if vm.uncommittedFailover != nil {
+            warnings.append("The move commits the failover of \(vm.name), which deletes its unpinned recovery points at this site.")
+        }
         if hasFailover == false, nodes.count > 1 {
             warnings.append("Site \(site.name) has only one node, so \(vm.name) cannot fail over automatically there.")
         }

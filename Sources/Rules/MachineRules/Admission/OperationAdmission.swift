@@ -56,10 +56,17 @@ extension VMOperation {
             case .shortOperation, .creation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .wait
             case .migration, .siteMove, .handover, .liveRestore: .refuse
             }
-        case .migrate, .moveToSite, .change, .snapshot, .clone, .backUp, .convertDisks:
+        case .migrate, .moveToSite, .change, .snapshot, .clone, .backUp:
             switch activity {
             case .shortOperation, .creation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .wait
             case .migration, .siteMove, .handover, .liveRestore, .standby: .refuse
+            case .interruptedRevert: .finishFirst
+            }
+        case .convertDisks:
+            switch activity {
+            case .standby: .run
+            case .shortOperation, .creation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .wait
+            case .migration, .siteMove, .handover, .liveRestore: .refuse
             case .interruptedRevert: .finishFirst
             }
         case .delete:
