@@ -29,6 +29,10 @@ extension Endpoints {
     public static let syncReplica = Endpoint<NoContent, ReplicaSyncResult>(
         .post, "/v1/machines/{name}/replicate", "Replicate a VM now, and wait for the new recovery point", for: .operators,
         allowsTagLimitedUsers: true, deadline: .seconds(7 * 86_400), isCancelable: true, task: { "Replicating \($1)" })
+    /// `apus replica sync --app-consistent`. It fails if the new point is only crash-consistent.
+    public static let syncConsistentReplica = Endpoint<NoContent, ReplicaSyncResult>(
+        .post, "/v1/machines/{name}/replicate/consistent", "Create an application-consistent recovery point of a VM now", for: .operators,
+        allowsTagLimitedUsers: true, deadline: .seconds(7 * 86_400), isCancelable: true, task: { "Replicating \($1)" })
     /// The part of ``replicas`` that one node knows.
     public static let ownReplicas = Endpoint<NoContent, [ReplicaStatus]>(
         .get, "/v1/peer/replicas", "List the replicated VMs that this node owns", for: .peers, deadline: .seconds(5))

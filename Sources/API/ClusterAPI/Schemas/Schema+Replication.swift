@@ -14,6 +14,7 @@ extension ReplicationSettings: Described {
             "intervalSeconds": "Time between the starts of two cycles.", "keepHours": "How long hourly recovery points are kept.",
             "bytesPerSecond": "Bandwidth limit of the VM. Absent for no limit.",
             "isTemporary": "True if the replica exists only for one migration.",
+            "isApplicationConsistent": "True if the guest is frozen for one recovery point per hour.",
         ]
     }
 }
@@ -22,6 +23,7 @@ extension ReplicationOptions: Described {
         [
             "intervalSeconds": "From 1 to 86400. The default is 30.", "keepHours": "From 0 to 168. The default is 24.",
             "bytesPerSecond": "At least 100000, or 0 for no limit.",
+            "isApplicationConsistent": "Whether to freeze the guest for one recovery point per hour. The default is false.",
         ]
     }
 }
@@ -31,6 +33,7 @@ extension ReplicationProgress: Described {
             "cycles": "Completed cycles. The counters restart with the node service and on a new owner.",
             "sentBytes": "Bytes sent after compression.", "activity": "Current step. Absent between cycles.",
             "fraction": "Progress of the current step, from 0 to 1.", "problem": "Why the last cycle failed.",
+            "freezeProblem": "Why the last point that was to be application-consistent is only crash-consistent.",
         ]
     }
 }
@@ -38,6 +41,7 @@ extension RecoveryPoint: Described {
     public static var notes: [String: Note] {
         [
             "capturedAt": "Instant that the point contains.", "receivedAt": "When the point was complete at the site that stores it.",
+            "isApplicationConsistent": "True if the guest file systems were frozen at the instant.",
             "isPinned": "Whether the point is kept until an administrator deletes it.",
         ]
     }

@@ -180,7 +180,7 @@ package struct ClusterRestoration: Sendable {
             guard state.replicationRules?.contains(where: { $0.tag == rule.tag }) != true else { continue }
             let options = ReplicationOptions(
                 intervalSeconds: rule.settings.intervalSeconds, keepHours: rule.settings.keepHours,
-                bytesPerSecond: rule.settings.bytesPerSecond)
+                bytesPerSecond: rule.settings.bytesPerSecond, isApplicationConsistent: rule.settings.isApplicationConsistent)
             try await order(.changeReplicas(batch: .add(vms: [], tag: rule.tag, site: rule.site, options: options))) {
                 $0.replicationRules?.contains(rule) == true
             }

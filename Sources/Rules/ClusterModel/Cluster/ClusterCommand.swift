@@ -191,6 +191,11 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
         case .confirmUser: 12
         case .setNetwork, .removeNetwork: 8
         case .changeVolume: ClusterState.volumeLevel
+        case .changeReplicas(.add(_, _, _, let options)) where options.isApplicationConsistent != nil: ClusterState.recoveryLevel
+        case .changeReplication(_, .configure(_, let settings)) where settings.isApplicationConsistent != nil,
+            .changeReplication(_, .createReplica(_, _, let settings)) where settings.isApplicationConsistent != nil:
+            ClusterState.recoveryLevel
+        case .changeLeases(.reserve): ClusterState.recoveryLevel
         case .changeLeases: ClusterState.concurrencyLevel
         case .changeReplicas(.setStale), .changeReplicas(.confirmResumed), .changeReplicas(.makeIndependent): ClusterState.recoveryLevel
         case .changeReplication(_, .failOver(_, .some)), .changeReplication(_, .switchPoint), .changeReplication(_, .finishRestore),

@@ -9,6 +9,8 @@ public struct RecoveryPoint: Hashable, Sendable, Codable {
     public var receivedAt: Date
     /// Whether the point is kept until an administrator deletes it. A failback pins the writes that were never replicated.
     public var isPinned: Bool
+    /// True if the guest's file systems were frozen at the instant; otherwise nil.
+    public var isApplicationConsistent: Bool?
 
     public init(id: UUID, capturedAt: Date, receivedAt: Date, isPinned: Bool = false) {
         (self.id, self.capturedAt, self.receivedAt, self.isPinned) = (id, capturedAt, receivedAt, isPinned)
@@ -30,6 +32,8 @@ public struct ReplicationProgress: Hashable, Sendable, Codable {
     public var fraction: Double?
     /// Why the last cycle failed; nil if it succeeded.
     public var problem: String?
+    /// Why the last point that was to be application-consistent is only crash-consistent.
+    public var freezeProblem: String?
 
     public init() {}
 }

@@ -16,8 +16,10 @@ public struct ReplicationOptions: Hashable, Sendable, Codable {
     public var keepHours: Int?
     /// 0 removes the bandwidth limit.
     public var bytesPerSecond: UInt64?
+    public var isApplicationConsistent: Bool?
 
-    public init(intervalSeconds: Int? = nil, keepHours: Int? = nil, bytesPerSecond: UInt64? = nil) {
+    public init(intervalSeconds: Int? = nil, keepHours: Int? = nil, bytesPerSecond: UInt64? = nil, isApplicationConsistent: Bool? = nil) {
+        self.isApplicationConsistent = isApplicationConsistent
         (self.intervalSeconds, self.keepHours, self.bytesPerSecond) = (intervalSeconds, keepHours, bytesPerSecond)
     }
 
@@ -27,6 +29,7 @@ public struct ReplicationOptions: Hashable, Sendable, Codable {
         settings.intervalSeconds = intervalSeconds ?? settings.intervalSeconds
         settings.keepHours = keepHours ?? settings.keepHours
         if let bytesPerSecond { settings.bytesPerSecond = bytesPerSecond == 0 ? nil : bytesPerSecond }
+        if let isApplicationConsistent { settings.isApplicationConsistent = isApplicationConsistent ? true : nil }
         return settings
     }
 }

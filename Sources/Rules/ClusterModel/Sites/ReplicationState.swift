@@ -53,6 +53,8 @@ public struct ReplicationSettings: Hashable, Sendable, Codable {
     public var bytesPerSecond: UInt64?
     /// True if the replica exists only for one planned move; otherwise nil.
     public var isTemporary: Bool?
+    /// True if the guest is frozen for one recovery point per hour; otherwise nil. From level 19 on.
+    public var isApplicationConsistent: Bool?
 
     public init(intervalSeconds: Int = 30, keepHours: Int = 24, bytesPerSecond: UInt64? = nil, isTemporary: Bool? = nil) {
         (self.intervalSeconds, self.keepHours) = (intervalSeconds, keepHours)

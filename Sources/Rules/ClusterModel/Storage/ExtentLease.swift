@@ -25,4 +25,6 @@ public enum LeaseChange: Hashable, Sendable, Codable {
     case acquire(node: NodeID, id: UUID, extents: [Extent])
     /// The node's I/O on these leases has ended. Safe to repeat.
     case release(leases: [ExtentLease])
+    /// Leases free space for temporary data. Rejected if a part of it is allocated. Safe to repeat. From level 19 on.
+    case reserve(node: NodeID, id: UUID, extent: Extent)
 }

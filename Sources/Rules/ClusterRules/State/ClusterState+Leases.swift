@@ -13,6 +13,12 @@ extension ClusterState {
                 throw .invalidSetting("The data was removed or moved to another volume. Try again.")
             }
             leases = (leases ?? []) + [ExtentLease(node: node, id: id, index: place.index, extents: extents)]
+        case .reserve(let node, let id, let extent):
+            let holder = try member(node)
+            guard !holder.presence.isHarmless else { throw .nodeIsDown(holder.name, holder.presence) }
+            guard leases?.contains(where: { $0.node == node && $0.id == id }) != true else { return }
+            guard disks[extent.disk] != nil, !isAllocated(extent) else { throw .invalidSetting("The space is no longer free. Try again.") }
+            leases = (leases ?? []) + [ExtentLease(node: node, id: id, index: place.index, extents: [extent])]
         case .release(let released): dropLeases(where: Set(released).contains)
         }
     }
