@@ -11,10 +11,10 @@ extension ClusterState {
         if vm.replication?.role.mayRun == false { (vm.desired, vm.isPaused, vm.savedState) = (.stopped, nil, nil) }
         if old.replication?.role == .primary, vm.isStandby { vm.demotions = (vm.demotions ?? 0) + 1 }
         machines[vm.name] = vm
-        if case .acquire(_, _, let generationID) = change {
-            keepGenerationID(generationID, of: vm.name, at: place)
-        } else if old.replication?.role == .replica, !vm.isStandby {
-            renewGenerationID(of: vm.name, at: place)
+        switch change {
+        case .acquire(_, _, let generationID): keepGenerationID(generationID, of: vm.name, at: place)
+        case .failOver, .switchPoint: renewGenerationID(of: vm.name, at: place)
+        default: break
         }
         guard let code, vm != old else { return }
         let site = (vm.replication ?? old.replication).map { siteName($0.site) }
