@@ -73,7 +73,8 @@ const Replicas = ({ replicas, chosen, setName }) => h('table.choose',
     h('th', { scope: 'row' }, h('a', { href: pageOf('machines', status.name) }, status.name)),
     h('td', roleText(status)),
     h('td', h(ConditionText, { is: replicaCondition(status) }),
-      status.health !== 'ok' && h('p.small.quiet', h('bdi', status.problem ?? activityText(status)))),
+      status.health !== 'ok' && h('p.small.quiet', h('bdi', status.problem ?? activityText(status))),
+      status.health === 'ok' && status.siteFailover?.reason && h('p.small.quiet', h('bdi', status.siteFailover.reason))),
     h('td.number', ageText(status.lagSeconds)),
     h('td.less', status.health !== 'inactive' && settingsText(status.settings))))))
 

@@ -25,7 +25,7 @@ extension ReplicationService {
                 continue
             }
             let late = Set(state.machines.values.filter { $0.replication?.isLate == true }.map(\.machine.definition.id))
-            let statuses = await statuses(in: state)
+            let statuses = await reportedStatuses(in: state)
             for batch in lag.changes(for: statuses, late: late, now: start.duration(to: .now) / .seconds(1)) { await submit(batch: batch) }
         }
     }
@@ -40,8 +40,19 @@ extension ReplicationService {
         return measured.values.compactMap(\.self).sorted { $0.name < $1.name }
     }
 
-    /// The status of all replicated VMs, as their owners report it.
+    /// The status of all replicated VMs, including whether a site failover could start them.
     package func statuses(in state: ClusterState) async -> [ReplicaStatus] {
+        async let reported = reportedStatuses(in: state)
+        let forecast = await SiteFailoverForecast(runtime: runtime).statuses(in: state)
+        return await reported.map { status in
+            var status = status
+            status.siteFailover = forecast[status.id]
+            return status
+        }
+    }
+
+    /// The status of all replicated VMs, as their owners report it.
+    private func reportedStatuses(in state: ClusterState) async -> [ReplicaStatus] {
         let configured = state.machines.values.compactMap { ReplicaStatus($0, in: state) }.sorted { $0.name < $1.name }
         let replies = await Set(configured.compactMap(\.owner)).mapAtOnce { owner in
             await Result { () async throws(APIError) -> [UUID: ReplicaStatus] in

@@ -50,5 +50,6 @@ package struct ReplicationService: ClusterComponent {
             group.addTask { await RehearsalCoordinator(log: context, service: machines, runtime: runtime).run() }
         }
         await pointReader.close()
+        await runtime.state.failoverForecast.close()
     }
 }

@@ -2,6 +2,7 @@ import ClusterAPI
 import ClusterModel
 import ClusterRules
 import Foundation
+import NodeContext
 import VMProcess
 import VMRuntime
 
@@ -10,6 +11,7 @@ package struct SiteState: SecondSite {
     let sender = ReplicationSender()
     let contacts = SiteContacts()
     let replicaTable = ReplicaTable()
+    let failoverForecast = RefreshingCache<SiteFailoverForecast.Sample>()
 
     package init() {}
 

@@ -69,6 +69,7 @@ extension ReplicaStatus: Described {
             "generation": "Counter of ownership changes between the sites.",
             "isStale": "True for a replica that the other site no longer updates.",
             "lagSeconds": "Age of the newest recovery point. Absent if none is known.",
+            "siteFailover": "Whether the site of the replica could start it together with the other replicas.",
             "pointCount": "Number of recovery points. Only for a replica.", "progress": "Only for a primary.",
         ]
     }

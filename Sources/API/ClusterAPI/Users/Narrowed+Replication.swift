@@ -8,6 +8,7 @@ extension ReplicaStatus: Narrowed {
         guard sight.machines[name] == id else { return nil }
         var seen = self
         seen.problem = sight.text(problem)
+        seen.siteFailover?.reason = sight.text(siteFailover?.reason)
         seen.progress?.problem = sight.text(progress?.problem)
         return seen
     }

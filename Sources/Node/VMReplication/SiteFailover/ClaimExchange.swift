@@ -160,7 +160,8 @@ struct ClaimExchange: SitePart {
             guard let view = await registry.view, view.standing.isCurrent else {
                 throw error(.unreachable, "\(node) has no quorum and cannot report the ownership of VMs.")
             }
-            let report = OwnershipReport(of: view.state, for: channel.site.id, answering: inquiry)
+            var report = OwnershipReport(of: view.state, for: channel.site.id, answering: inquiry)
+            report.startable = await SiteFailoverForecast(runtime: runtime).startable(for: channel.site.id, in: view.state)
             try await channel.send(Message(report: report == sent ? nil : report))
             sent = report
             if request.isLast == true { return }

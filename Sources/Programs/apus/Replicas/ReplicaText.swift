@@ -22,6 +22,7 @@ enum ReplicaText {
     /// The current step and the last error.
     static func note(_ status: ReplicaStatus) -> String? {
         if status.role == .superseded { return "To resume replication, run: apus replica failback \(status.name)" }
+        if status.health == .ok, status.siteFailover?.state == .unprotected { return status.siteFailover?.reason }
         let percent = status.progress?.fraction.map { " (\(Units.decimal($0 * 100, digits: 0))%)" } ?? ""
         let parts = [status.progress?.activity.map { $0 + percent }, status.problem].compactMap(\.self)
         return parts.isEmpty ? status.pointCount.map { Units.count($0, "recovery point") } : parts.joined(separator: "; last error: ")

@@ -23,6 +23,8 @@ public struct ReplicaStatus: Hashable, Sendable, Codable {
     public var progress: ReplicationProgress?
     /// Why replication does not work, or why its status is unknown.
     public var problem: String?
+    /// Whether the site of the replica could start it together with the other replicas.
+    public var siteFailover: ProtectionStatus?
     /// True for a replica that the other site no longer updates; otherwise nil.
     public var isStale: Bool?
 

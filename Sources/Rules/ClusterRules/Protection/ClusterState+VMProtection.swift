@@ -135,8 +135,9 @@ extension ReplicaStatus {
     /// - Parameter time: When the lag was measured.
     public func protection(measuredAt time: Date) -> ProtectionStatus {
         let newest = lagSeconds.map { Date(timeIntervalSince1970: (time.timeIntervalSince1970 - $0).rounded(.down)) }
+        let start = siteFailover ?? ProtectionStatus(.unknown, reason: "It is unknown whether a site failover could start the VM.")
         return switch health {
-        case .ok: ProtectionStatus(.protected, newestAt: newest)
+        case .ok: ProtectionStatus(start.state, reason: start.reason, newestAt: newest)
         case .syncing: ProtectionStatus(.pending, reason: "No recovery point is known yet.")
         case .failing, .late: ProtectionStatus(.unprotected, reason: problem ?? "Replication is late.", newestAt: newest)
         case .unknown, .inactive: ProtectionStatus(.unknown, reason: problem)

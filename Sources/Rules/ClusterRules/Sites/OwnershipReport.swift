@@ -43,6 +43,8 @@ public struct OwnershipReport: Hashable, Sendable, Codable {
     public private(set) var running: Set<UUID> = []
     /// One entry for each VM of the inquiry; nil without an inquiry, or from an older release.
     public var vms: [UUID: PeerVM]?
+    /// Whether a failover could start each replica of the peer. It omits unknown results, and is nil from an older release.
+    public var startable: [UUID: Bool]?
 
     /// Creates the report for a peer.
     public init(of state: ClusterState, for site: UUID, answering inquiry: Set<VMIdentity>? = nil) {
@@ -96,7 +98,7 @@ public struct OwnershipReport: Hashable, Sendable, Codable {
 
     // MARK: Coding
 
-    private enum CodingKeys: CodingKey { case claims, running, vms }
+    private enum CodingKeys: CodingKey { case claims, running, vms, startable }
 
     /// The protocol has the claims as a list.
     public init(from decoder: any Decoder) throws {
@@ -104,6 +106,7 @@ public struct OwnershipReport: Hashable, Sendable, Codable {
         for claim in try container.decode([SiteClaim].self, forKey: .claims) { claims[claim.vm] = claim }
         running = try container.decode(Set<UUID>.self, forKey: .running)
         vms = try container.decodeIfPresent([UUID: PeerVM].self, forKey: .vms)
+        startable = try container.decodeIfPresent([UUID: Bool].self, forKey: .startable)
     }
 
     public func encode(to encoder: any Encoder) throws {
@@ -111,6 +114,7 @@ public struct OwnershipReport: Hashable, Sendable, Codable {
         try container.encode(Array(claims.values), forKey: .claims)
         try container.encode(running, forKey: .running)
         try container.encodeIfPresent(vms, forKey: .vms)
+        try container.encodeIfPresent(startable, forKey: .startable)
     }
 }
 
