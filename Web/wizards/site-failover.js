@@ -49,8 +49,9 @@ export function SiteFailover({ name, isTest }) {
       h(WarningList, { warnings: plans.filter(plan => !plan.problem).flatMap(plan => plan.warnings ?? []) }),
       h('p.after', 'A failover discards the other recovery points of a VM, unless they are pinned. ',
         'If the other site is only disconnected, the VM runs at both sites until the link returns.'),
-      plans.some(plan => plan.primary === 'running') && h(CheckField, {
-        label: 'Also take over VMs that are running', hint: 'A planned move from the other site loses no data.', isOn: force, set: setForce,
+      (force || plans.some(plan => plan.problem && !plan.isSkipped)) && h(CheckField, {
+        label: 'Also take over VMs that are running or cannot start yet',
+        hint: 'A planned move from the other site loses no data.', isOn: force, set: setForce,
       }),
       h(CheckField, { label: 'I accept the data loss', isOn: isAccepted, set: setAccepted })),
   }
@@ -66,7 +67,8 @@ export function SiteFailover({ name, isTest }) {
             label: 'VM or tag', value: scope, set: scope => { setScope(scope); setPoint('') },
             options: [['all', 'All replicas'], ...scopeOptions(replicas)],
           }),
-          vms.names && h(ChoiceField, { label: 'Recovery point', value: point, set: setPoint, options: [['', 'Newest'], ...points.map(pointOption)] }))),
+          vms.names && h(ChoiceField, { label: 'Recovery point', value: point, set: setPoint, options: [['', 'Newest'], ...points.map(pointOption)] })),
+        isTest && h(CheckField, { label: 'Also test VMs that a real failover could not start', isOn: force, set: setForce })),
     },
     ...isTest ? [] : [review],
     {
@@ -78,19 +80,22 @@ export function SiteFailover({ name, isTest }) {
 }
 
 /** @param {RecoveryPoint} point @returns {[string, string]} */
-const pointOption = ({ id, capturedAt, isPinned }) => [id, `${day(capturedAt)}, ${clock(capturedAt)}${isPinned ? ' (pinned)' : ''}`]
+const pointOption = ({ id, capturedAt, isPinned, isApplicationConsistent }) =>
+  [id, `${day(capturedAt)}, ${clock(capturedAt)}${isApplicationConsistent ? ' (application-consistent)' : ''}${isPinned ? ' (pinned)' : ''}`]
 
 /** @param {{ plans: SiteFailoverPlan[] }} props */
 const Plans = ({ plans }) => h('table',
-  heads({ VM: '', 'Data loss': '', 'Primary site': '', State: '' }),
-  h('tbody', plans.map(({ vm, dataLossSeconds, site, primary, problem }) => h('tr', { key: vm },
-    h('th', { scope: 'row' }, vm), h('td', h('b', dataLossSeconds === undefined ? '-' : `Up to ${ageText(dataLossSeconds)}`)),
+  heads({ VM: '', 'Data loss': '', 'Primary site': '', State: '', Node: '' }),
+  h('tbody', plans.map(({ vm, dataLossSeconds, site, primary, problem, node, isApplicationConsistent }) => h('tr', { key: vm },
+    h('th', { scope: 'row' }, vm), h('td', h('b', dataLossSeconds === undefined ? '-' : `Up to ${ageText(dataLossSeconds)}`),
+      isApplicationConsistent && h('p.small.quiet', 'Application-consistent')),
     h('td', `${site}: ${primaryStates[primary]}`),
-    h('td', h(ConditionText, { is: problem ? bad('Skipped') : good('Ready') }), problem && h('p.small.quiet', h('bdi', problem)))))))
+    h('td', h(ConditionText, { is: problem ? bad('Skipped') : good('Ready') }), problem && h('p.small.quiet', h('bdi', problem))),
+    h('td', node ?? '-')))))
 
 /** @param {{ results: SiteFailoverResult[] }} props */
 const Results = ({ results }) => h('table',
   heads({ VM: '', Node: '', 'Age of the data': '', Result: '' }),
-  h('tbody', results.map(({ vm, node, dataLossSeconds, problem }) => h('tr', { key: vm },
+  h('tbody', results.map(({ vm, node, dataLossSeconds, problem, isSkipped }) => h('tr', { key: vm },
     h('th', { scope: 'row' }, h('a', { href: pageOf('machines', vm) }, vm)), h('td', node ?? '-'), h('td', ageText(dataLossSeconds)),
-    h('td', h(ConditionText, { is: problem ? bad('Failed') : good('Done') }), problem && h('p.small.quiet', h('bdi', problem)))))))
+    h('td', h(ConditionText, { is: problem ? bad(isSkipped ? 'Skipped' : 'Failed') : good('Done') }), problem && h('p.small.quiet', h('bdi', problem)))))))

@@ -24,7 +24,8 @@ public struct SiteFailoverRequest: Hashable, Sendable, Codable, Described {
         [
             "point": "For a failover or test of one VM, the ID of a recovery point or a unique prefix. Absent for the newest point.",
             "commit": "Commit the failover at once. This deletes the other recovery points, unless they are pinned.",
-            "force": "Fail over although the primary site responds and runs the VM.",
+            "force": "Fail over although the primary site responds and runs the VM, or although the VM could not start. "
+                + "For a test, create the copy although a failover could not start the VM.",
         ]
     }
 }
@@ -44,17 +45,22 @@ public struct SiteFailoverPlan: Hashable, Sendable, Codable, Described {
     public var problem: String?
     /// The protection that the VM lacks after the failover. Several VMs can share a message.
     public var warnings: [String]?
+    public var node: NodeName?
+    public var isSkipped: Bool?
+    public var isApplicationConsistent: Bool?
 
     /// Creates the plan from the result of ``SiteFailoverStep/Action/inspect``.
     public init(_ found: SiteFailoverResult, site: String, primary: Primary) {
         (vm, point, dataLossSeconds, problem) = (found.vm, found.point, found.dataLossSeconds, found.problem)
         (self.site, self.primary) = (site, primary)
+        isApplicationConsistent = found.details?.isApplicationConsistent
     }
 
     public static var notes: [String: Note] {
         SiteFailoverResult.pointNotes.merging([
             "site": "The name of the primary site, or its ID if the pairing was revoked.",
             "primary": "The state of the VM at the primary site.", "problem": "Why the VM cannot fail over. Absent if it can.",
+            "node": "The node that would start the VM.",
         ]) { $1 }
     }
 }
@@ -66,21 +72,45 @@ public struct SiteFailoverResult: Hashable, Sendable, Codable, Described {
     public var point: UUID?
     public var dataLossSeconds: Int?
     public var problem: String?
+    public var isSkipped: Bool?
+    public var details: RecoveryPointDetails?
 
     /// Creates the result.
-    public init(vm: VMName, node: NodeName? = nil, point: UUID? = nil, dataLossSeconds: Int? = nil, problem: String? = nil) {
+    public init(
+        vm: VMName, node: NodeName? = nil, point: UUID? = nil, dataLossSeconds: Int? = nil, problem: String? = nil, isSkipped: Bool? = nil
+    ) {
+        self.isSkipped = isSkipped
         (self.vm, self.node, self.point, self.dataLossSeconds, self.problem) = (vm, node, point, dataLossSeconds, problem)
     }
 
     static var pointNotes: [String: Note] {
-        ["point": "The ID of the recovery point.", "dataLossSeconds": "The age of the recovery point. It lacks all later writes."]
+        [
+            "point": "The ID of the recovery point.", "dataLossSeconds": "The age of the recovery point. It lacks all later writes.",
+            "isSkipped": "True for a stale replica that was not selected by name. Its problem is not a failure.",
+        ]
     }
 
     public static var notes: [String: Note] {
-        pointNotes.merging(["vm": "The VM, or its test copy.", "problem": "Why the operation failed for this VM. Absent on success."]) {
+        pointNotes.merging([
+            "vm": "The VM, or its test copy.", "problem": "Why the operation failed for this VM. Absent on success.",
+            "details": "Only in responses between nodes.",
+        ]) {
             $1
         }
     }
+}
+
+/// What ``SiteFailoverStep/Action/inspect`` finds out about a recovery point.
+public struct RecoveryPointDetails: Hashable, Sendable, Codable, Described {
+    /// The definition that the VM has after a failover to the point.
+    public var definition: VMDefinition
+    /// The additional space that the failover needs, by the disk ID of each volume.
+    public var volumeBytes: [String: UInt64] = [:]
+    public var warnings: [String] = []
+    public var isApplicationConsistent: Bool?
+
+    /// Creates the details of a point that needs no space.
+    public init(definition: VMDefinition) { self.definition = definition }
 }
 
 /// The part of a ``SiteFailoverRequest`` that the owner of a VM performs.
@@ -98,6 +128,12 @@ public struct SiteFailoverStep: Hashable, Sendable, Codable, Described {
     public var point: String?
     /// See ``SiteFailoverRequest/commit``.
     public var commit: Bool?
+    /// For `start`, the planned node.
+    public var node: NodeName?
+    /// For `createCopy`, the name of the copy. An older version omits it and means `VM-test`.
+    public var copyName: VMName?
+    /// For `createCopy`, the scheduled rehearsal that the copy belongs to.
+    public var rehearsal: UUID?
 
     /// Creates the step.
     public init(_ action: Action, vm: UUID, point: String? = nil) { (self.action, self.vm, self.point) = (action, vm, point) }

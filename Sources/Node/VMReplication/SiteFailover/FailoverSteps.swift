@@ -20,11 +20,11 @@ struct FailoverSteps: SitePart {
         }
         let vm = try await service.handle(of: entry.name)
         switch step.action {
-        case .inspect: return try await result(entry.name, point(step.point, of: entry))
+        case .inspect: return try await inspect(entry, step)
         case .promote: return try await result(entry.name, promote(vm, to: selectedID(step.point, of: entry)))
-        case .start: return try await start(vm, entry)
+        case .start: return try await start(vm, entry, on: step.node)
         case .failBack: return try await SiteFailoverResult(vm: entry.name, node: node, point: failBack(vm).id)
-        case .createCopy: return try await createCopy(of: entry, at: selectedID(step.point, of: entry))
+        case .createCopy: return try await createCopy(of: entry, at: selectedID(step.point, of: entry), step)
         case .removeCopy: try await removeCopy(vm)
         case .confirm:
             guard !StartGate(runtime: runtime).isSuperseded(entry) else {
@@ -34,6 +34,24 @@ struct FailoverSteps: SitePart {
             recordEvent(entry.name, "\(entry.name) may start without the other site, as confirmed by \(requester).", .warning)
         }
         return SiteFailoverResult(vm: entry.name, node: node)
+    }
+
+    /// Finds the recovery point, and what a failover to it needs.
+    private func inspect(_ entry: ClusterMachine, _ step: SiteFailoverStep) async throws -> SiteFailoverResult {
+        let prefix = step.point ?? (entry.canSwitchPoint ? entry.uncommittedFailover?.point.uuidString.lowercased() : nil)
+        let found = try await point(prefix, of: entry)
+        // The next cycle can replace the newest point at any time.
+        let id = prefix == nil ? nil : found.id
+        var details = RecoveryPointDetails(definition: try await replicas.definition(of: id, for: entry))
+        details.isApplicationConsistent = found.isApplicationConsistent
+        if entry.replication?.role == .replica || entry.canSwitchPoint {
+            let retention = try await replicas.retention(of: entry, at: id, commits: step.commit == true)
+            for (disk, bytes) in retention.neededBytes { details.volumeBytes[disk.rawValue] = bytes }
+            details.warnings = retention.warnings
+        }
+        var inspected = result(entry.name, found)
+        inspected.details = details
+        return inspected
     }
 
     private func result(_ name: VMName, _ point: RecoveryPoint) -> SiteFailoverResult {
@@ -86,26 +104,6 @@ struct FailoverSteps: SitePart {
         }
     }
 
-    /// Starts the VM. A replica reserves no memory, so its node may have to pass it to another node.
-    private func start(_ vm: isolated some SiteHandle, _ entry: ClusterMachine) async throws -> SiteFailoverResult {
-        let name = entry.name
-        if try await memory().available < entry.machine.definition.memoryMiB {
-            try await vm.withOperationLock(for: .start) { () async throws(APIError) in
-                if vm.process == nil { try await vm.startElsewhere(because: "\(node) has too little free memory for \(name).") }
-            }
-        } else {
-            _ = try await vm.start()
-        }
-        let deadline = clock.now + .seconds(30)
-        while true {
-            let status = try await service.machine(name)
-            if status.state == .running { return SiteFailoverResult(vm: name, node: status.owner) }
-            guard clock.now < deadline, await clock.sleep(for: .milliseconds(200)) else {
-                throw error(.timeout, status.note ?? "\(name) did not start within 30 s.")
-            }
-        }
-    }
-
     /// The point is pinned before the role changes, because the other site overwrites the disks of a replica.
     private func failBack(_ vm: isolated some SiteHandle) async throws -> RecoveryPoint {
         try await whileStopped(vm, role: .superseded, doing: "Failing back") { entry, replication in
@@ -126,9 +124,10 @@ struct FailoverSteps: SitePart {
 
     // MARK: Test copies
 
-    private func createCopy(of entry: ClusterMachine, at pointID: UUID?) async throws -> SiteFailoverResult {
+    private func createCopy(of entry: ClusterMachine, at pointID: UUID?, _ step: SiteFailoverStep) async throws -> SiteFailoverResult {
         let (original, maker) = (entry.machine.definition, service.maker)
-        let definition = try TestCopy.definition(of: original, id: UUID())
+        let name = try step.copyName ?? VMName("\(original.name)-test")
+        let definition = TestCopy.definition(of: original, named: name, id: UUID())
         try DefinitionRules.check(definition)
         try await maker.checkIsNew(definition)
         return try await replicas.withPoint(original.id, pointID) { point, disks in
@@ -137,6 +136,7 @@ struct FailoverSteps: SitePart {
             for (index, port) in original.diskPorts.enumerated() { copy.disks[index].port = port }
             copy.disks.removeAll { disks[$0.name] == nil }
             var parts = BackupParts(testOf: original.id)
+            parts.rehearsal = step.rehearsal
             if let variables = disks[VirtualMachine.firmwareVariablesName] {
                 parts.variables = try await variables.read(at: 0, count: Int(variables.byteCount))
             }

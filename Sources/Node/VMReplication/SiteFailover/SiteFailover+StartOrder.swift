@@ -7,7 +7,9 @@ import VMRuntime
 
 extension SiteFailover {
     /// Starts the VMs whose result has no problem, by priority and after their dependencies, and adds the outcome to the results.
-    func startInOrder(_ results: [SiteFailoverResult]) async throws(APIError) -> [SiteFailoverResult] {
+    ///
+    /// - Parameter nodes: The planned nodes. Other VMs start on their owner if they can.
+    func startInOrder(_ results: [SiteFailoverResult], on nodes: [VMName: NodeName] = [:]) async throws(APIError) -> [SiteFailoverResult] {
         let state = try await currentState()
         var pending = results.filter { $0.problem == nil }.compactMap { state.machines[$0.vm] }.sorted { $0.rank < $1.rank }
         var waits: [VMName: DependencyWait] = [:]
@@ -21,13 +23,19 @@ extension SiteFailover {
             }
             var due: [ClusterMachine] = []
             for entry in candidates {
+                // A repeated failover does not wait again for the dependencies of a VM that it has started.
+                guard entry.desired == .stopped else {
+                    due.append(entry)
+                    continue
+                }
                 let decision = waits[entry.name, default: DependencyWait(at: clock.now)].decide(
                     for: entry.name, in: current, statuses: statuses, at: clock.now)
                 guard case .start(let warnings) = decision else { continue }
                 for warning in warnings { recordEvent(entry.name, warning, .warning) }
                 due.append(entry)
             }
-            for (entry, outcome) in await zip(due, perform(.start, on: due)) { outcomes[entry.name] = outcome }
+            let started = await perform(.start, on: due) { $0.node = nodes[$1.name] }
+            for (entry, outcome) in zip(due, started) { outcomes[entry.name] = outcome }
             pending.removeAll { outcomes[$0.name] != nil }
             if due.isEmpty, await !clock.sleep(for: .milliseconds(500)) { throw translate(CancellationError(), while: "Starting the VMs") }
         }
@@ -35,9 +43,8 @@ extension SiteFailover {
             guard let outcome = outcomes[result.vm] else { return result }
             var result = result
             result.node = outcome.node ?? result.node
-            result.problem = outcome.problem.map {
-                "The disks of \(outcome.vm) are ready, but it did not start. \($0) To retry, run: apus vm start \(outcome.vm)"
-            }
+            let retry = state.machines[result.vm]?.uncommittedFailover == nil ? "run: apus vm start \(result.vm)" : "repeat the failover."
+            result.problem = outcome.problem.map { "The disks of \(outcome.vm) are ready, but it did not start. \($0) To retry, \(retry)" }
             return result
         }
     }

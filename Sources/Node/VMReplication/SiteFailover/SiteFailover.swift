@@ -11,13 +11,15 @@ import VMRuntime
 struct SiteFailover: SitePart {
     let service: MachineService
     let runtime: SiteRuntime
+    /// The scheduled rehearsal that new test copies belong to.
+    var rehearsal: UUID?
 
     /// The number of VMs that one request works on at a time.
     static let concurrency = 8
 
     /// A failover or test checks for cancellation only between VMs, so that no VM is left promoted but not started.
     static let routes: [Route<SiteFailover>] = [
-        Route(Endpoints.planSiteFailover) { try await $0.plan($0.select($1.body, role: .replica), $1.body) },
+        Route(Endpoints.planSiteFailover) { try await $0.assess($0.selectForFailover($1.body), $1.body).plans },
         Route(Endpoints.failOverReplicas) { site, call in try await toItsEnd { try await site.failOver(call.body) } },
         Route(Endpoints.failBackReplicas) { site, call in try await toItsEnd { try await site.failBack(call.body) } },
         Route(Endpoints.confirmReplicas) { try await $0.perform(.confirm, on: $0.select($1.body, role: .primary)) },
@@ -31,51 +33,26 @@ struct SiteFailover: SitePart {
 
     // MARK: Disaster failover
 
-    private func plan(_ entries: [ClusterMachine], _ request: SiteFailoverRequest) async throws -> [SiteFailoverPlan] {
-        let state = try await currentState()
-        async let inspected = perform(.inspect, on: entries, point: request.point)
-        let reachable = await entries.compactMap(\.replication?.site).filter { state.site($0) != nil }.mapAtOnce { await isReachable($0) }
-        let warnings = state.siteFailoverWarnings(about: entries)
-        return await zip(entries, inspected).compactMap { entry, found in
-            guard let site = entry.replication?.site else { return nil }
-            let primary: SiteFailoverPlan.Primary =
-                switch reachable[site] {
-                case nil: .unpaired
-                case false?: .unreachable
-                case true?: contacts[site].running.contains(entry.machine.definition.id) ? .running : .stopped
-                }
-            var plan = SiteFailoverPlan(found, site: state.siteName(site), primary: primary)
-            plan.warnings = warnings[entry.name]
-            if primary == .running, contacts[site].claims[entry.machine.definition.id] == nil {
-                let conflict = "Site \(plan.site) has deleted \(entry.name) and runs another VM with its name or MAC address."
-                plan.warnings?.append("\(conflict) A failover does not power that VM off.")
-                if request.force != true {
-                    plan.problem = "\(conflict) Delete the replica with `apus replica remove \(entry.name)`, or use --force."
-                }
-            } else if primary == .running, request.force != true, plan.problem == nil {
-                plan.problem =
-                    "Site \(plan.site) responds and runs \(entry.name). To move the VM without data loss, run `apus vm migrate` there. "
-                    + "To fail over anyway, use --force."
-            }
-            return plan
-        }
-    }
-
-    /// A site that is known to be down gets less time, and none for a failover that directly follows its plan.
-    private func isReachable(_ site: UUID) async -> Bool {
-        let contact = contacts[site]
-        if contact.probeFailedAt.map({ clock.now - $0 < .seconds(1) }) == true { return false }
-        return await ClaimExchange(runtime: runtime).ask(site, within: .milliseconds(contact.failedAt == nil ? 2_500 : 1_000))
-    }
-
+    /// Every step follows from the configuration, so the same request completes a failover that was interrupted.
     private func failOver(_ request: SiteFailoverRequest) async throws -> [SiteFailoverResult] {
-        let entries = try await select(request, role: .replica)
-        jobs.declare(.failover(vms: entries.map(\.name)))
-        let plans = try await plan(entries, request)
+        let entries = try await selectForFailover(request)
+        let assessment = try await assess(entries, request)
+        let requested = assessment.plans.filter { $0.isSkipped != true }
+        jobs.declare(.failover(vms: requested.map(\.vm)))
         // A site that runs one of the VMs has had no disaster, so none of them fails over.
-        if request.force != true, let problem = plans.first(where: { $0.primary == .running })?.problem { throw error(.refused, problem) }
-        let ready = zip(entries, plans).filter { $1.problem == nil }
-        let promoted = await performUnlessCanceled(.promote, on: ready.map(\.0), point: request.point)
+        if request.force != true, let problem = requested.first(where: { $0.primary == .running })?.problem {
+            throw error(.refused, problem)
+        }
+        let ready = zip(entries, assessment.plans).filter { $1.problem == nil }
+        let omitted = assessment.plans.filter { $0.problem != nil }.map {
+            SiteFailoverResult(vm: $0.vm, problem: $0.problem, isSkipped: $0.isSkipped)
+        }
+        guard !ready.isEmpty else { return omitted }
+        await interruptRehearsal()
+        let promoted = await CancelableBatches.run(ready.map(\.0), size: Self.concurrency, name: \.name) { batch in
+            let done = await perform(.promote, on: batch.filter(request.promotes), point: request.point, commit: request.commit)
+            return batch.map { entry in done.first { $0.vm == entry.name } ?? SiteFailoverResult(vm: entry.name) }
+        }
         let state = try await currentState(with: promoted, in: .primary)
         let reachable = ready.filter { [.running, .stopped].contains($1.primary) }.compactMap(\.0.replication?.site)
         // A site that misses the announcement learns of the failover from its next poll.
@@ -83,8 +60,23 @@ struct SiteFailover: SitePart {
             await ClaimExchange(runtime: runtime).ask(
                 site, announcing: OwnershipReport(of: state, for: site), within: ClaimExchange.stopTimeout + .seconds(5))
         }
-        return try await startInOrder(promoted)
-            + plans.filter { $0.problem != nil }.map { SiteFailoverResult(vm: $0.vm, problem: $0.problem) }
+        return try await startInOrder(promoted, on: prepareNodes(for: promoted, planned: assessment.placement)) + omitted
+    }
+
+    /// Returns the node for each promoted VM, and powers off the test copies that hold its memory.
+    private func prepareNodes(for promoted: [SiteFailoverResult], planned: ReplicaPlacement) async throws -> [VMName: NodeName] {
+        let state = try await currentState()
+        let vms = promoted.filter { $0.problem == nil }.compactMap { state.machines[$0.vm] }.filter { $0.desired == .stopped }
+        // The promotion can take long enough for the nodes to change.
+        let current = state.replicaPlacement(of: vms, facts: await SiteFailoverForecast(runtime: runtime).nodeFacts(in: state))
+        let placement = current.problems.keys.contains { planned.nodes[$0] != nil } ? planned : current
+        _ = await placement.displacedCopies.filter { state.machines[$0]?.desired == .running }.mapAtOnce { copy in
+            do throws(APIError) {
+                _ = try await service.stopMachine(copy, force: true)
+                recordEvent(copy, "The test copy \(copy) was powered off, because a failover needs its memory.", .warning)
+            } catch { recordEvent(copy, "A failover could not power off the test copy \(copy). \(error.message)", .warning) }
+        }
+        return placement.nodes
     }
 
     private func failBack(_ request: SiteFailoverRequest) async throws -> [SiteFailoverResult] {
@@ -95,13 +87,25 @@ struct SiteFailover: SitePart {
 
     // MARK: Selection
 
+    private func selectForFailover(_ request: SiteFailoverRequest) async throws(APIError) -> [ClusterMachine] {
+        let state = try await currentState()
+        return try await select(request, role: .replica) { entry in
+            let claim = entry.replication.flatMap { contacts.claim(of: entry.machine.definition.id, at: $0.site) }
+            return request.promotes(entry) || state.repeatsFailover(of: entry, commits: request.commit == true, peer: claim?.role)
+        }
+    }
+
     /// The selected VMs, in start order. A test copy is also selected by the name and tags of its original.
-    func select(_ request: SiteFailoverRequest, role: ReplicationRole) async throws(APIError) -> [ClusterMachine] {
+    ///
+    /// - Parameter isEligible: Admits VMs that have another role.
+    func select(
+        _ request: SiteFailoverRequest, role: ReplicationRole, or isEligible: (ClusterMachine) -> Bool = { _ in false }
+    ) async throws(APIError) -> [ClusterMachine] {
         if let problem = request.problem { throw error(.invalid, problem) }
         let state = try await currentState()
         var missing = Set(request.vms.names ?? [])
         let selected = StartDependencies(in: state).startOrder.compactMap { state.machines[$0] }.filter { entry in
-            guard entry.replication?.role == role else { return false }
+            guard entry.replication?.role == role || isEligible(entry) else { return false }
             let original = entry.replication?.original.flatMap(state.machine(withID:)) ?? entry
             if let tag = request.vms.tag { return original.machine.definition.tags?.contains(tag) == true }
             defer { missing.subtract([entry.name, original.name]) }
@@ -124,24 +128,38 @@ struct SiteFailover: SitePart {
 
     /// Performs the irreversible step of a request. A cancellation skips the VMs whose step has not begun.
     func performUnlessCanceled(
-        _ action: SiteFailoverStep.Action, on entries: [ClusterMachine], point: String? = nil
+        _ action: SiteFailoverStep.Action, on entries: [ClusterMachine]
     ) async -> [SiteFailoverResult] {
-        await CancelableBatches.run(entries, size: Self.concurrency, name: \.name) { await perform(action, on: $0, point: point) }
+        await CancelableBatches.run(entries, size: Self.concurrency, name: \.name) { await perform(action, on: $0) }
     }
 
     /// Performs a step for several VMs, and returns their results in the same order.
-    func perform(_ action: SiteFailoverStep.Action, on entries: [ClusterMachine], point: String? = nil) async -> [SiteFailoverResult] {
+    func perform(
+        _ action: SiteFailoverStep.Action, on entries: [ClusterMachine], point: String? = nil, commit: Bool? = nil
+    ) async -> [SiteFailoverResult] {
+        await perform(action, on: entries) { step, _ in (step.point, step.commit) = (point, commit) }
+    }
+
+    /// Performs a step whose options differ between the VMs.
+    func perform(
+        _ action: SiteFailoverStep.Action, on entries: [ClusterMachine], configure: (inout SiteFailoverStep, ClusterMachine) -> Void
+    ) async -> [SiteFailoverResult] {
+        let steps = entries.map { entry in
+            var step = SiteFailoverStep(action, vm: entry.machine.definition.id)
+            step.rehearsal = rehearsal
+            configure(&step, entry)
+            return step
+        }
         var results: [SiteFailoverResult] = []
         for first in stride(from: 0, to: entries.count, by: Self.concurrency) {
             let batch = entries.indices.dropFirst(first).prefix(Self.concurrency)
-            let done = await batch.mapAtOnce { await perform(action, on: entries[$0], point: point) }
+            let done = await batch.mapAtOnce { await send(steps[$0], toOwnerOf: entries[$0]) }
             results += batch.compactMap { done[$0] }
         }
         return results
     }
 
-    func perform(_ action: SiteFailoverStep.Action, on entry: ClusterMachine, point: String? = nil) async -> SiteFailoverResult {
-        let step = SiteFailoverStep(action, vm: entry.machine.definition.id, point: point)
+    private func send(_ step: SiteFailoverStep, toOwnerOf entry: ClusterMachine) async -> SiteFailoverResult {
         do {
             let state = try await currentState()
             guard let owner = state.machine(withID: step.vm).flatMap({ state.nodes[$0.owner] }), owner.presence == .up else {
@@ -150,7 +168,7 @@ struct SiteFailover: SitePart {
             guard let peer = peers.client(of: owner.name) else {
                 return try await FailoverSteps(service: service, runtime: runtime).perform(step)
             }
-            return try await (action == .inspect ? peer.waiting(.seconds(30)) : peer).call(Endpoints.siteFailoverStep, body: step)
+            return try await (step.action == .inspect ? peer.waiting(.seconds(30)) : peer).call(Endpoints.siteFailoverStep, body: step)
         } catch { return SiteFailoverResult(vm: entry.name, problem: translate(error, while: "The operation on \(entry.name)").message) }
     }
 

@@ -9,7 +9,8 @@ struct TestReplicas: RemoteCommand {
         commandName: "test", abstract: "Start copies of replicas in an isolated network.",
         discussion: """
             Run this command at the site that stores the replicas. Each copy is named VM-test and needs its own volume space. The copies \
-            start in start order on one node, in the network failover-test, where they reach only each other. Replication continues.
+            start in start order on one node, in the network failover-test, where they reach only each other. Replication continues. \
+            If the name is taken, the copy gets a number. A replica that could not start in a real failover fails the test.
 
             EXAMPLES
               apus replica test --tag shop
@@ -20,6 +21,7 @@ struct TestReplicas: RemoteCommand {
     @OptionGroup var selection: VMSelectionOptions
     @Option(help: VMSelectionOptions.pointHelp) var point: String?
     @Flag(help: "Power off the test copies and delete them with their disks.") var stop = false
+    @Flag(help: "Start the copy although a real failover could not start the VM.") var force = false
     @OptionGroup var connection: ConnectionOptions
 
     func validate() throws {
@@ -28,7 +30,9 @@ struct TestReplicas: RemoteCommand {
     }
 
     func run(asking client: NodeClient) async throws {
-        try await perform(stop ? Endpoints.stopTestFailover : Endpoints.startTestFailover, selection.request(point: point), on: client) {
+        var request = try selection.request(point: point)
+        request.force = force
+        try await perform(stop ? Endpoints.stopTestFailover : Endpoints.startTestFailover, request, on: client) {
             stop ? "\($0.vm) was deleted." : "\($0.startText) Remove it with: apus replica test \($0.vm) --stop"
         }
     }
@@ -40,7 +44,7 @@ struct FailOverReplicas: RemoteCommand {
         discussion: """
             Run this command as an administrator at the site that stores the replicas. It shows the data loss, asks for confirmation and \
             starts the VMs in start order. If only the link has failed, the VMs run at both sites until the link returns. While both sites \
-            work, use `apus vm migrate`, which loses no data.
+            work, use `apus vm migrate`, which loses no data. To complete an interrupted failover, repeat the command.
 
             EXAMPLES
               apus replica failover --all --plan
@@ -50,9 +54,10 @@ struct FailOverReplicas: RemoteCommand {
 
     @OptionGroup var selection: VMSelectionOptions
     @Option(help: VMSelectionOptions.pointHelp) var point: String?
-    @Flag(help: "Show the data loss and the start order, and change nothing.") var plan = false
+    @Flag(help: "Show the data loss, the start order and the nodes, and change nothing.") var plan = false
     @Flag(help: "Skip the confirmation prompt.") var yes = false
-    @Flag(help: "Fail over although the primary site runs the VM. That site powers the VM off.") var force = false
+    @Flag(help: "Fail over although the primary site runs the VM, which it then powers off, or although the VM cannot start yet.")
+    var force = false
     @OptionGroup var connection: ConnectionOptions
 
     func validate() throws { _ = try selection.request(point: point) }
@@ -65,7 +70,7 @@ struct FailOverReplicas: RemoteCommand {
         if plan { return try show(plans) { text } }
         if connection.json { Console.progress(text + "\n") } else { Console.print(text) }
         let ready = plans.count { $0.problem == nil }
-        if let blocked = plans.first(where: { ready == 0 || $0.primary == .running && !force }) {
+        if let blocked = plans.first(where: { ready == 0 || $0.primary == .running && $0.isSkipped != true && !force }) {
             throw CommandFailure(message: "No VM has failed over. \(blocked.problem ?? "")")
         }
         if !yes {
@@ -73,18 +78,20 @@ struct FailOverReplicas: RemoteCommand {
                 .confirmExplicitly()
         }
         // The confirmation applies only to the VMs that were shown.
-        request = SiteFailoverRequest(vms: VMSelection(names: plans.map(\.vm)), point: point, force: force)
+        request = SiteFailoverRequest(vms: VMSelection(names: plans.filter { $0.isSkipped != true }.map(\.vm)), point: point, force: force)
         try await perform(Endpoints.failOverReplicas, request, on: client) { $0.startText }
     }
 
     private static func text(of plans: [SiteFailoverPlan]) -> String {
-        var table = Table("VM", "FROM SITE", "PRIMARY", "POINT", ">DATA LOSS")
+        var table = Table("VM", "FROM SITE", "PRIMARY", "POINT", ">DATA LOSS", "NODE")
         for plan in plans {
-            table.add(plan.vm.rawValue, plan.site, plan.primary.rawValue, plan.point?.short, plan.dataLossSeconds.map { "\($0) s" })
+            let point = plan.point.map { $0.short + (plan.isApplicationConsistent == true ? " (application-consistent)" : "") }
+            table.add(
+                plan.vm.rawValue, plan.site, plan.primary.rawValue, point, plan.dataLossSeconds.map { "\($0) s" }, plan.node?.rawValue)
         }
         var lines = [table.text(none: ""), ""] + plans.compactMap(\.problem)
         lines += Set(plans.filter { $0.problem == nil }.flatMap { $0.warnings ?? [] }).sorted().map { "Warning: \($0)" }
-        if let loss = plans.compactMap(\.dataLossSeconds).max() {
+        if let loss = plans.filter({ $0.isSkipped != true }).compactMap(\.dataLossSeconds).max() {
             lines.append("A failover loses up to \(Units.count(loss, "second")) of data.")
         }
         if plans.contains(where: { [.unreachable, .unpaired].contains($0.primary) }) {
@@ -168,14 +175,17 @@ extension RemoteCommand {
         }
         let lines = results.filter { $0.problem == nil }.map(line)
         if connection.json || !lines.isEmpty { try show(results) { lines.joined(separator: "\n") } }
-        let problems = results.compactMap { result in result.problem.map { "\(result.vm): \($0)" } }
+        // Skipped replicas are a failure only if nothing else was selected.
+        let isTolerated = { (result: SiteFailoverResult) in result.isSkipped == true && !lines.isEmpty }
+        for reason in results.filter(isTolerated).compactMap(\.problem) { Console.progress(reason + "\n") }
+        let problems = results.filter { !isTolerated($0) }.compactMap { result in result.problem.map { "\(result.vm): \($0)" } }
         guard problems.isEmpty else { throw CommandFailure(message: problems.joined(separator: "\n")) }
     }
 }
 
 extension SiteFailoverResult {
     fileprivate var startText: String {
-        "\(vm) started on \(node?.rawValue ?? "its node")"
+        "\(vm) \(point == nil ? "is running" : "started") on \(node?.rawValue ?? "its node")"
             + (point.map { " from recovery point \($0.short) (\(dataLossSeconds ?? 0) s old)." } ?? ".")
     }
 }

@@ -10,11 +10,12 @@ struct ReplicaPacker {
     /// Names a few nodes that accept no VMs.
     private let unavailable: String
     private var pool: NodePool
+    private var space: FailoverSpace
     private var placement = ReplicaPlacement()
 
     /// - Parameter prefersOwners: Whether a VM stays on its owner although another node has more free memory.
-    init(for vms: [ClusterMachine], in state: ClusterState, facts: [NodeID: NodeFacts], prefersOwners: Bool) {
-        (self.state, self.facts, self.prefersOwners) = (state, facts, prefersOwners)
+    init(for vms: [ClusterMachine], in state: ClusterState, facts: [NodeID: NodeFacts], space: FailoverSpace, prefersOwners: Bool) {
+        (self.state, self.facts, self.space, self.prefersOwners) = (state, facts, space, prefersOwners)
         let nodes = state.nodes.values.sorted { $0.id < $1.id }
         unresponsive = nodes.filter { state.acceptsVMs($0.id) && facts[$0.id] == nil }.map(\.name)
         unavailable = nodes.filter { !state.acceptsVMs($0.id) }.prefix(3).map { " \($0.name) is \($0.state.rawValue)." }.joined()
@@ -79,6 +80,12 @@ struct ReplicaPacker {
     }
 
     private mutating func place(_ vm: ClusterMachine, on required: NodeName?) {
+        if let problem = space.problem(of: vm.name, in: state) {
+            placement.problems[vm.name] = problem
+            placement.lackingSpace.insert(vm.name)
+            return
+        }
+        defer { if placement.nodes[vm.name] != nil { space.reserve(for: vm.name) } }
         if let best = scores(for: vm).filter({ required == nil || pool.facts[$0.index].node == required }).min() {
             pool.assign(vm, to: best.index)
             placement.nodes[vm.name] = pool.facts[best.index].node
@@ -107,6 +114,6 @@ struct ReplicaPacker {
         if let file = vm.machine.definition.bootFiles.first(where: { !checked.contains($0) }) {
             return "The recovery point needs the file \(file). Make sure that \(node.node) has it."
         }
-        return state.assumption(about: node, for: vm)
+        return state.assumption(about: node, for: vm) ?? space.assumption(about: vm.name, in: state)
     }
 }

@@ -7,6 +7,8 @@ public struct ReplicaPlacement: Hashable, Sendable {
     public internal(set) var nodes: [VMName: NodeName] = [:]
     /// Why each of the other VMs cannot start.
     public internal(set) var problems: [VMName: String] = [:]
+    /// The VMs in ``problems`` that lack volume space, so that their promotion would fail too.
+    public internal(set) var lackingSpace: Set<VMName> = []
     /// The unknown fact that the start of a VM in ``nodes`` depends on. It never blocks a failover.
     public internal(set) var assumptions: [VMName: String] = [:]
     /// The test copies that must be powered off first, sorted by name.
@@ -19,7 +21,9 @@ extension ClusterState {
     /// - Parameters:
     ///   - vms: The VMs to boot, each with the definition of its recovery point. A running one is powered off first.
     ///   - facts: The facts of the nodes that respond.
-    public func replicaPlacement(of vms: [ClusterMachine], facts: [NodeID: NodeFacts]) -> ReplicaPlacement {
+    public func replicaPlacement(
+        of vms: [ClusterMachine], facts: [NodeID: NodeFacts], space: FailoverSpace = FailoverSpace()
+    ) -> ReplicaPlacement {
         let ordered = inOrderOfImportance(vms.map(\.afterFailover))
         let restarted = vms.compactMap { machines[$0.name] }.filter { $0.desired == .running }
         let copies = machines.values.filter { $0.replication?.role == .test && $0.desired == .running }
@@ -31,7 +35,7 @@ extension ClusterState {
             var facts = facts
             for vm in restarted + stopped { facts[vm.owner]?.memoryAvailableMiB += vm.machine.definition.hostMemoryMiB }
             for prefersOwners in [true, false] where best?.problems.isEmpty != true {
-                var packer = ReplicaPacker(for: ordered, in: self, facts: facts, prefersOwners: prefersOwners)
+                var packer = ReplicaPacker(for: ordered, in: self, facts: facts, space: space, prefersOwners: prefersOwners)
                 var placement = packer.place(groupedByHostOnlyNetwork(ordered))
                 let used = Set(placement.nodes.values.compactMap { node(named: $0)?.id })
                 placement.displacedCopies = stopped.filter { used.contains($0.owner) }.map(\.name).sorted()
@@ -44,8 +48,12 @@ extension ClusterState {
     /// Places the test copies of replicas, which all share one node. The result uses the names of the replicas.
     ///
     /// - Parameter checksFailover: Whether a replica that could not start in a real failover fails the test too.
-    public func testPlacement(of replicas: [ClusterMachine], facts: [NodeID: NodeFacts], checksFailover: Bool) -> ReplicaPlacement {
-        let blocked = checksFailover ? replicaPlacement(of: replicas, facts: facts).problems : [:]
+    public func testPlacement(
+        of replicas: [ClusterMachine], facts: [NodeID: NodeFacts], space: FailoverSpace = FailoverSpace(), checksFailover: Bool
+    ) -> ReplicaPlacement {
+        let blocked =
+            checksFailover
+            ? replicaPlacement(of: replicas.filter { $0.replication?.role == .replica }, facts: facts, space: space).problems : [:]
         let used = machines.values.filter { $0.replication?.role == .test }.compactMap { $0.policy?.possibleOwners.first }.min()
         let copies = inOrderOfImportance(replicas.filter { blocked[$0.name] == nil }.map(\.afterFailover)).map { replica in
             var copy = replica
@@ -54,7 +62,7 @@ extension ClusterState {
             copy.policy = MachinePolicy(possibleOwners: used.map { [$0] } ?? [])
             return copy
         }
-        var packer = ReplicaPacker(for: copies, in: self, facts: facts, prefersOwners: false)
+        var packer = ReplicaPacker(for: copies, in: self, facts: facts, space: FailoverSpace(), prefersOwners: false)
         var placement = packer.place([copies])
         placement.problems = placement.problems.mapValues {
             "The test copy cannot start: \($0) All test copies share one node. Test fewer VMs at a time, or remove other test copies."

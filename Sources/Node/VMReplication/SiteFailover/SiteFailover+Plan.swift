@@ -1,0 +1,134 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import Executors
+import Foundation
+import NodeContext
+import NodeStorage
+import VMRuntime
+
+/// Gathers the facts for ``ReplicaPlacement`` and ``PeerVerdict``.
+extension SiteFailover {
+    /// What the owners have found out about the recovery points of VMs.
+    struct Inspection {
+        /// One result for each VM, in the order of the request.
+        var results: [SiteFailoverResult]
+        /// The VMs without a problem, each with the definition of its recovery point.
+        var vms: [ClusterMachine] = []
+        var space = FailoverSpace()
+    }
+
+    /// The plans of a request, and the placement that they are based on.
+    struct Assessment {
+        var plans: [SiteFailoverPlan]
+        var placement: ReplicaPlacement
+    }
+
+    func inspect(_ entries: [ClusterMachine], point: String?, commit: Bool? = nil) async throws(APIError) -> Inspection {
+        var inspection = Inspection(results: await perform(.inspect, on: entries, point: point, commit: commit))
+        for (entry, found) in zip(entries, inspection.results) where found.problem == nil {
+            var vm = entry
+            // A node with an older version reports no details.
+            if let definition = found.details?.definition { (vm.machine.definition, vm.planned) = (definition, nil) }
+            inspection.vms.append(vm)
+            for (disk, bytes) in found.details?.volumeBytes ?? [:] where bytes > 0 {
+                inspection.space.needed[vm.name, default: [:]][DiskID(disk)] = bytes
+            }
+        }
+        guard !inspection.space.needed.isEmpty else { return inspection }
+        for disk in try await allocator.disks() {
+            inspection.space.free[disk.id] = disk.freeByteCount.map { $0 + (disk.deletedByteCount ?? 0) }
+        }
+        // A failover removes the copies of a scheduled rehearsal first.
+        for extent in try await currentState().rehearsalCopies.flatMap(\.machine.allExtents) {
+            inspection.space.free[extent.disk]? += extent.byteCount
+        }
+        return inspection
+    }
+
+    func assess(_ entries: [ClusterMachine], _ request: SiteFailoverRequest) async throws -> Assessment {
+        let state = try await currentState()
+        let promotions = entries.filter(request.promotes)
+        async let inspected = inspect(promotions, point: request.point, commit: request.commit)
+        async let facts = SiteFailoverForecast(runtime: runtime).nodeFacts(in: state)
+        let reachable = await entries.compactMap(\.replication?.site).filter { state.site($0) != nil }.mapAtOnce { await isReachable($0) }
+        let inspection = try await inspected
+        let found = Dictionary(zip(promotions.map(\.name), inspection.results)) { $1 }
+        let warnings = state.siteFailoverWarnings(about: entries.filter(\.isStandby))
+        var plans = entries.map { entry in
+            let report = entry.replication.flatMap { reachable[$0.site] == true ? contacts[$0.site].report : nil }
+            let verdict = PeerVerdict(for: entry, report: report, force: request.force == true, in: state)
+            return plan(for: entry, found[entry.name], verdict, request, in: state)
+        }
+        let eligible = Set(plans.filter { $0.problem == nil }.map(\.vm))
+        let unstarted = entries.filter { !request.promotes($0) && $0.desired == .stopped }
+        let vms = (inspection.vms + unstarted).filter { eligible.contains($0.name) }
+        let placement = state.replicaPlacement(of: vms, facts: await facts, space: inspection.space)
+        let startWarnings = Dictionary(vms.map { ($0.name, state.startWarnings(about: $0, in: placement)) }) { $1 }
+        for index in plans.indices {
+            let name = plans[index].vm
+            plans[index].node = placement.nodes[name]
+            plans[index].warnings? += warnings[name, default: []] + startWarnings[name, default: []]
+            guard let problem = placement.problems[name].map({ "\(name) cannot start: \($0)" }) else { continue }
+            // A running VM is never powered off in favor of one that cannot start.
+            let isRunning = plans[index].primary == .running || entries[index].desired == .running
+            let allowsForce = !isRunning && !placement.lackingSpace.contains(name)
+            if request.force == true, allowsForce {
+                plans[index].warnings?.append(problem)
+            } else {
+                let override =
+                    !allowsForce || !entries[index].isStandby ? "" : " To take the VM over and then change its settings, use --force."
+                plans[index].problem = "\(problem) Correct this and repeat the command.\(override)"
+            }
+        }
+        return Assessment(plans: plans, placement: placement)
+    }
+
+    /// The plan for a VM before its placement.
+    ///
+    /// - Parameter found: nil if the VM only needs a start.
+    private func plan(
+        for entry: ClusterMachine, _ found: SiteFailoverResult?, _ verdict: PeerVerdict, _ request: SiteFailoverRequest,
+        in state: ClusterState
+    ) -> SiteFailoverPlan {
+        let primary: SiteFailoverPlan.Primary =
+            switch verdict.primary {
+            // This site already owns a promoted VM, and the start gate checks the other site.
+            case .running: entry.isStandby ? .running : .stopped
+            case .stopped: .stopped
+            case .unreachable: .unreachable
+            case .unpaired: .unpaired
+            }
+        let site = entry.replication.map { state.siteName($0.site) } ?? "none"
+        var plan = SiteFailoverPlan(found ?? SiteFailoverResult(vm: entry.name), site: site, primary: primary)
+        plan.warnings = found?.details?.warnings ?? []
+        if entry.isStandby {
+            plan.warnings? += verdict.warnings
+            plan.problem = verdict.problem ?? plan.problem
+            if request.vms.names == nil, let reason = verdict.skipReason { (plan.problem, plan.isSkipped) = (reason, true) }
+        } else if found == nil {
+            let action = entry.desired == .running ? "keeps running" : "starts with its current disks"
+            plan.warnings?.append("\(entry.name) has already failed over, and \(action).")
+            if request.commit == true, entry.canSwitchPoint {
+                plan.warnings?.append("To commit the earlier failover of \(entry.name), run: apus replica commit \(entry.name)")
+            }
+            if request.point != nil {
+                plan.problem =
+                    "The failover of \(entry.name) is committed, so its recovery point is final. Repeat the command without --point."
+            }
+        }
+        return plan
+    }
+
+    /// A site that is known to be down gets less time, and none for a failover that directly follows its plan.
+    private func isReachable(_ site: UUID) async -> Bool {
+        let contact = contacts[site]
+        if contact.probeFailedAt.map({ clock.now - $0 < .seconds(1) }) == true { return false }
+        return await ClaimExchange(runtime: runtime).ask(site, within: .milliseconds(contact.failedAt == nil ? 2_500 : 1_000))
+    }
+}
+
+extension SiteFailoverRequest {
+    /// Whether the failover sets the disks of a selected VM to a recovery point. Otherwise it only starts the VM.
+    func promotes(_ entry: ClusterMachine) -> Bool { entry.replication?.role == .replica || entry.acceptsFailover(toPoint: point) }
+}

@@ -1,0 +1,32 @@
+import ClusterModel
+
+/// The volume space that a site failover needs to keep the other recovery points. The selected point already has its space.
+public struct FailoverSpace: Sendable {
+    /// The bytes that each VM needs on each volume.
+    public var needed: [VMName: [DiskID: UInt64]] = [:]
+    /// The available bytes. The space of a volume that is not listed is unknown.
+    public var free: [DiskID: UInt64] = [:]
+
+    /// Creates a value for a failover that needs no space.
+    public init() {}
+
+    func problem(of vm: VMName, in state: ClusterState) -> String? {
+        for (disk, bytes) in needed[vm, default: [:]].sorted(by: { $0.key < $1.key }) {
+            guard let available = free[disk], available < bytes else { continue }
+            return "Volume \(state.volumes[disk] ?? disk.description) has \(available >> 20) MiB free, but keeping the other recovery "
+                + "points needs \(ReplicaAdmission.wholeMebibytes(bytes) >> 20) MiB. A failover with --commit deletes them instead."
+        }
+        return nil
+    }
+
+    func assumption(about vm: VMName, in state: ClusterState) -> String? {
+        needed[vm]?.keys.filter { free[$0] == nil }.min().map {
+            "The free space of volume \(state.volumes[$0] ?? $0.description) is unknown."
+        }
+    }
+
+    /// Reserves the space of a VM that has no ``problem(of:in:)``.
+    mutating func reserve(for vm: VMName) {
+        for (disk, bytes) in needed[vm, default: [:]] { free[disk]? -= bytes }
+    }
+}
