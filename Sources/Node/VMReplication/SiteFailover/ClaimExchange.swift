@@ -86,11 +86,6 @@ struct ClaimExchange: SitePart {
         return nil
     }
 
-    /// What a site has of some VMs; nil if it has not responded in time or runs an older release.
-    func inquire(_ site: UUID, about vms: [VMIdentity], within timeout: Duration) async -> [UUID: PeerVM]? {
-        await report(of: site, about: vms, within: timeout)?.vms
-    }
-
     /// Requests a site's claims now.
     ///
     /// - Parameter report: This site's claims after a failover. The other site stops its superseded guests before it responds.

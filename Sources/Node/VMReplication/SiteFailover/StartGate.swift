@@ -19,8 +19,9 @@ struct StartGate: SitePart {
         let (site, name) = (state.site(id), state.siteName(id))
         let (contact, vm) = (contacts[id], entry.machine.definition.id)
         var isReachable = contact.hasResponded(since: clock.now - .seconds(1))
-        // Unless the other site has a replica, it may have started a copy since its last report.
-        let mayConflict = contact.report.map { $0.claims[vm]?.role.mayRun != false } ?? false
+        // Without working replication, nothing powers off a second copy, so the report must be current.
+        let hasReplica = contact.report?.claims[vm]?.role == .replica
+        let mayConflict = entry.formerReplication != nil || contact.report != nil && !hasReplica
         if let site, !isReachable || mayConflict, !contact.hasFailed(since: clock.now - .seconds(60)) {
             let needsResponse = mayConflict || facts(of: entry, policy: site.ifUnreachable)?.decision == .wait
             isReachable = await ClaimExchange(runtime: runtime).ask(site.id, within: .seconds(needsResponse ? 3 : 1))

@@ -31,10 +31,13 @@ public struct PeerVerdict: Hashable, Sendable {
         guard let report else { return }
         let (peer, claim) = (report[id], report.claims[id])
         let isKnown = claim != nil || report.vms?[id] != nil
-        let isRunning = peer.copy?.isRunning ?? (peer.isRunning || report.running.contains(id))
+        let runsCopy = peer.copy?.isRunning == true
+        // While the VM itself exists there, another VM with its old name is no replacement.
+        let runsReplacement = peer.duplicate.map { $0.isRunning && ($0.sharesMACAddress || peer.copy == nil) } ?? false
+        let isRunning = runsCopy || runsReplacement || report.running.contains(id)
         primary = isRunning ? .running : isKnown ? .stopped : .unreachable
         let removal = "Delete the replica with `apus replica remove \(name)`, or use --force."
-        if isRunning, claim?.role == .primary {
+        if runsCopy, claim?.role == .primary {
             problem =
                 "Site \(site) responds and runs \(name). To move the VM without data loss, run `apus vm migrate` there. "
                 + "To fail over anyway, use --force."
@@ -42,10 +45,9 @@ public struct PeerVerdict: Hashable, Sendable {
                 warnings.append("Site \(site) has only just resumed the replication of \(name). A failover does not power that VM off.")
             }
         } else if isRunning {
-            let conflict =
-                peer.copy == nil
-                ? "Site \(site) has deleted \(name) and runs another VM with its name or MAC address."
-                : "Site \(site) runs \(name), but no longer replicates it."
+            let replaced =
+                "Site \(site) has \(peer.copy == nil ? "deleted" : "stopped") \(name) and runs another VM with its name or MAC address."
+            let conflict = runsCopy ? "Site \(site) runs \(name), but no longer replicates it." : replaced
             problem = "\(conflict) \(removal)"
             warnings.append("\(conflict) A failover does not power that VM off.")
         } else if !isKnown {

@@ -23,8 +23,8 @@ public enum SiteConflict {
         // The copy with the higher generation still restarts after a crash or a node failure.
         let keepsRunning = (isConfirmed || vm.desired == .running) && peer.copy?.generation != generation
         guard isReachable, !keepsRunning else { return nil }
-        if let copy = peer.copy {
-            return copy.isRunning && copy.generation != nil ? "Site \(site) runs \(vm.name). Stop it there first. \(override)" : nil
+        if let copy = peer.copy, copy.isRunning, copy.generation != nil {
+            return "Site \(site) runs \(vm.name). Stop it there first. \(override)"
         }
         guard let duplicate = peer.duplicate, duplicate.isRunning, duplicate.sharesMACAddress else { return nil }
         return "Site \(site) runs another VM with the MAC address of \(vm.name). Stop that VM, or change one of the addresses. \(override)"
@@ -68,6 +68,6 @@ public enum SiteConflict {
     }
 
     private static func choice(for vm: ClusterMachine, at site: SiteName) -> String {
-        "Decide which copy to keep, and stop and delete the other one at this site or at site \(site). Then use `apus replica add \(vm.name)`."
+        "Decide which copy to keep. Stop the other one, here or at site \(site), and remove it with `apus vm delete`."
     }
 }
