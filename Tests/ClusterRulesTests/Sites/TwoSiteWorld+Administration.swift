@@ -150,8 +150,9 @@ extension TwoSiteWorld {
                 for: vm, report: isLinkUp ? report(to: here) : nil, force: command == .forceFailOver, in: states[here])
             try require((verdict.problem == nil || defect == .ignoresVerdict) && (command != .failOverAll || verdict.skipReason == nil))
             if command == .failOverAll, isLinkUp, !isReplicated(to: here) { throw Violation(reason: "--all selected a stale replica") }
-            try change(.failOver(generation: replication.generation, keeping: newID()), at: here)
-            try change(.finishRestore, at: here)
+            let point = newID()
+            try change(.failOver(generation: replication.generation, keeping: point), at: here)
+            try change(.finishRestore(point: point), at: here)
             hasResumed = [false, false]
             if isLinkUp { try poll(at: 1 - here) }
             try start(at: here, isConfirmed: true)
