@@ -134,6 +134,14 @@ groups:
           summary: 'Replication of {{ $labels.machine }} with site {{ $labels.peer }} is late.'
           description: A failover would lose more data than planned. Run `apus replica list` at the primary site to find the cause.
 
+      - alert: ApusRehearsalFailed
+        expr: min by (job, rehearsal) (apus_rehearsal_passed) == 0 or max by (job, rehearsal) (apus_rehearsal_overdue) == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Rehearsal {{ $labels.rehearsal }} has failed or is overdue.'
+          description: A site failover might not work. Run `apus replica rehearsal show` at the second site to find the cause.
+
       - alert: ApusNodeMemoryLow
         expr: apus_node_memory_available_bytes / apus_node_memory_bytes < 0.05
         for: 10m

@@ -42,6 +42,8 @@ struct ConsoleCoverageTests {
         "site remove": "Revoke pairing…", "replica add": "Replicate VMs…", "replica remove": "Stop replication…",
         "replica list": "Replicated VMs", "replica points": "Recovery points of", "replica sync": "Replicate now",
         "replica test": "Test failover…", "replica failover": "Fail over…", "replica failback": "Fail back…",
+        "replica rehearsal add": "Schedule rehearsal…", "replica rehearsal list": "Rehearsals", "replica rehearsal run": "Rehearse now",
+        "replica rehearsal show": "Not verified", "replica rehearsal remove": "Remove rehearsal…",
         "replica confirm": "Confirm ownership…",
     ]
 

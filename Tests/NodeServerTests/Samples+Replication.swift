@@ -3,6 +3,17 @@ import ClusterModel
 import Foundation
 
 extension Samples {
+    /// The requests and replies of `apus replica rehearsal`.
+    static var rehearsals: [any Described] {
+        let schedule = RehearsalSchedule(name: RehearsalName(unchecked: "weekly"), timeZone: "Europe/Berlin")
+        var record = RehearsalRecord(schedule: schedule, changedAt: WallTime(moment))
+        record.result = RehearsalResult(
+            id: id, vms: [RehearsedVM(name: machine.name, dataLossSeconds: 12, recoverySeconds: 41)], copySeconds: 90)
+        record.completedAt = WallTime(moment)
+        let status = RehearsalStatus(record, run: nil)
+        return [schedule, status, [status]]
+    }
+
     /// The requests and replies of `apus replica add`, `remove`, `list`, `points` and `sync`.
     static var replication: [any Described] {
         let (settings, tag) = (ReplicationSettings(bytesPerSecond: 6_250_000), MachineTag(unchecked: "shop"))

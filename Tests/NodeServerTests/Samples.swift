@@ -346,7 +346,7 @@ enum Samples {
 
     /// A value for every place in the table that takes or gives one, and every case of the enums that have them.
     static let all: [any Described] =
-        values + pairing + apply + replication + [
+        values + pairing + apply + replication + rehearsals + [
             VMStatus(machine: machine, state: .stopped, owner: nil, epoch: 0), FrameReply(firstFrameMilliseconds: nil),
             CreateMachineRequest(definition: definition), Firmware.bios, Firmware.uefi,
             SiteFailoverRequest(vms: VMSelection(names: [siteFailover.vm]), point: "1f", force: true),

@@ -17,6 +17,7 @@ export function siteActions(sites, session) {
   return [
     { label: 'Replicate VMs…', key: 'n', to: pageOf('replicate'), reason: needsSite },
     { label: 'Move to another site…', to: pageOf('site-move'), reason: needsSite },
+    { label: 'Schedule rehearsal…', to: pageOf('rehearsal'), reason: needsSite },
     { label: 'Create pairing token…', to: pageOf('site-token'), reason },
     { label: 'Pair with a site…', to: pageOf('add-site'), reason },
   ]
@@ -91,6 +92,15 @@ export const removeSite = (name, reload) => confirm({
   const { peerProblem } = /** @type {SiteRemoval} */ (await call('DELETE', route('sites', name)))
   if (peerProblem) throw new Error(`The pairing is revoked here, but site ${name} was not notified. Revoke it there too. ${peerProblem}`)
 }, reload)
+
+/** @param {string} name @param {() => void} reload */
+export const runRehearsal = (name, reload) => order(`Starting rehearsal ${name}`, 'POST', route('rehearsals', name, 'run')).then(reload)
+
+/** @param {string} name @param {() => void} reload */
+export const removeRehearsal = (name, reload) => confirm({
+  title: `Remove rehearsal ${name}?`, yes: 'Remove', isDangerous: true,
+  text: 'The schedule and its last result are removed. If the rehearsal is in progress, it is canceled.',
+}, `Removing rehearsal ${name}`, () => call('DELETE', route('rehearsals', name)), reload)
 
 /** @param {string} tag @param {() => void} reload */
 export const removeRule = (tag, reload) => confirm({

@@ -48,7 +48,7 @@ export const prunes = form => !(form.isAppendOnly && isOnServer(form))
  * Parses `01:30` into minutes after midnight.
  * @param {string} time
  */
-function minuteOf(time) {
+export function minuteOf(time) {
   const match = /^([01]?\d|2[0-3]):([0-5]\d)$/.exec(time.trim())
   return match ? Number(match[1]) * 60 + Number(match[2]) : undefined
 }

@@ -560,6 +560,42 @@ interface RecoveryPoint {
   receivedAt: string  // When the point was complete at the site that stores it.
 }
 
+interface RehearsalResult {
+  copySeconds?: number  // Time to copy the disks. It is not part of the recovery time.
+  id: string  // Task ID of the rehearsal.
+  problem?: string  // Why the rehearsal failed. Absent if it passed.
+  recoverySeconds?: number  // Time from the first start until all VMs were ready. Absent if the rehearsal failed.
+  vms: RehearsedVM[]
+}
+
+interface RehearsalSchedule {
+  minute: number  // Start time in minutes after midnight.
+  name: string
+  timeZone: string  // IANA name of the time zone. An empty name selects the time zone of the node.
+  vms: VMSelection
+  weekday?: Weekday  // Absent for every day.
+}
+
+interface RehearsalStatus {
+  abortReason?: string  // Why the last rehearsal ended without a result.
+  completedAt?: string  // Time of the result.
+  nextAt?: string  // Earliest start of the next rehearsal. Absent while one is in progress.
+  phase?: 'queued' | 'running' | 'cleanup'
+  result?: RehearsalResult  // Last rehearsal that passed or failed.
+  revision: string
+  schedule: RehearsalSchedule
+  task?: string  // Task ID of the rehearsal in progress.
+  verdict: 'pending' | 'passed' | 'failed' | 'overdue'
+  waitReason?: string  // Why a rehearsal that is due cannot start.
+}
+
+interface RehearsedVM {
+  dataLossSeconds?: number  // Age of the tested recovery point.
+  name: string
+  problem?: string  // Why the VM is not verified. Only the first 20 such VMs have it.
+  recoverySeconds?: number  // Time from the first start of the rehearsal until this guest responded. Absent if the VM is not verified.
+}
+
 interface ReplicaStatus {
   generation: number  // Counter of ownership changes between the sites.
   health: ReplicationHealth
@@ -837,3 +873,5 @@ interface VirtualMachine {
   partialSnapshot?: string  // Snapshot that is being created or deleted and cannot be used.
   reverting?: string  // Snapshot that the disks are being reverted to.
 }
+
+type Weekday = 'monday' | 'tuesday' | 'wednesday' | 'thursday' | 'friday' | 'saturday' | 'sunday'

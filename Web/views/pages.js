@@ -22,6 +22,7 @@ import { OwnPassword } from '../wizards/own-password.js'
 import { Policy } from '../wizards/policy.js'
 import { Quorum } from '../wizards/quorum.js'
 import { AddReceiver, ChangeReceiver } from '../wizards/receiver.js'
+import { RehearsalEditor } from '../wizards/rehearsal.js'
 import { Replicate } from '../wizards/replicate.js'
 import { Restore } from '../wizards/restore.js'
 import { RestoreFiles, RestoreVM } from '../wizards/restore-backup.js'
@@ -88,6 +89,7 @@ const guarded = {
   'site-token': ['administrator', 'create pairing tokens'],
   'add-site': ['administrator', 'pair sites'],
   sites: ['administrator', 'edit sites'],
+  rehearsal: ['administrator', 'schedule rehearsals'],
   replicate: ['administrator', 'configure replication'],
   'site-move': ['administrator', 'move VMs to another site'],
   'site-failover': ['administrator', 'fail over VMs from another site'],
@@ -171,6 +173,7 @@ export function pageAt([place = '', name, part], query) {
     case 'create-backup-plan': return h(PlanEditor, { key })
     case 'backup-key': return h(EncryptionKeys)
     case 'replication': return h(Replication)
+    case 'rehearsal': return h(RehearsalEditor, { key, name })
     case 'replicate': return h(Replicate, { key, scope: name })
     case 'site-token': return h(CreateSiteToken)
     case 'add-site': return h(AddSite)

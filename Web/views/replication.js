@@ -12,6 +12,7 @@ import { bad, good, waiting } from '../words/conditions.js'
 import { bytes, outOf } from '../words/numbers.js'
 import { activityText, ageText, mappingText, replicaCondition, roleText, settingsText } from '../words/replication.js'
 import { clock, day, moment } from '../words/times.js'
+import { RehearsalList } from './rehearsals.js'
 
 /** Longer than a node waits for an unresponsive owner, because each refresh discards the previous request. */
 const refreshInterval = 5000
@@ -44,6 +45,7 @@ export function Replication() {
       h('h2.subhead', 'Replicated VMs'),
       problem ? h('p.refused', { role: 'alert' }, problem) : !replicas && h('p.quiet', 'Loading…'),
       replicas && (replicas.length ? h(Replicas, { replicas, chosen, setName }) : h('p', 'No VM is replicated.'))),
+    sites && h(RehearsalList, { hasReplicas: Boolean(replicas?.some(({ role }) => role === 'replica')), again, reload }),
     rules.length > 0 && h(Rules, { rules, mayEdit, reload }),
     chosen && chosen.health !== 'inactive' && h(Points, { key: chosen.id, status: chosen, mayEdit, changes, reload }))
 }

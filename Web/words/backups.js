@@ -3,7 +3,7 @@ import { clock, dateOf, duration } from './times.js'
 
 /**
  * 01:30
- * @param {BackupPlan} plan
+ * @param {{ minute: number }} schedule
  */
 export const startTimeOf = ({ minute }) => [Math.floor(minute / 60), minute % 60].map(part => String(part).padStart(2, '0')).join(':')
 

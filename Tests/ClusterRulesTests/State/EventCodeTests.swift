@@ -53,7 +53,7 @@ struct EventCodeTests {
     func everyCode() throws {
         let events =
             try finalState().history.dropFirst() + placementEvents() + PairingRulesTests.events() + TwoSiteStormTests.events()
-            + ProtectionEventTests.events()
+            + ProtectionEventTests.events() + RehearsalTests.events()
             + QuarantineTests.events() + KeptProtectionTests.events()
         // A cluster is created at level 1.
         #expect(

@@ -59,6 +59,10 @@ struct MetricsTests {
                     id: DiskID("raw"), lun: 2, vendor: "", product: "", serial: "", byteCount: 512, blockByteCount: 512, content: .empty,
                     freeByteCount: nil, extents: []),
             ])
+        var rehearsal = RehearsalRecord(schedule: .init(name: RehearsalName(unchecked: "weekly")), changedAt: WallTime(milliseconds: 0))
+        rehearsal.result = RehearsalResult(id: UUID(), vms: [RehearsedVM(name: web, recoverySeconds: 41)], copySeconds: 9)
+        rehearsal.completedAt = WallTime(milliseconds: 90_000)
+        metrics.cluster?.rehearsals = [rehearsal]
         metrics.cluster?.backups = [web: WallTime(milliseconds: 90_500)]
         metrics.cluster?.disks?[0].extentLimit = VolumeLimits.extentCount
         return metrics
@@ -91,6 +95,7 @@ struct MetricsTests {
         #expect(page["apus_disk_free_bytes", ["disk": Self.disk.rawValue, "volume": "csv1"]] == Double(1 << 30))
         #expect(page["apus_disk_size_bytes", ["disk": "raw"]] == 512)
         #expect(page["apus_machine_last_backup_timestamp_seconds", ["machine": "web"]] == 90.5)
+        #expect(page["apus_rehearsal_machine_recovery_seconds", ["rehearsal": "weekly", "machine": "web"]] == 41)
         #expect(page["apus_replication_lag_seconds", ["machine": "web", "peer": "dr", "role": "primary"]] == 12.5)
         #expect(page.kinds["apus_disk_oldest_request_seconds"] == "gauge")
         #expect(!page.values.keys.contains { $0.labels["disk"] == "unused" })

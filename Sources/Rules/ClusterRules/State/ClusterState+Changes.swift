@@ -27,6 +27,7 @@ extension ClusterState {
         machines[new] = machine
         recordNaming(of: new, at: place)
         renameInBackups(name, to: new)
+        renameInRehearsals(name, to: new)
         replaceDependency(name, with: new, at: place)
         recordEvent(.vmRenamed, node: machine.owner, vm: new, with: ["previousName": name.rawValue], at: place)
     }
