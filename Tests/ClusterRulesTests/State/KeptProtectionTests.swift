@@ -72,6 +72,23 @@ struct KeptProtectionTests {
         #expect(warnings.count == 1 && warnings[0].contains(isPurged ? "overwrites the replica" : "apus replica remove web"))
     }
 
+    @Test("A VM with the UUID of a purged one awaits its first copy until the other site accepts it")
+    mutating func firstCopy() throws {
+        #expect(state.machines[web]?.awaitsFirstCopy == nil)
+        state.level = ClusterState.recoveryLevel
+        let former = ProtectionSettings(of: id, in: state)
+        try run(.removeMachine(machine: web, epoch: 1))
+        let warnings = try restore(as: web, number: 7, former)
+        #expect(warnings.count == 1 && warnings[0].contains("apus replica remove web"))
+
+        let remove = ClusterCommand.changeReplication(vm: id, change: .disable)
+        let add = ClusterCommand.changeReplication(vm: id, change: .configure(site: site.id, settings: ReplicationSettings()))
+        try run(remove, .shelveMachine(machine: web, epoch: 1), .restoreMachine(id: id, name: web, owner: StateFixture.id(1)), add)
+        #expect(state.machines[web]?.awaitsFirstCopy == true)
+        try run(.changeReplication(vm: id, change: .beginFirstCopy), add, remove, add)
+        #expect(state.machines[web]?.awaitsFirstCopy == nil)
+    }
+
     @Test("A copy gets no settings and names them")
     mutating func copy() throws {
         let warnings = try restore(as: other, ProtectionSettings(of: id, in: state))

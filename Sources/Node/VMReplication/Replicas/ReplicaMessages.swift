@@ -15,6 +15,8 @@ struct ReplicaOffer: Sendable, Codable {
     var isMoving: Bool
     /// The node that must own the replica; nil for any.
     var node: NodeName?
+    /// See ``ClusterMachine/awaitsFirstCopy``.
+    var isFirstCopy: Bool?
 }
 
 /// A message from the sender after its offer was accepted. Only `hashes` and `commit` have a reply.

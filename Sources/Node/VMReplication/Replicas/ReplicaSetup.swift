@@ -53,6 +53,10 @@ struct ReplicaSetup: SitePart {
         let (entry, state) = (try await disks.entry(), try await currentState())
         try ReplicaAdmission.check(entry, from: site, generation: offer.generation)
         try ReplicaAdmission.check(offer.settings, for: entry)
+        if offer.isFirstCopy == true {
+            let points = try await replicas.storedPoints(of: entry)
+            guard points.isEmpty, entry.demotions == nil else { throw ReplicaRejection.earlierReplica(entry.name) }
+        }
         let definition = try await definition(in: state, current: entry.machine.definition)
         let change = try await ReplicaReconfiguration(disks, following: definition)
         if change.isNeeded {

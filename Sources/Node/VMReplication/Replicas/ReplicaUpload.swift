@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import ClusterRules
 import DiskImages
 import Executors
 import Foundation
@@ -52,6 +53,7 @@ final class ReplicaUpload: Sendable {
                     return nil
                 case .ready(let base):
                     upload.state.withLock { $0.basePoint = base }
+                    if offer.isFirstCopy == true { try await upload.beginFirstCopy(of: offer.definition, environment) }
                     let value = try await body(upload)
                     // All commits are durable, and a promotion may have closed the channel already.
                     try? await channel.send(ReplicaRequest.finish)
@@ -62,6 +64,15 @@ final class ReplicaUpload: Sendable {
             if let result { return result }
         }
         throw APIError(.busy, "The replica of \(entry.name) is being assigned to another node. Try again in a moment.")
+    }
+
+    /// Logs that the replica belongs to this VM, before any data is sent.
+    private func beginFirstCopy(of vm: VMDefinition, _ environment: NodeEnvironment) async throws {
+        // A site with an older release accepts the offer even if it has recovery points.
+        guard basePoint == nil else { throw APIError(.refused, ReplicaRejection.earlierReplica(vm.name).description) }
+        try await environment.registry.settle(.changeReplication(vm: vm.id, change: .beginFirstCopy), requestedBy: nil) {
+            $0.machine(withID: vm.id)?.awaitsFirstCopy == nil
+        }
     }
 
     /// The point that the next cycle changes. If it is nil or unknown to the sender, the sender must compare hashes.
@@ -175,5 +186,7 @@ extension ReplicaOffer {
             definition: definition, policy: entry.policy, generation: replication.generation, settings: replication.settings,
             volume: Self.volume(of: machine, in: state), images: images.compactMapValues(\.digest), isMoving: replication.move != nil,
             node: node)
+        // The entry can be older than the previous upload.
+        isFirstCopy = state.machine(withID: definition.id)?.awaitsFirstCopy
     }
 }

@@ -41,6 +41,9 @@ public struct ClusterMachine: Hashable, Sendable, Codable {
     /// How often the VM has stopped being the primary at this site; nil for never. A recovery point records the count, and matches the
     /// disks only while the count is unchanged. From level 15 on.
     public var demotions: UInt64?
+    /// True from the VM's first replication until the other site has accepted it; otherwise nil. A recovery point that exists there
+    /// meanwhile belongs to an earlier VM with the same UUID, and must not be overwritten. From level 19 on.
+    public var awaitsFirstCopy: Bool?
     /// Set while the journal keeps the recovery points from before a failover. From level 19 on.
     public var uncommittedFailover: UncommittedFailover?
     /// The VM generation ID, which tells the guest that it was rolled back or copied (decision 0074); nil below level 19.

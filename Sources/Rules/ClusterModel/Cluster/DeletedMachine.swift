@@ -16,6 +16,8 @@ public struct DeletedMachine: Hashable, Sendable, Codable {
     public var formerReplication: FormerReplication?
     /// See ``ClusterMachine/demotions``.
     public var demotions: UInt64?
+    /// See ``ClusterMachine/awaitsFirstCopy``.
+    public var awaitsFirstCopy: Bool?
     /// See ``ClusterMachine/uncommittedFailover``.
     public var uncommittedFailover: UncommittedFailover?
     /// See ``ClusterMachine/generationID``.

@@ -6,6 +6,8 @@ public enum ReplicationChange: Hashable, Sendable, Codable {
     case configure(site: UUID, settings: ReplicationSettings)
     /// Makes a primary or superseded VM an ordinary VM.
     case disable
+    /// The other site has accepted a primary for the first time, with an empty replica. From level 19 on.
+    case beginFirstCopy
     /// Makes a VM that is still being created a replica.
     case createReplica(site: UUID, generation: UInt64, settings: ReplicationSettings)
     /// Makes a VM that is still being created a test copy of a replica.

@@ -39,7 +39,7 @@ public struct RestoredProtection: Hashable, Sendable {
         guard let replication = former.replication, restore(replication, of: vm, in: state), !isOriginalPresent else { return }
         let site = state.siteName(replication.site)
         warnings.append(
-            vm.id == original.id
+            vm.id == original.id && !state.hasLevel(ClusterState.recoveryLevel)
                 ? "Replication to site \(site) resumes, and overwrites the replica there with the restored disks."
                 : "Site \(site) keeps the replica of the deleted VM, which can have newer data. \(vm.name) is not protected by "
                     + "replication until you run there: apus replica remove \(lastName)")

@@ -7,6 +7,13 @@ public struct ReplicaRejection: Error, Hashable, CustomStringConvertible {
     public let description: String
 
     init(_ description: String) { self.description = description }
+
+    /// A first copy would overwrite the replica of an earlier VM with the same UUID.
+    public static func earlierReplica(_ name: VMName) -> Self {
+        Self(
+            "The other site keeps an earlier replica with the same UUID, which can have newer data. Replication begins when that "
+                + "replica is deleted. If you no longer need its recovery points, run there: apus replica remove \(name)")
+    }
 }
 
 /// Decides whether a cluster accepts data from a peer, and which node stores it.

@@ -48,6 +48,7 @@ extension ClusterState {
         deleted.replication = machine.replication
         deleted.formerReplication = machine.formerReplication
         deleted.demotions = machine.demotions
+        deleted.awaitsFirstCopy = machine.awaitsFirstCopy
         deleted.uncommittedFailover = machine.uncommittedFailover
         deleted.generationID = machine.generationID
         deletedMachines = (deletedMachines ?? []) + [deleted]
@@ -83,6 +84,7 @@ extension ClusterState {
         machines[name]?.replication = deleted.replication
         trackUndeletion(of: name, from: deleted)
         machines[name]?.demotions = deleted.demotions
+        machines[name]?.awaitsFirstCopy = deleted.awaitsFirstCopy
         machines[name]?.uncommittedFailover = deleted.uncommittedFailover
         keepGenerationID(deleted.generationID, of: name, at: place)
         if deleted.savedState?.changedHardware(in: machine.definition).isEmpty == true { machines[name]?.savedState = deleted.savedState }

@@ -43,9 +43,14 @@ extension ClusterState {
                     "\(vm.name) is already replicated with site \(siteName(state.site)). First run: apus replica remove \(vm.name)")
             }
             guard vm.replication != nil || vm.machine.isIncomplete != true else { throw .machineIncomplete(vm.name) }
+            if vm.replication == nil, vm.formerReplication == nil, hasLevel(Self.recoveryLevel) { vm.awaitsFirstCopy = true }
             state.settings = settings
             vm.replication = state
             return .replicationConfigured
+        case .beginFirstCopy:
+            _ = try vm.replication(in: .primary)
+            vm.awaitsFirstCopy = nil
+            return nil
         case .disable:
             try vm.requireRestoredDisks()
             _ = try vm.replication(in: .primary, .superseded)
@@ -113,6 +118,7 @@ extension ClusterState {
             return .vmSuperseded
         case .failBack:
             vm.become(.replica, generation: try vm.replication(in: .superseded).generation)
+            vm.awaitsFirstCopy = nil
             return .replicaFailedBack
         case .follow(let generation, let role):
             try vm.require(vm.replication(in: role).generation <= generation && generation < SiteOwnership.generationLimit)
