@@ -10,6 +10,7 @@ interface AccessTokenReply {
 
 interface ApplyReport {
   notices: string[]  // Follow-up work for the user, such as pending restarts.
+  remoteVMs?: Record<string, string>  // Site of each VM that was skipped because another site owns it, by VM name.
   steps: ({ action: 'create' | 'update' | 'start' | 'stop' | 'restart' | 'delete', after?: string, before?: string, changes: string[], error?: string, kind: 'vm' | 'network' | 'backup-plan', name: string, outcome: 'planned' | 'done' | 'failed' | 'skipped', source?: string, summary: string })[]  // Empty if the cluster matches the files. Check each outcome: the status is 200 even if a step fails.
 }
 

@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import ClusterRules
 
 extension MachineService {
     /// The endpoints that this component handles.
@@ -17,6 +18,7 @@ extension MachineService {
         Route(Endpoints.machines) { service, _ in try await service.machines() },
         Route(Endpoints.machine) { try await $0.machine($1.name()) },
         Route(Endpoints.deletedMachines) { service, _ in try await service.deletedMachines() },
+        Route(Endpoints.relocatedVMs) { service, _ in await service.registry.state?.knownRelocations ?? [] },
         Route(Endpoints.images) { service, _ in try await service.images() },
         Route(Endpoints.removeImage) { try await $0.removeImage($1.name()) },
         Route(Endpoints.setPolicy) { try await $0.setPolicy(of: $1.name(), $1.body, expecting: $1.revision) },

@@ -58,6 +58,10 @@ public struct ApplyPlan: Sendable {
     public internal(set) var problems: [String] = []
     /// The VMs that still have pending changes after the last step.
     public internal(set) var pendingRestarts: [VMName] = []
+    /// The site of each VM that the plan skips because another site owns it, by the name in the manifest.
+    public internal(set) var remoteVMs: [VMName: String] = [:]
+    /// The objects that the plan skips or does not prune, with the reasons.
+    public internal(set) var notices: [String] = []
 
     /// Compares a manifest with a cluster.
     public init(_ manifest: Manifest, for inventory: ClusterInventory, options: Options = Options()) {

@@ -7,6 +7,8 @@ public struct ClusterInventory: Sendable {
     public var vms: [VMStatus] = []
     /// The UUIDs of the deleted VMs that can still be restored.
     public var deletedVMs: Set<UUID> = []
+    /// The VMs that came from another site or left for one, oldest first.
+    public var relocatedVMs: [RelocatedVM] = []
     /// The VM networks, sorted by name.
     public var networks: [ClusterNetwork] = []
     /// The backup plans, sorted by name.

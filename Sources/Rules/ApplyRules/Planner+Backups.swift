@@ -45,6 +45,11 @@ extension Planner {
             guard var backup = desired.value else { continue }
             let old = inventory.backupPlans.first { $0.name == desired.name }
             if backup.timeZone.isEmpty { backup.timeZone = old?.timeZone ?? "" }
+            backup.machines?.removeAll { hasLeft($0) && old?.machines?.contains($0) != true }
+            if backup.machines == [], desired.value?.machines != [] {
+                plan.notices.append("Skipped backup plan \(backup.name), because all its VMs are at another site.")
+                continue
+            }
             // A plan keeps the name of a deleted VM, which can be restored.
             for name in backup.machines ?? [] where definitions[name] == nil && old?.machines?.contains(name) != true {
                 reject(desired.source, "vms", "There is no VM \(name). Add it to the files, or remove it from the list.")

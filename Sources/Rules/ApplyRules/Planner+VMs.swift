@@ -12,9 +12,14 @@ extension Planner {
         for desired in manifest.vms {
             let (name, source) = (desired.name, desired.source)
             let id = source.has("uuid") ? desired.definition?.id : nil
-            if let id, let other = byName[name]?.machine.definition.id, other != id {
+            let status = id == nil ? byName[name] : id.flatMap { byID[$0] }
+            if let site = remoteSite(of: name, id: id, status: status) {
+                plan.remoteVMs[name] = site
+            } else if let site = byName[name]?.owningSite {
+                reject(source, "uuid", "\(name) is a copy of a VM that site \(site) owns. Choose another name, or see: apus replica list")
+            } else if let id, let other = byName[name]?.machine.definition.id, other != id {
                 reject(source, "uuid", "The existing VM \(name) has the UUID \(other). Omit uuid, or choose another name.")
-            } else if let target = VMTarget(desired, status: id.flatMap { byID[$0] } ?? byName[name]) {
+            } else if let target = VMTarget(desired, status: status) {
                 targets.append(target)
             } else if desired.state != .absent {
                 reject(source, "name", "There is no VM \(name). To create it, add a definition with at least the field memory.")
@@ -25,16 +30,27 @@ extension Planner {
     }
 
     /// The VMs to delete. A VM without a source is pruned.
-    func obsoleteVMs(_ targets: [VMTarget]) -> [(status: VMStatus, source: DocumentSource?)] {
+    mutating func obsoleteVMs(_ targets: [VMTarget]) -> [(status: VMStatus, source: DocumentSource?)] {
         let described = Dictionary(targets.map { ($0.definition.id, $0.desired) }) { first, _ in first }
-        return inventory.vms.compactMap { vm -> (status: VMStatus, source: DocumentSource?)? in
-            if let desired = described[vm.machine.definition.id] { return desired.state == .absent ? (vm, desired.source) : nil }
-            if vm.isManagedByReplication { return nil }
-            switch options.prune {
-            case .all?: return (vm, nil)
-            case .tag(let tag)?: return vm.latestDefinition.hasTag(among: [tag]) ? (vm, nil) : nil
-            case nil: return nil
+        let origins = remoteOrigins
+        var obsolete: [(status: VMStatus, source: DocumentSource?)] = []
+        var kept: [VMName: String] = [:]
+        for vm in inventory.vms {
+            if let desired = described[vm.machine.definition.id] {
+                if desired.state == .absent { obsolete.append((vm, desired.source)) }
+            } else if !vm.isManagedByReplication, isInPruneScope(vm) {
+                if let site = origins[vm.machine.definition.id] { kept[vm.machine.name] = site } else { obsolete.append((vm, nil)) }
             }
+        }
+        reportUnpruned(kept)
+        return obsolete
+    }
+
+    private func isInPruneScope(_ vm: VMStatus) -> Bool {
+        switch options.prune {
+        case .all?: true
+        case .tag(let tag)?: vm.latestDefinition.hasTag(among: [tag])
+        case nil: false
         }
     }
 
@@ -67,10 +83,14 @@ extension Planner {
         var policies = definitions.mapValues { _ in MachinePolicy() }
         for vm in inventory.vms where definitions[vm.machine.name] != nil { policies[vm.machine.name] = vm.policy ?? MachinePolicy() }
         for target in targets { policies[target.definition.name] = target.desired.policy ?? target.status?.policy ?? MachinePolicy() }
+        for (name, policy) in policies {
+            guard let local = policy.startAfter?.filter({ !hasLeft($0) }), local != policy.startAfter else { continue }
+            policies[name]?.startAfter = local.isEmpty ? nil : local
+        }
         let dependencies = StartDependencies(policies: policies)
         let ordered = Self.dependenciesFirst(targets, policies)
         for target in ordered {
-            guard let policy = target.desired.policy else { continue }
+            guard target.desired.policy != nil, let policy = policies[target.definition.name] else { continue }
             let (name, old) = (target.definition.name, target.status?.policy ?? MachinePolicy())
             // Deleting or renaming a dependency changes the policy, so the document would no longer match.
             let losesDependency = (policy.startAfter ?? []).contains { dependency in

@@ -30,6 +30,7 @@ struct Planner {
         for target in startOrder { planStart(target) }
         for vm in obsolete { planDeletion(of: vm.status, vm.source) }
         planRemovals()
+        reportRemoteVMs()
         return plan
     }
 
@@ -78,6 +79,10 @@ struct Planner {
         }
         for network in inventory.networks where isObsolete(network.name, in: manifest.networks) {
             let source = manifest.networks.first { $0.name == network.name }?.source
+            if source == nil, isNeededByOtherSite(network.name) {
+                plan.notices.append("Network \(network.name) is not pruned, because VMs of another site use it.")
+                continue
+            }
             if let user = definitions.values.filter({ $0.uses(network.name) }).map(\.name).min() {
                 reject(source, "state", "Cannot delete network \(network.name), because \(user) uses it. Keep it, or reconnect the VM.")
             }
@@ -92,5 +97,5 @@ struct Planner {
 }
 
 extension VMDefinition {
-    fileprivate func uses(_ network: NetworkName) -> Bool { interfaces.contains { $0.network == network } }
+    func uses(_ network: NetworkName) -> Bool { interfaces.contains { $0.network == network } }
 }

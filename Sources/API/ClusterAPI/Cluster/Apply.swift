@@ -64,6 +64,8 @@ public struct ApplyReport: Hashable, Described, OfNoOtherMachine {
     public var steps: [ApplyStep]
     /// Follow-up work for the user, such as pending restarts.
     public var notices: [String]
+    /// The site of each VM that was skipped because another site owns it, by the name in the files; nil for none.
+    public var remoteVMs: [String: String]?
 
     /// Creates a report.
     public init(steps: [ApplyStep], notices: [String]) {
@@ -75,6 +77,7 @@ public struct ApplyReport: Hashable, Described, OfNoOtherMachine {
         [
             "steps": "Empty if the cluster matches the files. Check each outcome: the status is 200 even if a step fails.",
             "notices": "Follow-up work for the user, such as pending restarts.",
+            "remoteVMs": "Site of each VM that was skipped because another site owns it, by VM name.",
         ]
     }
 }

@@ -54,6 +54,14 @@ extension UncommittedFailover: Described {
         ]
     }
 }
+extension RelocatedVM: Described {
+    public static var notes: [String: Note] {
+        [
+            "site": "Name of the other site.", "hasRemoteOrigin": "Whether the VM was created at another site.",
+            "hasLeft": "Whether the other site owned the VM when this site deleted its copy.",
+        ]
+    }
+}
 extension ReplicationSummary: Described {
     public static var notes: [String: Note] {
         [

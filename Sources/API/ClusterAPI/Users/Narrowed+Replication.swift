@@ -14,6 +14,10 @@ extension ReplicaStatus: Narrowed {
     }
 }
 
+extension RelocatedVM: Narrowed {
+    public func narrowed(to sight: MachineSight) -> RelocatedVM? { (tags ?? []).contains { sight.tags.contains($0) } ? self : nil }
+}
+
 extension ReplicationRuleStatus: Narrowed {
     public func narrowed(to sight: MachineSight) -> ReplicationRuleStatus? { sight.tags.contains(tag) ? self : nil }
 }

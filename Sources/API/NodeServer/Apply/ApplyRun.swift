@@ -26,6 +26,8 @@ struct ApplyRun: Sendable {
         try await checkEach(plan.steps) { try await preflight($0.action, inventory) }
 
         var report = ApplyReport(steps: plan.steps.map { ApplyStep($0) }, notices: try await protectionWarnings(for: plan.steps))
+        report.notices += plan.notices
+        if !plan.remoteVMs.isEmpty { report.remoteVMs = Dictionary(uniqueKeysWithValues: plan.remoteVMs.map { ($0.rawValue, $1) }) }
         if request.isPlan != true { await execute(plan.steps, &report.steps) }
         if !plan.pendingRestarts.isEmpty, !report.steps.contains(where: { $0.outcome == .failed }) {
             let names = abbreviatedList(plan.pendingRestarts.map(\.rawValue), showing: 20)

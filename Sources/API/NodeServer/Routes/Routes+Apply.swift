@@ -33,6 +33,7 @@ extension RequestScope {
     func addResources(to inventory: inout ClusterInventory, for manifest: Manifest) async throws(APIError) {
         inventory.nodes = try await list(Endpoints.nodes)
         inventory.deletedVMs = Set(try await list(Endpoints.deletedMachines).map(\.definition.id))
+        inventory.relocatedVMs = try await list(Endpoints.relocatedVMs)
         for image in try await list(Endpoints.images) where image.digest != nil { inventory.images[image.name] = image.byteCount }
         if let sight = caller.sight {
             inventory.networks = try await node.call(Endpoints.networks).filter { $0.machines.contains(where: sight.sees) }.map(\.network)

@@ -93,7 +93,7 @@ struct ApplyCommand: RemoteCommand {
         }
         let total = BackupText.count(report.steps.count, "step")
         switch report.steps.first?.outcome {
-        case nil: lines.append("No changes. The cluster matches the files.")
+        case nil: lines.append(report.remoteVMs == nil ? "No changes. The cluster matches the files." : "No changes at this site.")
         case .planned?: lines.append("\nPlanned \(total). Nothing was changed.")
         default: lines.append("\nCompleted \(report.steps.count { $0.outcome == .done }) of \(total).")
         }

@@ -43,6 +43,8 @@ public struct ClusterState: Hashable, Sendable, Codable {
     public var sites: SiteSettings?
     /// Sorted by tag; nil for none. From level 15 on.
     public var replicationRules: [ReplicationRule]?
+    /// Oldest first; nil for none. From level 19 on.
+    public var relocatedVMs: [RelocatedVM]?
     /// nil until the first schedule. From level 19 on.
     public var rehearsals: Rehearsals?
 

@@ -52,6 +52,7 @@ extension ClusterState {
         deleted.uncommittedFailover = machine.uncommittedFailover
         deleted.generationID = machine.generationID
         deletedMachines = (deletedMachines ?? []) + [deleted]
+        recordRelocations(afterDeleting: machine)
         recordEvent(.vmDeleted, node: machine.owner, vm: name, at: place)
         replaceDependency(name, with: nil, at: place)
     }

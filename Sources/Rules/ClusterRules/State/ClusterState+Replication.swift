@@ -11,6 +11,7 @@ extension ClusterState {
         if vm.replication?.role.mayRun == false { (vm.desired, vm.isPaused, vm.savedState) = (.stopped, nil, nil) }
         if old.replication?.role == .primary, vm.isStandby { vm.demotions = (vm.demotions ?? 0) + 1 }
         machines[vm.name] = vm
+        if old.replication?.role == .replica, !vm.isStandby { recordArrival(of: vm) }
         switch change {
         case .acquire(_, _, let generationID): keepGenerationID(generationID, of: vm.name, at: place)
         case .failOver, .switchPoint: renewGenerationID(of: vm.name, at: place)

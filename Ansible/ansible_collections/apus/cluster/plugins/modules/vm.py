@@ -93,8 +93,12 @@ vm:
   description: >-
     The C(name), C(uuid), C(description), C(tags), C(state), C(node), C(memory_mib), C(vcpus), C(restart_required), C(addresses) and
     C(operating_system) of the VM. The last two require the guest agent.
-  returned: if the VM exists
+  returned: if the VM or its replica exists
   type: dict
+site:
+  description: The site that owns the VM after a move or failover. The task changes nothing in that case.
+  returned: if another site owns the VM
+  type: str
 """
 
 DOCUMENT_OPTIONS = ("name", "state", "policy", "image", "volume")
@@ -158,12 +162,21 @@ def apply(module: AnsibleModule, result: dict[str, Any]) -> None:
     def apply_state(state: str) -> list[dict[str, Any]]:
         files = [{"name": "task", "text": document({**options, "state": state})}]
         request = {"files": files, "isPlan": module.check_mode, "restart": options["restart"], "force": options["force"]}
-        applied: list[dict[str, Any]] = client.request("POST", "/v1/apply", request)["steps"]
+        report = client.request("POST", "/v1/apply", request)
+        if options["name"] in report.get("remoteVMs", {}):
+            result["site"] = report["remoteVMs"][options["name"]]
+            module.warn(" ".join(report["notices"]))
+        applied: list[dict[str, Any]] = report["steps"]
         record(module, result, applied)
         return applied
 
     starts_after_move = options["node"] and options["state"] == "running" and not module.check_mode
     steps = apply_state("present" if starts_after_move else options["state"])
+    if "site" in result:
+        for status in client.request("GET", "/v1/machines"):
+            if status["machine"]["definition"]["name"] == options["name"]:
+                result["vm"] = vm_facts(status)
+        return
     is_only_planned = module.check_mode and any(step["action"] == "create" or step["name"] != options["name"] for step in steps)
     if options["state"] != "absent" and not is_only_planned:
         if options["node"]:
