@@ -37,7 +37,7 @@ struct ConsoleCoverageTests {
         "tasks": "Task history", "apply": "Apply YAML…", "export": "Export as YAML", "cluster what-if": "What if nodes fail…",
         "cluster protection": "Failure not tolerated",
         "vm restart": "Restart…", "vm reset": "Reset…", "vm pause": "Pause", "vm resume": "Resume", "vm save": "Save state…",
-        "vm convert-disks": "Convert disks…", "vm move": "Move to node…",
+        "vm convert-disks": "Convert disks…", "vm delete-disk": "Delete disk…", "vm move": "Move to node…",
         "site token": "Create pairing token…", "site add": "Pair with a site…", "site list": "Paired sites", "site set": "Edit site…",
         "site remove": "Revoke pairing…", "replica add": "Replicate VMs…", "replica remove": "Stop replication…",
         "replica list": "Replicated VMs", "replica points": "Recovery points of", "replica sync": "Replicate now",

@@ -72,6 +72,15 @@ async function deleteSnapshot(machine, snapshot) {
   if (yes !== undefined) order(`Deleting a snapshot of ${machine}`, 'DELETE', route('machines', machine, 'snapshots', snapshot))
 }
 
+/** @param {string} machine @param {string} disk */
+export function deleteDisk(machine, disk) {
+  ask({
+    title: `Delete disk ${disk} of ${machine}?`, yes: 'Delete', isDangerous: true, field: { label: `Type "${disk}" to confirm.`, mustBe: disk },
+    text: 'All data on the detached disk is permanently deleted.',
+    submit: (_, callbacks) => order(`Deleting a disk of ${machine}`, 'DELETE', route('machines', machine, 'disks', disk), undefined, callbacks),
+  })
+}
+
 /** @param {string} machine */
 function backUp(machine) {
   // Each has a folder of its own: 2026-12-24T153011.

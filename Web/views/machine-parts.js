@@ -1,3 +1,4 @@
+import { deleteDisk } from '../actions/copies.js'
 import { h } from '../parts/element.js'
 import { heads } from '../parts/heading.js'
 import { pageOf } from '../state/address.js'
@@ -13,13 +14,14 @@ import { bytes } from '../words/numbers.js'
  */
 const storageLink = (text, href) => current().session?.seesSomeMachines ? text : h('a', { href }, text)
 
-/** @param {{ machine: VirtualMachine, volumes: import('../state/disks.js').Volume[] }} props */
-export function Disks({ machine: { definition: { disks }, detached = [], extents }, volumes }) {
+/** @param {{ machine: VirtualMachine, volumes: import('../state/disks.js').Volume[], mayDelete: boolean }} props */
+export function Disks({ machine: { definition: { name: vm, disks }, detached = [], extents }, volumes, mayDelete }) {
   const row = (/** @type {boolean} */ isOut) => (/** @type {VMDisk} */ disk) => {
     const { name, byteCount, isThin } = disk
     const label = volumes.find(volume => volume.id === extents[name]?.disk)?.label
     return h('tr', { key: name },
-      h('th', { scope: 'row' }, name, isOut && h('span.quiet', ', detached'), h('p.small.quiet', limitsLabel(disk))),
+      h('th', { scope: 'row' }, name, isOut && h('span.quiet', ', detached'), h('p.small.quiet', limitsLabel(disk)),
+        isOut && mayDelete && h('button.button.is-slim', { onClick: () => deleteDisk(vm, name), 'aria-label': `Delete disk… ${name}` }, 'Delete disk…')),
       h('td', label ? storageLink(label, pageOf('storage', label)) : '-'),
       h('td.number', bytes(byteCount), isThin && h('span.quiet', ', thin')))
   }

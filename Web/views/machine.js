@@ -59,7 +59,7 @@ export function Machine({ name }) {
       isOn(machine) && h(Guest, { guest: machine.guest }),
       h('section',
         h('h2.subhead', 'Disks', !machineRefusal(session, 'operator') && h('a', { href: pageOf('machines', name, 'change') }, 'Edit')),
-        h(Disks, { machine: machine.machine, volumes: volumesOf(cluster) }),
+        h(Disks, { machine: machine.machine, volumes: volumesOf(cluster), mayDelete: !refusal(session, 'operator') }),
         definition.cdroms && h(Drives, { drives: definition.cdroms })),
       h('section', h('h2.subhead', 'Snapshots'), h(Snapshots, { machine })),
       h('section', h('h2.subhead', 'Network'), h('table',

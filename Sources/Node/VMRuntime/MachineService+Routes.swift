@@ -48,6 +48,9 @@ extension MachineService {
             try await DiskMove.moveDisks(vm, call.body)
             return try await service.machine(call.name())
         },
+        .onOwner(Endpoints.deleteDisk, needsQuorumTo: "delete a disk") { _, vm, call in
+            try await DiskDeletion.delete(vm, disk: call.text("disk"))
+        },
         .onOwner(Endpoints.cancelBackup) { _, vm, _ in try await FileBackup.cancelBackup(vm) },
         .onOwner(Endpoints.snapshots) { _, vm, _ in try await Snapshots.all(vm) },
         .onOwner(Endpoints.takeSnapshot, needsQuorumTo: "take a snapshot") { _, vm, call in try await Snapshots.create(vm, call.body) },

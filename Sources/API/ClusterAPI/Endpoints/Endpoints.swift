@@ -37,6 +37,10 @@ public enum Endpoints {
     public static let moveDisks = Endpoint<MoveDisksRequest, VMStatus>(
         .post, "/v1/machines/{name}/move-disks", "Move the disks of a running or stopped VM to another volume", for: .operators,
         deadline: .seconds(36_000), isCancelable: true, task: { "Moving disks of \($1) to \($0.volume)" })
+    /// `apus vm delete-disk`.
+    public static let deleteDisk = Endpoint<NoContent, NoContent>(
+        .delete, "/v1/machines/{name}/disks/{disk}", "Permanently delete a detached disk of a VM and free its space", for: .operators,
+        deadline: .seconds(600), task: { "Deleting a disk of \($1)" })
     public static let snapshots = Endpoint<NoContent, [MachineSnapshot]>(
         .get, "/v1/machines/{name}/snapshots", "List the snapshots of a VM, oldest first", for: .operators, allowsTagLimitedUsers: true,
         deadline: .seconds(60))

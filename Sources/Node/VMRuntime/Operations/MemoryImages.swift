@@ -77,12 +77,12 @@ enum MemoryImages {
         guard isLoaded != nil else { throw vm.error(.refused, "\(vm.name) was powered off while its memory was being loaded.") }
     }
 
-    /// Frees the extents that no image uses any more.
+    /// Frees the extents that no memory image or disk uses any more.
     static func freeUnused(_ vm: isolated some VMHandle) async {
         guard let entry = await vm.logEntry, entry.machine.moves == nil, entry.withoutLooseRoom != entry.machine else { return }
         do {
             if let machine = try await vm.allocator.change(.tidy(machine: vm.name)).machine { try vm.update { $0.machine = machine } }
-        } catch { vm.log("failed to free a memory image, will retry later", error, .info) }
+        } catch { vm.log("failed to free unused extents, will retry later", error, .info) }
     }
 
     private static func allocate(_ vm: isolated some VMHandle, _ extent: String, byteCount: UInt64) async throws -> VirtualMachine {

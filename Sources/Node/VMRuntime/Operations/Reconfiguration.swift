@@ -111,6 +111,12 @@ package enum Reconfiguration {
         try await vm.checkTrunks(of: wanted, current: current)
         for disk in wanted.disks {
             guard let old = machine.storedDisk(disk.name) else { continue }
+            if machine.detached?.contains(old) == true, (old.isThin == true) != (disk.isThin == true) || disk.byteCount < old.byteCount {
+                throw vm.error(
+                    .invalid,
+                    "\(current.name) has a detached \(old.isThin == true ? "thin" : "thick") disk \(disk.name) of \(old.byteCount >> 20) MiB. "
+                        + "Attach it with that type and size, or delete it first: apus vm delete-disk \(current.name) \(disk.name)")
+            }
             if (old.isThin == true) != (disk.isThin == true) {
                 throw vm.error(
                     .invalid,

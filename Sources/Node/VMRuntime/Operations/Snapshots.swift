@@ -269,14 +269,17 @@ package enum Snapshots {
         let open = await local?.thinDisks.map(\.disk.name) ?? []
         let others = (machine.definition.disks + (machine.detached ?? [])).filter { $0.isThin == true && !open.contains($0.name) }
         // An image that somebody writes is touched by nobody else.
-        if !others.isEmpty, let local, try await local.hasStrangeDisks() {
-            throw vm.error(
-                .refused,
-                "The guest of \(machine.name) still uses a disk that was removed. "
-                    + "Unmount the disk in the guest and try again, or stop the VM first."
-            )
-        }
+        if !others.isEmpty { try await requireDetachedDisksClosed(vm, local) }
         return others.map(\.name)
+    }
+
+    /// Throws if QEMU still has a detached disk open.
+    static func requireDetachedDisksClosed(_ vm: isolated some VMHandle, _ local: LocalMachine?) async throws {
+        guard let local, try await local.hasStrangeDisks() else { return }
+        throw vm.error(
+            .refused,
+            "The guest of \(vm.name) still uses a disk that was removed. Unmount the disk in the guest and try again, or stop the VM first."
+        )
     }
 
     private static func image(_ vm: isolated some VMHandle, of disk: String, _ machine: VirtualMachine) async throws -> ThinImage {

@@ -11,7 +11,8 @@ struct EditMachine: RemoteCommand {
         commandName: "edit", abstract: "Edit the definition of a VM in a text editor.",
         discussion: """
             Opens $VISUAL or $EDITOR. Changes that cannot be applied to a running VM take effect at its next start. If you remove a disk \
-            from the definition, the disk is detached and its data is kept. To attach it again, add it under the same name.
+            from the definition, the disk is detached and its data is kept. To attach it again, add it under the same name. \
+            To delete it, use `apus vm delete-disk`.
 
             EXAMPLES
               apus vm edit web
