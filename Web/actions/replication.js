@@ -61,14 +61,14 @@ export function replicaActions({ name, role, site }, session, reload) {
       }, `Confirming ownership of ${name}`, () => failoverRequest(selection, 'confirm')),
       action('Stop replication…', {
         title: `Stop the replication of ${name}?`, yes: 'Stop', isDangerous: true,
-        text: `The replica stays at site ${site} until you delete it there.`,
+        text: `The replica stays at site ${site} until you delete it there. It becomes stale, and a failover of all VMs skips it.`,
       }, `Removing the replication of ${name}`, () => call('POST', route('replicas', 'remove'), { selection })),
     ]
     case 'replica': return [
       ...failoverActions(name, session),
       action('Delete replica…', {
         title: `Delete the replica ${name}?`, yes: 'Delete', isDangerous: true, field: { label: `Type "${name}" to confirm.`, mustBe: name },
-        text: `Its recovery points are deleted too. If site ${site} still replicates the VM, it creates a new replica.`,
+        text: `The replica and its recovery points are deleted permanently. If site ${site} still replicates the VM, it creates a new replica.`,
       }, `Removing the replication of ${name}`, () => call('POST', route('replicas', 'remove'), { selection, deletesReplicas: true })),
     ]
     case 'superseded': return [action('Fail back…', {

@@ -49,6 +49,7 @@ public struct PeerVerdict: Hashable, Sendable {
                 "Site \(site) has \(peer.copy == nil ? "deleted" : "stopped") \(name) and runs another VM with its name or MAC address."
             let conflict = runsCopy ? "Site \(site) runs \(name), but no longer replicates it." : replaced
             problem = "\(conflict) \(removal)"
+            skipReason? += " \(conflict)"
             warnings.append("\(conflict) A failover does not power that VM off.")
         } else if !isKnown {
             problem =
