@@ -29,11 +29,12 @@ extension RecoveryPointStore {
         }
     }
 
-    /// Records that retired disks were deleted, or that they now belong to a guest.
+    /// Records that retired disks are about to be deleted, or that they now belong to a guest.
     public func forgetRetiredDisks(_ names: Set<String>) async throws {
         try await change { history in
             self.endCycle()
             history.catalog.retiredDisks?.subtract(names)
+            history.catalog.resumeToken = nil
             try await history.save()
         }
     }

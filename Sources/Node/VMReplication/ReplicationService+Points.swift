@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import Foundation
+import Logging
 import Membership
 import NodeClient
 import NodeContext
@@ -29,16 +30,29 @@ extension ReplicationService {
         try await channel.send(pointReader.points(of: vm, until: .now + .seconds(15)))
     }
 
+    /// The points at the other site if the VM is a primary, and then those at this site.
     private func points(of name: VMName) async throws -> [RecoveryPoint] {
         let state = try await memberView().state
-        let (vm, replication) = try replicated(name, in: state)
-        switch replication.role {
-        case .primary: return try await peerPoints(of: vm, at: replication.site).reversed()
-        case .replica:
+        var local: [RecoveryPoint] = []
+        if let vm = state.machines[name], vm.machine.hasJournal == true {
             if let owner = try ownerClient(state.nodes[vm.owner]?.name, in: state) {
                 return try await owner.call(Endpoints.recoveryPoints, name)
             }
-            return try await pointReader.points(of: vm, until: .now + .seconds(30)).reversed()
+            local = try await pointReader.points(of: vm, until: .now + .seconds(30)).reversed()
+            if !local.isEmpty, vm.replication?.role != .primary { return local }
+        }
+        let (vm, replication) = try replicated(name, in: state)
+        switch replication.role {
+        case .primary:
+            do {
+                let known = Set(local.map(\.id))
+                return try await peerPoints(of: vm, at: replication.site).reversed().filter { !known.contains($0.id) } + local
+            } catch  where !local.isEmpty {
+                // After a disaster, the local points must be available without the other site.
+                logger.info("listing only the local recovery points", metadata: ["vm": "\(name)", "reason": "\(error)"])
+                return local
+            }
+        case .replica: return local
         case .superseded, .test:
             throw error(.refused, "\(name) has the role \(replication.role.rawValue), and no recovery points. See: apus replica list")
         }
@@ -67,15 +81,17 @@ extension ReplicationService {
     private func deletePoint(_ id: UUID, of name: VMName) async throws {
         try await requireQuorum(to: "delete a recovery point")
         let state = try await memberView().state
-        let (vm, replication) = try replicated(name, in: state)
-        guard replication.role == .replica else {
-            throw error(.refused, "\(name) is not a replica at this site. Delete the recovery point at the site that stores it.")
-        }
+        guard let vm = state.machines[name] else { throw error(.notFound, "There is no VM \(name). See: apus vm list") }
         if let owner = try ownerClient(state.nodes[vm.owner]?.name, in: state) {
             try await owner.call(Endpoints.deleteRecoveryPoint, name, id)
             return
         }
-        guard try await points(of: name).contains(where: { $0.id == id && $0.isPinned }) else {
+        let point = try await pointReader.points(of: vm, until: .now + .seconds(30)).first { $0.id == id }
+        guard point != nil || vm.replication?.role != .primary else {
+            throw error(
+                .refused, "This site does not store that recovery point of \(name). Delete the recovery point at the site that stores it.")
+        }
+        guard point?.isPinned == true else {
             throw error(.refused, "\(name) has no pinned recovery point with this ID. Points that are not pinned expire automatically.")
         }
         try await ReplicaStorage(runtime: runtime).deletePoint(vm.machine.definition.id, id)

@@ -21,5 +21,9 @@ extension StoredPoint {
     /// Whether the VM has not been a primary at this site since the point was stored.
     func isCurrent(for entry: ClusterMachine) throws -> Bool { try entry.isStandby && PointMetadata(self).demotions == entry.demotions }
 
-    var summary: RecoveryPoint { RecoveryPoint(id: id, capturedAt: capturedAt, receivedAt: receivedAt, isPinned: isPinned) }
+    var summary: RecoveryPoint {
+        var summary = RecoveryPoint(id: id, capturedAt: capturedAt, receivedAt: receivedAt, isPinned: isPinned)
+        summary.isApplicationConsistent = isApplicationConsistent
+        return summary
+    }
 }

@@ -28,11 +28,16 @@ actor ReplicaAccess: SitePart {
         let close: @Sendable () async throws -> Void
 
         /// An upload over a dead link keeps the store open until it times out. Another node may have owned the replica meanwhile.
-        func isValid(for entry: ClusterMachine) -> Bool { entry.epoch == disks.verified.epoch && !isDisconnected() }
+        func isValid(for entry: ClusterMachine) -> Bool {
+            let opened = disks.verified
+            return entry.epoch == opened.epoch && entry.replication?.role == opened.replication?.role && entry.demotions == opened.demotions
+                && !isDisconnected()
+        }
     }
 
     nonisolated let runtime: SiteRuntime
     nonisolated let fence = WriteFence()
+    var maintenance = JournalMaintenance.Schedule()
     private let id: UUID
     private var isLocked = false
     private var users: [UUID: User] = [:]
@@ -43,8 +48,11 @@ actor ReplicaAccess: SitePart {
 
     init(_ id: UUID, runtime: SiteRuntime) { (self.id, self.runtime) = (id, runtime) }
 
-    /// The points of the open store; nil if it is closed or outdated.
-    func openPoints(of entry: ClusterMachine) -> [StoredPoint]? { session?.isValid(for: entry) == true ? session?.store.points : nil }
+    /// The journal of the open store; nil if it is closed or outdated.
+    func openJournal(of entry: ClusterMachine) -> JournalSummary? { session?.isValid(for: entry) == true ? session?.store.summary : nil }
+
+    /// Whether an exclusive operation would neither wait nor interrupt anything.
+    var isIdle: Bool { !isLocked && users.isEmpty }
 
     /// An upload or a read that ``begin(for:preparing:body:)`` has started.
     struct Use<Value: Sendable> {
@@ -65,7 +73,8 @@ actor ReplicaAccess: SitePart {
                 await cancelUsers { $0 == .upload }
             }
             if let session, try await !session.isValid(for: replicas.entry(id)) { await cancelUsers { _ in true } }
-            try await adoptIfNeeded()
+            let isReplica = try await replicas.entry(id).replication?.role == .replica
+            if isReplica || purpose == .upload { try await adoptIfNeeded() }
             try await prepare(self)
             let open = try await openSession()
             let task = Task { try await body(open.store, open.disks) }
@@ -99,6 +108,9 @@ actor ReplicaAccess: SitePart {
         defer { unlock() }
         return try await body(self)
     }
+
+    /// Like ``exclusively(_:)``, but does nothing unless the replica is idle.
+    func ifIdle(_ body: @Sendable (isolated ReplicaAccess) async throws -> Void) async throws { if isIdle { try await exclusively(body) } }
 
     /// Ends all uploads and reads, and admits no others until ``unlock()``.
     func suspend() async throws {

@@ -39,8 +39,42 @@ struct ReplicaDisks: SitePart {
         let machine = try await entry().machine
         let variables = machine.firmwareVariables.map { [VMDisk(name: VirtualMachine.firmwareVariablesName, byteCount: $0.byteCount)] }
         let journal = try await journal()
-        return try await open(verified.isStandby ? machine.storedDisks + (variables ?? []) : [], besides: [:]) { disks in
+        return try await open(holdsPoint() ? machine.storedDisks + (variables ?? []) : [], besides: [:]) { disks in
             try await body(store(in: journal, disks: disks))
+        }
+    }
+
+    /// Opens the store without the disks.
+    func withJournal<Value: Sendable>(_ body: @Sendable (RecoveryPointStore) async throws -> Value) async throws -> Value {
+        try await body(store(in: journal(), disks: [:]))
+    }
+
+    /// Whether the disks belong to the journal. The guest of a superseded VM can run until a failback has pinned its disks.
+    private func holdsPoint() async throws -> Bool {
+        guard verified.replication?.role == .superseded else { return verified.isStandby }
+        return try await replicas.storedPoints(of: entry()).last?.isCurrent(for: verified) == true
+    }
+
+    /// Gives the disks the sizes of the point that they hold. The store must be closed. It is safe to repeat.
+    func shrink(to point: StoredPoint) async throws {
+        let current = try await entry().machine.definition.disks
+        var disks = current
+        for (index, disk) in current.enumerated() {
+            guard let size = point.diskByteCounts[disk.name], size < disk.byteCount else { continue }
+            disks[index].byteCount = size
+            if disk.isThin == true { try await resizeImage(of: disks[index]) }
+        }
+        guard disks != current else { return }
+        var machine = try await entry().machine
+        machine.definition.disks = disks
+        try await commit(machine)
+        try await freeUnusedExtents()
+    }
+
+    /// Sets the size of a thin disk's image.
+    func resizeImage(of disk: VMDisk) async throws {
+        try await ThinImage(in: bytes(of: disk.name)).resize(to: disk.byteCount, allowsShrinking: true) {
+            try await grow(disk.name, to: $0)
         }
     }
 
@@ -87,8 +121,16 @@ struct ReplicaDisks: SitePart {
         let growImage: ThinImage.Grow = { minimum in
             try await grow(disk.name, to: minimum, preferred: minimum + ThinRoom.next(after: minimum, for: disk.byteCount))
         }
-        return try await storage.open(disk, of: entry().machine, through: guarded).withWritableBytes(grow: growImage) { bytes in
-            try await open(Array(disks.dropFirst()), besides: opened.merging([disk.name: bytes]) { $1 }, body)
+        let stored = try await storage.open(disk, of: entry().machine, through: guarded)
+        let hasSnapshots = try await stored.thinImage?.hasSnapshots()
+        return try await stored.withWritableBytes(grow: growImage) { bytes in
+            var all = opened
+            if let hasSnapshots {
+                all[disk.name] = ThinReplicaDisk(base: bytes, hasSnapshots: hasSnapshots)
+            } else {
+                all[disk.name] = bytes
+            }
+            return try await open(Array(disks.dropFirst()), besides: all, body)
         }
     }
 

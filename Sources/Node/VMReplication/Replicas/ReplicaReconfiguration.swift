@@ -15,7 +15,9 @@ struct ReplicaReconfiguration: SitePart {
     private let entry: ClusterMachine
     private let wanted: VMDefinition
     /// The detached disks to free.
-    private var obsolete: [String] = []
+    private var obsolete: Set<String> = []
+    /// The removed disks to copy into the journal, because a node with an older release would free them while points need them.
+    private var copied: Set<String> = []
 
     var runtime: SiteRuntime { disks.runtime }
 
@@ -23,21 +25,28 @@ struct ReplicaReconfiguration: SitePart {
     init(_ disks: ReplicaDisks, following definition: VMDefinition) async throws {
         (self.disks, wanted) = (disks, definition)
         entry = try await disks.entry()
-        // A VM that has run here can have detached disks that were never replicated.
-        guard entry.demotions == nil, let detached = entry.machine.detached else { return }
-        let newest = try await replicas.storedPoints(of: entry).last?.diskByteCounts ?? [:]
-        obsolete = detached.map(\.name).filter { name in newest[name] == nil && !definition.disks.contains { $0.name == name } }
+        guard entry.machine.detached != nil || definition != entry.machine.definition, let journal = try await replicas.journal(of: entry)
+        else { return }
+        let kept = entry.machine.redefined(as: definition).replicatedDisks.keys
+        obsolete = JournalSpace.obsoleteDisks(of: entry, retired: journal.retiredDisks, needed: journal.neededDisks).subtracting(kept)
+        if try await !disks.currentState().hasLevel(ClusterState.recoveryLevel) { copied = journal.neededDisks.subtracting(kept) }
     }
 
-    /// Prepares the change to the definition of a recovery point.
+    /// Prepares the change to the definition of a recovery point. Newer points still need the larger disks, so call
+    /// ``ReplicaDisks/shrink(to:)`` after the revert.
     init(_ disks: ReplicaDisks, revertingTo point: StoredPoint) async throws {
         self.disks = disks
         entry = try await disks.entry()
-        wanted = try entry.definition(revertedTo: PointMetadata(point).definition, in: await disks.currentState())
+        var definition = try entry.definition(revertedTo: PointMetadata(point).definition, in: await disks.currentState())
+        for (index, disk) in definition.disks.enumerated() {
+            definition.disks[index].byteCount = max(disk.byteCount, entry.machine.storedDisk(disk.name)?.byteCount ?? 0)
+        }
+        wanted = definition
     }
 
     var isNeeded: Bool {
-        wanted != entry.machine.definition || !obsolete.isEmpty || entry.planned != nil || entry.withoutLooseRoom != entry.machine
+        wanted != entry.machine.definition || !obsolete.isEmpty || !copied.isEmpty || entry.planned != nil
+            || entry.withoutLooseRoom != entry.machine
             || entry.machine.reverting != nil || entry.machine.origin != nil
     }
 
@@ -52,9 +61,11 @@ struct ReplicaReconfiguration: SitePart {
         }
         try await disks.freeUnusedExtents()
         let shrunk = wanted.disks.filter { $0.byteCount < entry.machine.storedDisk($0.name)?.byteCount ?? 0 }.map(\.name)
-        if !(shrunk + obsolete).isEmpty {
+        let released = copied.union(shrunk).sorted()
+        if !released.isEmpty || !obsolete.isEmpty {
             try await disks.withStore { store in
-                for disk in shrunk + obsolete { try await store.releaseDisk(disk) }
+                for disk in released { try await store.releaseDisk(disk) }
+                if !obsolete.isEmpty { try await store.forgetRetiredDisks(obsolete) }
             }
         }
         try await allocate()
@@ -69,7 +80,7 @@ struct ReplicaReconfiguration: SitePart {
         try await disks.freeUnusedExtents()
     }
 
-    /// Allocates and clears new space, which can contain the data of another VM. A thin disk is enlarged when it is opened.
+    /// Allocates and clears new space, which can contain the data of another VM.
     private func allocate() async throws {
         let machine = try await disks.entry().machine
         for disk in wanted.disks {
@@ -77,7 +88,10 @@ struct ReplicaReconfiguration: SitePart {
             if disk.isThin == true, old == 0 || disk.byteCount < old {
                 let bytes = try await disks.grow(disk.name, to: ThinRoom.first(for: disk.byteCount))
                 try await ThinImage(in: bytes).make(byteCount: disk.byteCount, in: configuration.directories.state)
-            } else if disk.isThin != true, disk.byteCount > old {
+            } else if disk.isThin == true, disk.byteCount > old {
+                // If the definition changed first, a full volume could prevent the opening of the disk for a failover.
+                try await disks.resizeImage(of: disk)
+            } else if disk.byteCount > old {
                 try await clear(disks.grow(disk.name, to: disk.byteCount), from: old)
             }
         }

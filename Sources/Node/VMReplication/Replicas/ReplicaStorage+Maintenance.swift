@@ -5,16 +5,31 @@ import Executors
 import Foundation
 import Logging
 import NodeContext
-import RecoveryPoints
 import VMRuntime
 
-/// Background work: replicas leave a drained node, and a primary frees its outdated journal.
+/// Background work: replicas leave a drained node, and journals are maintained.
 extension ReplicaStorage {
     /// Runs until it is canceled.
     func run() async {
+        async let journals: Void = maintainJournals()
+        await leaveDrainedNode()
+        await journals
+    }
+
+    private func maintainJournals() async {
+        while await pause(about: .seconds(2)) {
+            guard gate.mayStart, let own = registry.nodeID, let state = await registry.state else { continue }
+            for entry in state.machines.values where entry.owner == own && entry.machine.hasJournal == true && !Task.isCancelled {
+                let id = entry.machine.definition.id
+                await JournalMaintenance(runtime: runtime, id: id).stepIfDue(entry, access(to: id))
+            }
+        }
+    }
+
+    private func leaveDrainedNode() async {
         while await pause(about: .seconds(5)) {
             guard gate.mayStart, let own = registry.nodeID, let state = await registry.state else { continue }
-            for entry in state.machines.values where entry.owner == own && (entry.isStandby || entry.machine.hasJournal == true) {
+            for entry in state.machines.values where entry.owner == own && entry.isStandby {
                 do { try await maintain(entry, in: state) } catch {
                     logger.info("replica maintenance failed, will retry later", metadata: ["vm": "\(entry.name)", "reason": "\(error)"])
                 }
@@ -42,9 +57,7 @@ extension ReplicaStorage {
     private func maintain(_ entry: ClusterMachine, in state: ClusterState) async throws {
         let id = entry.machine.definition.id
         guard entry.machine.isIncomplete != true, let vm = tools.handle(of: entry.name), await !vm.isMigrating else { return }
-        if !entry.isStandby {
-            if entry.replication?.move == nil, try await !storedPoints(of: entry).contains(where: \.isPinned) { try await freeJournal(id) }
-        } else if state.nodes[entry.owner]?.service != .active {
+        if state.nodes[entry.owner]?.service != .active {
             // Earlier reassignments of this round have changed the load.
             let current = try await currentState()
             guard let target = ReplicaAdmission.node(for: id, in: current), target != entry.owner else { return }
@@ -52,20 +65,8 @@ extension ReplicaStorage {
         }
     }
 
-    private func freeJournal(_ id: UUID) async throws {
-        try await withBothLocks(id, "Freeing the journal") { access in
-            let disks = try await access.disks()
-            var entry = try await disks.entry()
-            guard !entry.isStandby, entry.replication?.move == nil, entry.machine.moves == nil, await !disks.vm.isMigrating else {
-                return
-            }
-            entry.machine.hasJournal = nil
-            try await disks.commit(entry.machine)
-            try await disks.freeUnusedExtents()
-        }
-    }
-
-    private func withBothLocks(
+    /// Runs `body` under the operation lock of the VM, while nothing else uses its journal.
+    func withBothLocks(
         _ id: UUID, _ doing: String, _ body: @Sendable (isolated ReplicaAccess) async throws -> Void
     ) async throws(APIError) {
         guard let vm = tools.handle(of: try await entry(id).name) else {

@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import ClusterRules
 import DiskImages
 import Foundation
 import NodeContext
@@ -11,12 +12,19 @@ import VMRuntime
 struct ReplicaStorage: SitePart {
     let runtime: SiteRuntime
 
-    /// The points of a VM, oldest first. A primary has only pinned points. The call does not wait for an upload.
+    /// The points of a VM, oldest first. A primary has only pinned points, unless its failover is uncommitted.
+    /// The call does not wait for an upload.
     func points(_ id: UUID) async throws(APIError) -> [RecoveryPoint] {
         guard let entry = await registry.state?.machine(withID: id) else { return [] }
         return try await translating("Listing the recovery points of \(entry.name)") {
-            try await storedPoints(of: entry).filter { try $0.isPinned || $0.isCurrent(for: entry) }.map(\.summary)
+            try await storedPoints(of: entry).filter { try $0.isPinned || entry.uncommittedFailover != nil || $0.isCurrent(for: entry) }
+                .map(\.summary)
         }
+    }
+
+    /// The definition that a VM gets from a point, by default the newest.
+    func definition(of point: UUID?, for entry: ClusterMachine) async throws -> VMDefinition {
+        try await entry.definition(revertedTo: PointMetadata(find(point, of: entry)).definition, in: currentState())
     }
 
     /// Ends any upload, and reverts the disks and the definition to a point. Call it before the log makes the replica a primary.
@@ -35,6 +43,7 @@ struct ReplicaStorage: SitePart {
                 try await disks.preservePinnedPoints(in: store)
                 try await store.revert(to: target.id)
             }
+            try await disks.shrink(to: target)
             access.holdUploads(for: disks.verified)
             return target.summary
         }
@@ -62,15 +71,21 @@ struct ReplicaStorage: SitePart {
         }
     }
 
-    /// Deletes a point. The newest point of a replica is only unpinned.
+    /// Deletes a point, and starts to free its space. The newest point of a replica is only unpinned.
     func deletePoint(_ id: UUID, _ point: UUID) async throws(APIError) {
-        try await exclusively(id, "Deleting a recovery point") { access in
+        try await withBothLocks(id, "Deleting a recovery point") { access in
             let disks = try await access.disks(enforcingQuota: false)
-            _ = try await find(point, of: disks.verified)
-            try await disks.withStore { store in
-                if try store.basePoint?.isCurrent(for: disks.verified) == false { try await store.detach() }
-                if store.points.contains(where: { $0.id == point }) { try await store.delete(point) }
+            let entry = disks.verified
+            guard await !disks.vm.isMigrating, entry.replication?.move == nil else {
+                throw error(.busy, "\(entry.name) is being migrated. Try again after the migration.")
             }
+            guard entry.uncommittedFailover?.point != point else {
+                throw error(.refused, "\(entry.name) has failed over to this point. First run: apus replica commit \(entry.name)")
+            }
+            _ = try await find(point, of: entry)
+            try await disks.withJournal { try await $0.delete(point) }
+            access.maintenance = JournalMaintenance.Schedule()
+            await JournalMaintenance(runtime: runtime, id: id).step(access)
         }
     }
 
@@ -82,10 +97,13 @@ struct ReplicaStorage: SitePart {
     }
 
     /// All points in the journal, including those that a guest's writes have invalidated.
-    func storedPoints(of entry: ClusterMachine) async throws -> [StoredPoint] {
-        if let points = await replicaTable[entry.machine.definition.id]?.openPoints(of: entry) { return points }
-        guard entry.machine.hasJournal == true else { return [] }
-        return try await RecoveryPointStore.points(in: storage.bytes(of: entry.machine.extents(of: VirtualMachine.journalName)))
+    func storedPoints(of entry: ClusterMachine) async throws -> [StoredPoint] { try await journal(of: entry)?.points ?? [] }
+
+    /// Describes the journal of a VM, if it has one. The call does not wait for an upload.
+    func journal(of entry: ClusterMachine) async throws -> JournalSummary? {
+        if let open = await replicaTable[entry.machine.definition.id]?.openJournal(of: entry) { return open }
+        guard entry.machine.hasJournal == true else { return nil }
+        return try await RecoveryPointStore.summary(of: storage.bytes(of: entry.machine.extents(of: VirtualMachine.journalName)))
     }
 
     /// Runs `body` while no upload or reader uses the replica.

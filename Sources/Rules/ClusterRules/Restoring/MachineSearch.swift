@@ -65,6 +65,11 @@ struct MachineSearch {
         // The guest may have run since the backup. The owner frees the memory images that still exist.
         (found.savedState, found.snapshots, found.isPaused) = (nil, nil, nil)
         for (disk, extent) in found.machine.extents.sorted(by: { $0.key < $1.key }) {
+            if disk == VirtualMachine.journalName {
+                // A journal may have returned its last extents since the backup.
+                let present = Set(volumes.rooms(named: VirtualMachine.extentName(former.name, disk)).map(\.named.extent))
+                found.machine.place(disk, at: [extent] + found.machine.extents(of: disk).dropFirst().prefix(while: present.contains))
+            }
             if disk == VirtualMachine.journalName, !former.isStandby {
                 // A primary frees its journal, and does not need it to run.
                 do { try follow(disk, of: &found) } catch {

@@ -116,7 +116,7 @@ public struct ReplicaMapping: Sendable {
 }
 
 extension ClusterMachine {
-    /// The definition of a replica after a revert to a recovery point. The VM keeps its name, disks do not shrink, and images and
+    /// The definition of a replica after a revert to a recovery point. The VM keeps its name and its provisioning, and images and
     /// networks that no longer exist are not used.
     public func definition(revertedTo old: VMDefinition, in state: ClusterState) -> VMDefinition {
         var definition = old
@@ -127,7 +127,7 @@ extension ClusterMachine {
         }
         for (index, disk) in old.disks.enumerated() {
             guard let stored = machine.storedDisk(disk.name) else { continue }
-            (definition.disks[index].byteCount, definition.disks[index].isThin) = (max(disk.byteCount, stored.byteCount), stored.isThin)
+            definition.disks[index].isThin = stored.isThin
         }
         return definition
     }
