@@ -16,6 +16,7 @@ struct SecondSiteTests {
             try await pair(hq, dr)
             try await replicate(hq)
             try await testFailover(dr)
+            try await rehearse(dr)
             try await failOver(dr)
             try await failBack(hq)
             try await move(from: dr, to: hq)
@@ -84,6 +85,22 @@ struct SecondSiteTests {
         try await dr.browser.click(.radio, "web1-test")
         try await dr.browser.click(.button, "End test…")
         try await dr.browser.click(.button, "Delete copy")
+        try await dr.browser.see("Recovery points of web1", within: .seconds(60))
+    }
+
+    /// The guest never responds, so the rehearsal runs until it is removed.
+    private func rehearse(_ dr: ConsoleStage) async throws {
+        try await dr.browser.click(.link, "Schedule rehearsal…")
+        try await dr.browser.see("Start time")
+        try await dr.browser.choose("Saturday", from: "Day")
+        try await dr.browser.click(.button, "Save")
+        try await dr.browser.see(row: "weekly", "No result yet", "Every Saturday at 04:00")
+        try await dr.browser.click(.button, "Rehearse now")
+        try await dr.browser.see("Test copy from hq", within: .seconds(60))
+        try await dr.browser.picture("rehearsal")
+        try await dr.browser.click(.button, "Remove rehearsal…")
+        try await dr.browser.click(.button, "Remove")
+        try await dr.browser.see("No rehearsal is scheduled")
         try await dr.browser.see("Recovery points of web1", within: .seconds(60))
     }
 

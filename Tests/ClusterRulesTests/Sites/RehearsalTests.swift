@@ -151,7 +151,7 @@ struct RehearsalTests {
 
     @Test("After commands in any order, a new leader removes exactly the copies of rehearsals", arguments: UInt64(0)..<100)
     mutating func cleanup(seed: UInt64) throws {
-        var random = SeededRandom(seed: seed)
+        var random = SeededGenerator(seed: seed)
         var ids = [UUID()]
         var kept: Set = [replica.name]
         for step in 0..<60 {

@@ -60,7 +60,7 @@ struct SiteRehearsalTests {
 
             try await startRehearsal(at: dr)
             let leader = try #require(try await dr.json("cluster status", as: ClusterStatusReport.self).leader)
-            try await dr.stage.powerOff([leader.rawValue])
+            try await dr.stage.powerOff([leader])
             #expect(try await eventually(within: 120, every: 500) { try await status(at: dr).abortReason?.contains("leader") == true })
             try await sites.heal()
             #expect(try await awaitCleanup(at: dr).verdict == .pending)

@@ -40,16 +40,19 @@ struct RehearsalCoordinator: SitePart {
         case .queue(let name): await submit(.queue(name: name, id: UUID()))
         case .perform(let run): if await submit(.start(id: run.id)) { await perform(run) }
         case .abort(let run): await submit(.abort(id: run.id, reason: Self.interruption, retries: true))
-        case .cleanUp:
-            if await !SiteFailover(service: service, runtime: runtime).removeRehearsalCopies(in: state) {
-                _ = await clock.sleep(for: .seconds(10))
-            } else if let run = state.rehearsals?.run {
-                await submit(.close(id: run.id))
-            }
+        case .cleanUp: await cleanUp(state)
         }
     }
 
-    /// The job only follows the log, and the work ends with it. Inside a job, the test failover would refuse a cancellation.
+    private func cleanUp(_ state: ClusterState) async {
+        if await !SiteFailover(service: service, runtime: runtime).removeRehearsalCopies(in: state) {
+            _ = await clock.sleep(for: .seconds(10))
+        } else if let run = state.rehearsals?.run {
+            await submit(.close(id: run.id))
+        }
+    }
+
+    /// The work runs outside its job, because a test failover refuses the cancellation of its job once it copies the last VMs.
     private func perform(_ run: RehearsalRun) async {
         guard let schedule = await registry.state?.rehearsals?[run.name]?.schedule else { return }
         let job = Job(
@@ -60,30 +63,37 @@ struct RehearsalCoordinator: SitePart {
                 throw error(.refused, "\(node) could not record the cancellation. See: apus cluster status")
             }
         }
-        jobs.start(job) { try await awaitEnd(of: run, job) }
+        let (outcomes, continuation) = AsyncStream.makeStream(of: Result<NoContent, APIError>.self)
+        jobs.start(job) {
+            for await outcome in outcomes { return try outcome.get() }
+            throw CancellationError()
+        }
         let runner = RehearsalRunner(job: job, service: service, runtime: runtime)
-        await withDiscardingTaskGroup { group in
+        let outcome: Result<NoContent, APIError> = await withDiscardingTaskGroup { group in
             group.addTask {
                 let result = await runner.run(schedule.vms)
                 while !Task.isCancelled, await !submit(.complete(result: result)), await clock.sleep(for: .seconds(1)) {}
             }
-            await job.wait()
-            group.cancelAll()
+            defer { group.cancelAll() }
+            return await awaitEnd(of: run, job)
         }
+        job.report(JobProgress(step: "Removing the copies"))
+        if let state = await log.stateToLead(), state.rehearsals?.run?.phase == .cleanup { await cleanUp(state) }
+        continuation.yield(outcome)
     }
 
-    private func awaitEnd(of run: RehearsalRun, _ job: Job) async throws(APIError) -> NoContent {
+    /// Waits until the log ends the rehearsal, or this node is no longer the leader.
+    private func awaitEnd(of run: RehearsalRun, _ job: Job) async -> Result<NoContent, APIError> {
         while await clock.sleep(for: .milliseconds(250)), let state = await log.stateToLead() {
             if state.isRehearsalRunning(run.id) { continue }
             let record = state.rehearsals?[run.name]
             guard let result = record?.result, result.id == run.id else {
                 job.markCanceled()
-                throw error(.refused, record?.abort?.reason ?? "Rehearsal \(run.name) was removed.")
+                return .failure(error(.refused, record?.abort?.reason ?? "Rehearsal \(run.name) was removed."))
             }
-            if let problem = result.problem { throw error(.failed, problem) }
-            return NoContent()
+            return result.problem.map { .failure(error(.failed, $0)) } ?? .success(NoContent())
         }
-        throw error(.failed, Self.interruption)
+        return .failure(error(.failed, Self.interruption))
     }
 
     /// Returns whether the log has applied the change.

@@ -24,6 +24,8 @@ actor RehearsalRunner {
             job.report(JobProgress(step: "Copying the replicas"))
             let copyStart = site.clock.now
             let replicas = try await site.select(SiteFailoverRequest(vms: vms), role: .replica)
+                .filter { vms.names != nil || $0.replication?.isStale != true }
+            guard !replicas.isEmpty else { throw APIError(.refused, "The selected replicas are no longer updated. See: apus replica list") }
             let copies = try await site.createCopies(of: replicas, point: nil)
             try Task.checkCancellation()
             for (replica, copy) in zip(replicas, copies) {

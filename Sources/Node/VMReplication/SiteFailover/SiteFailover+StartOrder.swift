@@ -44,7 +44,8 @@ extension SiteFailover {
             var result = result
             result.node = outcome.node ?? result.node
             let retry = state.machines[result.vm]?.uncommittedFailover == nil ? "run: apus vm start \(result.vm)" : "repeat the failover."
-            result.problem = outcome.problem.map { "The disks of \(outcome.vm) are ready, but it did not start. \($0) To retry, \(retry)" }
+            let advice = rehearsal == nil ? " To retry, \(retry)" : ""
+            result.problem = outcome.problem.map { "The disks of \(outcome.vm) are ready, but it did not start. \($0)\(advice)" }
             return result
         }
     }

@@ -161,6 +161,7 @@ struct SiteFailover: SitePart {
 
     private func send(_ step: SiteFailoverStep, toOwnerOf entry: ClusterMachine) async -> SiteFailoverResult {
         do {
+            if rehearsal != nil { try Task.checkCancellation() }
             let state = try await currentState()
             guard let owner = state.machine(withID: step.vm).flatMap({ state.nodes[$0.owner] }), owner.presence == .up else {
                 throw error(.unreachable, "The node of \(entry.name) is down. Try again when the cluster has reassigned the VM.")
