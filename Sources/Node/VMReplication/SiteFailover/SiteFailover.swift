@@ -60,11 +60,19 @@ struct SiteFailover: SitePart {
             await ClaimExchange(runtime: runtime).ask(
                 site, announcing: OwnershipReport(of: state, for: site), within: ClaimExchange.stopTimeout + .seconds(5))
         }
-        return try await startInOrder(promoted, on: prepareNodes(for: promoted, planned: assessment.placement)) + omitted
+        let placement = try await prepareNodes(for: promoted, planned: assessment.placement)
+        // A VM that --force has promoted without a node must not take the memory of another VM.
+        let startable = promoted.map { result -> SiteFailoverResult in
+            guard result.problem == nil, let problem = placement.problems[result.vm] else { return result }
+            var result = result
+            result.problem = "\(result.vm) has failed over, but did not start: \(problem) Correct this and repeat the command."
+            return result
+        }
+        return try await startInOrder(startable, on: placement.nodes) + omitted
     }
 
-    /// Returns the node for each promoted VM, and powers off the test copies that hold its memory.
-    private func prepareNodes(for promoted: [SiteFailoverResult], planned: ReplicaPlacement) async throws -> [VMName: NodeName] {
+    /// Places the promoted VMs, and powers off the test copies that hold their memory.
+    private func prepareNodes(for promoted: [SiteFailoverResult], planned: ReplicaPlacement) async throws -> ReplicaPlacement {
         let state = try await currentState()
         let vms = promoted.filter { $0.problem == nil }.compactMap { state.machines[$0.vm] }.filter { $0.desired == .stopped }
         // The promotion can take long enough for the nodes to change.
@@ -76,7 +84,7 @@ struct SiteFailover: SitePart {
                 recordEvent(copy, "The test copy \(copy) was powered off, because a failover needs its memory.", .warning)
             } catch { recordEvent(copy, "A failover could not power off the test copy \(copy). \(error.message)", .warning) }
         }
-        return placement.nodes
+        return placement
     }
 
     private func failBack(_ request: SiteFailoverRequest) async throws -> [SiteFailoverResult] {
