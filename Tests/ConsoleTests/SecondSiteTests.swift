@@ -108,7 +108,7 @@ struct SecondSiteTests {
         try await dr.browser.click(.link, "Fail over…")
         try await dr.browser.click(.button, "Show data loss")
         try await dr.browser.see(row: "web1", "VM is running", "Skipped")
-        try await dr.browser.click(.checkbox, "Also take over VMs that are running")
+        try await dr.browser.click(.checkbox, "Also take over VMs that are running or cannot start yet")
         try await dr.browser.see(row: "web1", "Up to", "Ready")
         try await dr.browser.see("After the failover, replication stops")
         try await dr.browser.click(.checkbox, "I accept the data loss")

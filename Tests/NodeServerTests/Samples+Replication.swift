@@ -24,10 +24,13 @@ extension Samples {
         status?.health = .ok
         status?.lagSeconds = 12.5
         status?.progress = ReplicationProgress()
+        status?.siteFailover = ProtectionStatus(.protected, destination: n1)
+        var inspected = siteFailover
+        inspected.details = RecoveryPointDetails(definition: definition)
         let statuses: [ReplicaStatus] = status.map { [$0] } ?? []
         let point = UUID(uuid: (1, 0, 0, 0, 0, 0, 0x40, 0, 0x80, 0, 0, 0, 0, 0, 0, 1))
         return [
-            statuses, [ReplicationRuleStatus(ReplicationRule(tag: tag, site: id, settings: settings), in: ClusterState())],
+            inspected, statuses, [ReplicationRuleStatus(ReplicationRule(tag: tag, site: id, settings: settings), in: ClusterState())],
             AddReplicasRequest(selection: VMSelection(tag: tag), site: SiteName(unchecked: "dr"), options: .init(intervalSeconds: 60)),
             RemoveReplicasRequest(selection: VMSelection(names: [machine.name]), deletesReplicas: true),
             [RecoveryPoint(id: point, capturedAt: moment, receivedAt: moment, isPinned: true)],

@@ -429,6 +429,7 @@ interface NetworkReach {
   bytesPerSecond?: number  // Traffic that the node's VMs send and receive in the network.
   hostVLANs?: number[]
   isUnlinked?: boolean  // True if the uplink currently has no link.
+  lacksTrunks?: boolean  // True if VMs have VLAN trunks on the uplink, but the bridge cannot provide them.
   problem?: string
 }
 
@@ -612,6 +613,7 @@ interface ReplicaStatus {
   role: ReplicationRole
   settings: ReplicationSettings
   site: string  // Name of the other site, or its ID if the pairing was revoked.
+  siteFailover?: ProtectionStatus  // Whether the site of the replica could start it together with the other replicas.
 }
 
 type ReplicationHealth = 'ok' | 'syncing' | 'failing' | 'late' | 'unknown' | 'inactive'
@@ -684,6 +686,9 @@ interface SharedDiskStatus {
 
 interface SiteFailoverPlan {
   dataLossSeconds?: number  // The age of the recovery point. It lacks all later writes.
+  isApplicationConsistent?: boolean
+  isSkipped?: boolean  // True for a stale replica that was not selected by name. Its problem is not a failure.
+  node?: string  // The node that would start the VM.
   point?: string  // The ID of the recovery point.
   primary: 'running' | 'stopped' | 'unreachable' | 'unpaired'  // The state of the VM at the primary site.
   problem?: string  // Why the VM cannot fail over. Absent if it can.
@@ -694,6 +699,7 @@ interface SiteFailoverPlan {
 
 interface SiteFailoverResult {
   dataLossSeconds?: number  // The age of the recovery point. It lacks all later writes.
+  isSkipped?: boolean  // True for a stale replica that was not selected by name. Its problem is not a failure.
   node?: string
   point?: string  // The ID of the recovery point.
   problem?: string  // Why the operation failed for this VM. Absent on success.

@@ -212,13 +212,18 @@ struct ProtectionEventTests {
         #expect(cluster.state.backupWarnings(at: now).map { warning in problems.count { warning.hasPrefix($0.message) } } == [1, 1])
     }
 
-    @Test("A replica protects only while its lag is known and within the limit")
+    @Test("A replica protects only while its lag is known and within the limit, and it could start")
     func replicas() throws {
         var cluster = try ProtectedCluster()
         cluster.state.machines[vm1]?.replication = .init(site: StateFixture.uuid(9), role: .primary, generation: 1, settings: .init())
         #expect(cluster.assess().report.verdict == .unknown)
         let vm = try #require(cluster.state.machines[vm1])
         var status = try #require(ReplicaStatus(vm, in: cluster.state))
+        status.health = .ok
+        for state in [nil, ProtectionStatus.State.unknown, .unprotected, .protected] {
+            status.siteFailover = state.map { ProtectionStatus($0) }
+            #expect(status.protection(measuredAt: Date()).state == state ?? .unknown)
+        }
         for (lag, verdict) in [(20.0, ProtectionVerdict.ok), (500, .warning)] {
             status.lagSeconds = lag
             status.health = status.health(isLate: false)
