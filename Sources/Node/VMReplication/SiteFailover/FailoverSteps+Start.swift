@@ -17,7 +17,7 @@ extension FailoverSteps {
         // The promotion may have happened on another node, or before a reboot.
         if entry.replication?.role == .primary { ClearanceFile(runtime: runtime).add(SiteClearance(vms: [id])) }
         if vm.process == nil {
-            try await restrictIfNeeded(entry, to: planned ?? node)
+            if entry.replication?.role == .primary { try await restrictIfNeeded(entry, to: planned ?? node) }
             if let planned, let peer = peers.client(of: planned), await move(vm, to: planned) {
                 return try await peer.call(Endpoints.siteFailoverStep, body: SiteFailoverStep(.start, vm: id))
             }
