@@ -27,8 +27,12 @@ public enum SiteMoveRules {
         if entry.planned != nil { reasons.append("\(vm) has pending changes, which would be lost. Restart it first to apply them.") }
         if entry.machine.detached != nil, entry.uncommittedFailover != nil {
             reasons.append("\(vm) has detached disks that its recovery points may need. First run: apus replica commit \(vm)")
-        } else if entry.machine.detached != nil {
-            reasons.append("\(vm) has detached disks, which do not move to another site. Attach or delete them first.")
+        } else {
+            for disk in entry.machine.detached ?? [] {
+                reasons.append(
+                    "The detached disk \(disk.name) cannot move to another site. Attach it with `apus vm set \(vm) "
+                        + "disk.\(disk.name)=\(disk.byteCount >> 20)MiB`, or delete it with: apus vm delete-disk \(vm) \(disk.name)")
+            }
         }
         if isLive, definition.cdroms?.contains(where: { $0.image != nil }) == true {
             reasons.append("CD-ROM images do not move to another site. Empty the drive first: apus vm set \(vm) cdrom=empty")

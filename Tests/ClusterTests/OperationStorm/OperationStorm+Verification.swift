@@ -108,7 +108,7 @@ extension OperationStorm {
         for status in statuses.values {
             let machine = status.machine
             for extent in machine.namedExtents where unused.remove(extent) == nil { found.append("no volume lists \(extent)") }
-            let disks = machine.definition.disks + (status.planned?.disks ?? [])
+            let disks = machine.definition.disks + (machine.detached ?? []) + (status.planned?.disks ?? [])
             let others = Set(machine.extents.keys).subtracting(disks.map(\.name))
             guard !others.isEmpty else { continue }
             let snapshots = try await client.call(Endpoints.snapshots, machine.name).count { $0.memoryByteCount != nil }

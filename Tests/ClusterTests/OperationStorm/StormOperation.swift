@@ -89,6 +89,11 @@ struct StormOperation {
                 ($0.planned ?? $0.machine.definition).disks.count == 3
             }
         },
+        Self("delete-disk", when: \.vm.hasExtraDisk) { call in
+            guard try await call.apus("vm set \(call.vm) disk.extra=none") else { return }
+            try await call.apus("vm delete-disk \(call.vm) extra --yes") { $0.machine.extents["extra"] == nil }
+            try await call.reuseSpace()
+        },
         Self("set-limit") { call in
             let limit = call.pick(Array(1_000..<2_000))
             try await call.apus("vm set \(call.vm) iops.root=\(limit)") {
@@ -202,6 +207,7 @@ extension VMModel {
     fileprivate var canBeDeleted: Bool { !isReplicated && (isStopped || powerChanges > 0) }
     fileprivate var mayBeStopped: Bool { !isRunning || powerChanges > 0 }
     fileprivate var canAddDisk: Bool { definedDisks.count == 2 }
+    fileprivate var hasExtraDisk: Bool { definedDisks.count == 3 }
     fileprivate var canTakeSnapshot: Bool { isThin && snapshots.count < 3 }
 }
 

@@ -93,7 +93,7 @@ public struct OpenAPIDocument: Hashable, Sendable, Codable, Described {
 
     private static func schema(ofParameter name: String) -> Schema {
         switch name {
-        case "name", "label": .operatorName
+        case "name", "label", "disk": .operatorName
         case "user": UserName.schema
         case "after", "event", "from", "hours": .unsigned
         case "agent": .text(pattern: "^fence_[a-z0-9_]+$")

@@ -160,6 +160,15 @@ package final class KernelDiskPath: DiskPath {
         }
     }
 
+    /// Removes the device of a detached disk. Fails while a process has it open.
+    func removeDevice(of disk: String, machine: UUID) async throws {
+        let name = Self.prefix(machine) + disk
+        try await gate.run { () async throws in
+            state.withLock { $0.devices[name] = nil }
+            if MappedDeviceState.all(beginningWith: name).contains(where: { $0.name == name }) { try await MappedDevice.remove(name) }
+        }
+    }
+
     private func removeDevices(of machine: UUID) async throws {
         try await gate.run { () async throws in
             guard state.withLock({ $0.closed.contains(machine) }) else { return }

@@ -297,6 +297,11 @@ package actor StorageAccess {
         return exports
     }
 
+    /// Ends QEMU's access to a detached disk before its space is freed. `apus-diskd` already exports only the attached disks.
+    package func revokeAccess(toDetachedDisk disk: String, of machine: UUID) async throws {
+        try await (dataPath as? KernelDiskPath)?.removeDevice(of: disk, machine: machine)
+    }
+
     /// No QEMU of the machine is here any more.
     package nonisolated func detached(_ machine: UUID) {
         do { try dataPath?.close(machine) } catch {

@@ -15,6 +15,7 @@ enum DiskDeletion {
             do {
                 let machine = try await Snapshots.finishSnapshots(vm)
                 try await check(vm, disk: disk)
+                try await vm.storage.revokeAccess(toDetachedDisk: disk, of: machine.definition.id)
                 try await vm.commit(machine.removingDetachedDisk(disk), completing: Endpoints.deleteDisk.description)
             } catch { throw vm.translate(error, while: "Deleting a disk of \(vm.name)") }
             vm.recordEvent(vm.name, "The detached disk \(disk) of \(vm.name) was deleted.")

@@ -20,6 +20,13 @@ struct DeleteDisk: RemoteCommand {
     @Flag(help: "Do not ask for confirmation.") var yes = false
     @OptionGroup var connection: ConnectionOptions
 
+    /// The name becomes part of the request path.
+    func validate() throws {
+        guard disk.wholeMatch(of: /[a-z0-9-]+/) != nil else {
+            throw ValidationError("A disk name consists of lowercase letters, digits and hyphens. See: apus vm show \(name)")
+        }
+    }
+
     func run(asking client: NodeClient) async throws {
         if !yes { try Question(text: "Delete disk \(disk) of \(name) and all its data?", refusal: "The disk was not deleted.").confirm() }
         try await client.call(Endpoints.deleteDisk, name, disk)
