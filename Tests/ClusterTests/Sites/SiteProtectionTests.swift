@@ -3,6 +3,7 @@ import ClusterModel
 import Foundation
 import Lab
 import LabTesting
+import NodeClient
 import Testing
 
 @Suite("Protection across restores and site moves", .enabled(if: geteuid() == 0, "The lab needs root."))
@@ -22,8 +23,12 @@ struct SiteProtectionTests {
 
             // After a purge, only the backup has the settings.
             #expect(try await hq.attempt("vm delete web1 --yes --purge").errors.contains("Site dr keeps the replica"))
-            try await hq.apus("backup restore web1 --stopped")
+            let points = try await dr.client().call(Endpoints.recoveryPoints, guest.name).map(\.id)
+            #expect(try await hq.attempt("backup restore web1 --stopped").errors.contains("apus replica remove web1"))
             #expect(try await hq.status(of: guest.name)?.policy?.priority == .high)
+            #expect(try await hq.attempt("replica sync web1").errors.contains("apus replica remove web1"))
+            #expect(try await dr.client().call(Endpoints.recoveryPoints, guest.name).first?.id == points.first)
+            try await dr.apus("replica remove web1 --yes")
             try await hq.apus("replica sync web1")
 
             // The deleted VM keeps its UUID and its replica.
@@ -32,7 +37,9 @@ struct SiteProtectionTests {
             #expect(try await hq.status(of: guest.name)?.policy?.priority == .high)
             #expect(try await hq.attempt("replica sync web1").errors.contains("apus replica remove web1"))
             try await hq.apus("vm start web1")
-            #expect(try await dr.attempt("replica failover --all --yes").errors.contains("has deleted web1"))
+            _ = try await dr.attempt("replica failover --all --yes")
+            #expect(try await dr.attempt("replica failover web1 --yes").errors.contains("has deleted web1"))
+            #expect(try await dr.status(of: guest.name)?.replication?.role == .replica)
             try await hq.apus("vm stop web1 --force")
             try await dr.apus("replica remove web1 --yes")
             try await hq.apus("replica sync web1")

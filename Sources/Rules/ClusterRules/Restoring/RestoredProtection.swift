@@ -23,6 +23,9 @@ public struct RestoredProtection: Hashable, Sendable {
         let isOriginalPresent = vm.id != original.id && state.machine(withID: original.id) != nil
         let lastName = state.deletedMachines?.first { $0.machine.definition.id == original.id }?.machine.name ?? original.name
         isCopy = vm.name != lastName && (isOriginalPresent || state.machines[lastName] != nil)
+        if !isOriginalPresent, let moved = state.knownRelocations.last(where: { $0.id == original.id && $0.hasLeft }) {
+            warnings.append("\(moved.name) has moved to site \(moved.site). Make sure that it is off there before \(vm.name) runs here.")
+        }
         guard let former else {
             warnings.append(
                 "The backup has no readable record of the high availability policy and the replication of \(original.name). "
