@@ -105,7 +105,10 @@ extension SiteFailover {
         if entry.isStandby {
             plan.warnings? += verdict.warnings
             plan.problem = verdict.problem ?? plan.problem
-            if request.vms.names == nil, let reason = verdict.skipReason { (plan.problem, plan.isSkipped) = (reason, true) }
+            if request.vms.names == nil, let reason = verdict.skipReason {
+                plan.problem = [reason, verdict.problem].compactMap(\.self).joined(separator: " ")
+                plan.isSkipped = true
+            }
         } else if found == nil {
             let action = entry.desired == .running ? "keeps running" : "starts with its current disks"
             plan.warnings?.append("\(entry.name) has already failed over, and \(action).")
