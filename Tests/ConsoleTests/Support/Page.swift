@@ -13,7 +13,7 @@ struct Page: CustomStringConvertible, Sendable {
         "add-image", "networks", "events", "reports", "validate", "users", "users/anna/change", "users/anna/token", "add-user", "receivers",
         "add-receiver", "password", "maintenance", "update-hosts", "restore", "machines/nobody",
         "tasks", "what-if?nodes=n2", "balancing", "apply", "machines/web1/convert-disks",
-        "replication", "replicate", "site-token", "add-site", "site-move", "site-failover",
+        "replication", "replicate", "rehearsal", "site-token", "add-site", "site-move", "site-failover",
     ].map { Page(address: $0) }
 
     /// Nothing on the page waits for an answer.
