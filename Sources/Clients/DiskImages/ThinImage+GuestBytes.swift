@@ -73,6 +73,11 @@ extension ThinImage {
     /// The same image, for snapshot operations whose tables may need more space.
     public func growing(with grow: @escaping Grow) -> ThinImage { ThinImage(in: GrowingBytes(room, grow: grow)) }
 
+    /// The size that the guest sees, from `size` in the header.
+    public func guestByteCount() async throws -> UInt64 {
+        try await room.read(at: 0, count: 4_096)[24..<32].reduce(0) { $0 << 8 | UInt64($1) }
+    }
+
     /// Runs `qemu-nbd` for one client.
     private static func export(_ space: GrowingBytes, writable: Bool, snapshot: String?, listener: Int32) async throws {
         // The confined process cannot create a socket, so it inherits the listener as descriptor 3. See sd_listen_fds(3).

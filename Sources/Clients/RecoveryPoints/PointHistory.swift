@@ -99,7 +99,7 @@ final class PointHistory {
 
     /// Removes the points that have expired and have no reader, without a checkpoint.
     func expire(now: Date) async throws {
-        for point in catalog.points where point.id != catalog.base && !Retention.keeps(point, now: now) && shared.beginRemoval(point.id) {
+        for point in Retention.expired(among: catalog.points, now: now) where point.id != catalog.base && shared.beginRemoval(point.id) {
             try await remove(at: catalog.index(of: point.id))
         }
     }

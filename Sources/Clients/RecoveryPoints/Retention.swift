@@ -11,7 +11,11 @@ enum Retention {
         return isFirst && keep > .zero ? now.addingTimeInterval(keep / .seconds(1)) : nil
     }
 
-    static func keeps(_ point: StoredPoint, now: Date) -> Bool { point.isPinned || now < point.keepUntil ?? .distantPast }
+    /// The points that are no longer retained. The newest application-consistent point stays for at least an hour.
+    static func expired(among points: [StoredPoint], now: Date) -> [StoredPoint] {
+        let consistent = points.last { $0.isApplicationConsistent == true && now < $0.receivedAt + 3_600 }
+        return points.filter { !$0.isPinned && $0.id != consistent?.id && now >= $0.keepUntil ?? .distantPast }
+    }
 
     private static func hour(of date: Date) -> Double { (date.timeIntervalSince1970 / 3_600).rounded(.down) }
 }

@@ -23,7 +23,7 @@ extension Endpoints {
         allowsTagLimitedUsers: true, deadline: .seconds(60))
     /// `apus replica points --delete`.
     public static let deleteRecoveryPoint = Endpoint<NoContent, NoContent>(
-        .delete, "/v1/machines/{name}/recovery-points/{point}", "Delete a pinned recovery point of a replica", for: .operators,
+        .delete, "/v1/machines/{name}/recovery-points/{point}", "Delete a pinned recovery point of a VM", for: .operators,
         role: .administrator, deadline: .seconds(600), task: { "Deleting a recovery point of \($1)" })
     /// `apus replica sync`.
     public static let syncReplica = Endpoint<NoContent, ReplicaSyncResult>(

@@ -60,9 +60,12 @@ struct ReplicaDisks: SitePart {
         let current = try await entry().machine.definition.disks
         var disks = current
         for (index, disk) in current.enumerated() {
-            guard let size = point.diskByteCounts[disk.name], size < disk.byteCount else { continue }
+            guard let size = point.diskByteCounts[disk.name], size <= disk.byteCount else { continue }
             disks[index].byteCount = size
-            if disk.isThin == true { try await resizeImage(of: disks[index]) }
+            // After an interrupted enlargement, an image is larger than the definition.
+            if disk.isThin == true, try await ThinImage(in: bytes(of: disk.name)).guestByteCount() > size {
+                try await resizeImage(of: disks[index])
+            }
         }
         guard disks != current else { return }
         var machine = try await entry().machine

@@ -127,22 +127,18 @@ struct FailoverSteps: SitePart {
     private func createCopy(of entry: ClusterMachine, at pointID: UUID?, _ step: SiteFailoverStep) async throws -> SiteFailoverResult {
         let (original, maker) = (entry.machine.definition, service.maker)
         let name = try step.copyName ?? VMName("\(original.name)-test")
-        let definition = TestCopy.definition(of: original, named: name, id: UUID())
-        try DefinitionRules.check(definition)
-        try await maker.checkIsNew(definition)
         return try await replicas.withPoint(original.id, pointID) { point, disks in
-            var copy = definition
-            // A disk may have been added since the point. The others keep their PCI addresses.
-            for (index, port) in original.diskPorts.enumerated() { copy.disks[index].port = port }
-            copy.disks.removeAll { disks[$0.name] == nil }
+            let copy = TestCopy.definition(of: try await replicas.definition(of: point.id, for: entry), named: name, id: UUID())
+            try DefinitionRules.check(copy)
+            try await maker.checkIsNew(copy)
             var parts = BackupParts(testOf: original.id)
             parts.rehearsal = step.rehearsal
             if let variables = disks[VirtualMachine.firmwareVariablesName] {
                 parts.variables = try await variables.read(at: 0, count: Int(variables.byteCount))
             }
-            let sources = disks.filter { original.disks.map(\.name).contains($0.key) }.mapValues(DiskSource.recoveryPoint)
+            let sources = disks.filter { copy.disks.map(\.name).contains($0.key) }.mapValues(DiskSource.recoveryPoint)
             let found = result(copy.name, point)
-            _ = try await maker.begin(copy.name, copy.id) { [copy, parts] (progress) async throws(APIError) in
+            _ = try await maker.begin(copy.name, copy.id) { [parts] (progress) async throws(APIError) in
                 try await maker.make(CreateMachineRequest(definition: copy), from: sources, nil, parts, progress)
             }
             return found

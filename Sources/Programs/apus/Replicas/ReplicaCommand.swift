@@ -46,7 +46,8 @@ struct ReplicaCommand: AsyncParsableCommand {
             abstract: "List the recovery points of a VM, or delete a pinned one.",
             discussion: """
                 Recovery points expire automatically, unless they are pinned. A failback pins the writes that were never replicated. \
-                You can list the points at both sites, but delete one only at the site that stores it.
+                You can list the points at both sites, but delete one only at the site that stores it. A pinned point stays \
+                there after a move and after `apus replica remove`. Deleting it frees its space.
 
                 EXAMPLES
                   apus replica points web

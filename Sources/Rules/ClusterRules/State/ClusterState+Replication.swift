@@ -65,12 +65,15 @@ extension ClusterState {
             return .replicaCreated
         case .createTest(let original, let rehearsal):
             if let rehearsal, !isRehearsalRunning(rehearsal) { throw .invalidSetting("The rehearsal for \(vm.name) has ended.") }
-            let source = machine(withID: original)
-            guard let replica = try source?.replication(in: source?.canSwitchPoint == true ? .primary : .replica) else {
-                throw .invalidSetting("The replica for \(vm.name) was deleted.")
-            }
+            guard let source = machine(withID: original) else { throw .invalidSetting("The replica for \(vm.name) was deleted.") }
+            // A VM keeps recovery points in any role, and after the end of its replication.
+            let hasPoints = hasLevel(Self.recoveryLevel) && source.machine.hasJournal == true || source.canSwitchPoint
+            if !hasPoints { _ = try source.replication(in: .replica) }
+            // Earlier releases did not record the former site. Any ID that no site has will do.
+            let site = source.replication?.site ?? source.formerReplication?.site ?? original
             try vm.require(vm.machine.isIncomplete == true && vm.replication == nil)
-            vm.replication = ReplicationState(site: replica.site, role: .test, generation: 0, settings: replica.settings)
+            vm.replication = ReplicationState(
+                site: site, role: .test, generation: 0, settings: source.replication?.settings ?? ReplicationSettings())
             vm.replication?.original = original
             vm.replication?.rehearsal = rehearsal
             return nil
