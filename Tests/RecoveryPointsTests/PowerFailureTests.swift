@@ -63,7 +63,7 @@ private struct Run {
     }
 
     private mutating func operate(_ place: Comment) async throws {
-        switch random.below(20) {
+        switch random.below(26) {
         case 0, 1: if let point = random.pick(store.points) { try await revert(to: point, place) }
         case 2: if let point = store.basePoint { try await revert(to: point, place) }
         case 3:
@@ -80,9 +80,13 @@ private struct Run {
             try await store.releaseDisk("data")
             replica.disks["data"] = VolatileDisk(byteCount: (1 + random.below(30)) * VolatileDisk.sector, power: replica.power)
         case 7: if let disk = replica.disks["root"] { disk.grow(to: disk.content.count + random.below(20) * VolatileDisk.sector) }
-        case 8:
+        case 8, 9, 10:
             try await cycle(["root"], place)
-            replica.disks["data"] = nil
+            if !store.summary.neededDisks.contains("data") { replica.disks["data"] = nil }
+        case 11, 12:
+            try await replica.compact()
+            try await replica.truncateJournal()
+        case 13, 14: for _ in 0..<random.below(20) { _ = try await store.copyPinnedPoints { true } }
         default: try await cycle(replica.disks.keys.sorted(), place)
         }
     }

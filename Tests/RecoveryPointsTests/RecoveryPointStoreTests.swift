@@ -17,9 +17,9 @@ import Testing
         let disk = try #require(replica.disks["root"])
         #expect(try await BlockHashes.of(disk.read(at: 0, count: 20 * size)) == hashes)
         try await replica.commit()
-        #expect(try await RecoveryPointStore.points(in: replica.journal).map(\.metadata) == [Data([1, 2])])
+        #expect(try await RecoveryPointStore.summary(of: replica.journal).points.map(\.metadata) == [Data([1, 2])])
         try await RecoveryPointStore.format(replica.journal)
-        #expect(try await RecoveryPointStore.points(in: replica.journal).isEmpty)
+        #expect(try await RecoveryPointStore.summary(of: replica.journal).points.isEmpty)
     }
 
     @Test func smallCommitNeedsFourFlushes() async throws {
@@ -51,6 +51,42 @@ import Testing
             replica.now += 30
         }
         #expect(replica.store.points.map { replica.now.timeIntervalSince($0.receivedAt) } == [10_800, 7_200, 3_600, 30])
+    }
+
+    @Test func applicationConsistentPointsAreRetained() async throws {
+        var replica = try await Replica()
+        var ids: [UUID] = []
+        for isConsistent in [false, false, true, true, true, false] {
+            try await replica.store.beginCycle(now: replica.now)
+            let point = try await replica.store.commit(
+                id: UUID(), capturedAt: replica.now, metadata: Data(), now: replica.now, keep: .seconds(86_400),
+                isApplicationConsistent: isConsistent)
+            ids.append(point.id)
+        }
+        #expect(replica.store.points.map(\.id) == [ids[0], ids[2], ids[4], ids[5]])
+        replica.now += 3_600
+        let newest = try await replica.cycle(1)
+        #expect(replica.store.points.map(\.id) == [ids[0], ids[2], newest])
+    }
+
+    @Test(arguments: [true, false], ["restart", "release", "commit"]) func resumeTokenEndsWithItsWrites(
+        isFirstCopy: Bool, event: String
+    ) async throws {
+        var replica = try await Replica()
+        if !isFirstCopy { try await replica.cycle(1) }
+        try await replica.store.beginCycle(now: replica.now)
+        try await replica.store.write(filled(Replica.block, 2), to: "root", at: 0)
+        try await replica.store.saveCycle(resumeToken: Data([7]))
+        #expect(replica.disks["root"]?.isFlushed == true)
+        try await replica.reopen()
+        try await replica.store.beginCycle(resuming: true, now: replica.now)
+        #expect(replica.store.resumeToken == Data([7]))
+        switch event {
+        case "restart": try await replica.store.beginCycle(now: replica.now)
+        case "release": try await replica.store.releaseDisk("data")
+        default: try await replica.commit()
+        }
+        #expect(replica.store.resumeToken == nil)
     }
 
     @Test func senderCannotRemoveOrReplaceHourlyPoint() async throws {

@@ -36,6 +36,18 @@ struct Replica {
         store = try await RecoveryPointStore(journal: journal, disks: disks, blockSize: blockSize, grow: grow)
     }
 
+    /// Compacts the journal in the smallest steps.
+    func compact() async throws {
+        let size = store.summary.compactedByteCount
+        var position: Int? = 0
+        while let next = position { position = try await store.compact(into: size, from: next) { true } }
+    }
+
+    mutating func truncateJournal() async throws {
+        try await reopen()
+        journal.truncate(to: store.summary.occupiedByteCount)
+    }
+
     /// Runs a cycle that fills some blocks of the root disk.
     @discardableResult
     func cycle(_ byte: UInt8, blocks: Range<Int> = 0..<2, keep: Duration = .seconds(86_400)) async throws -> UUID {

@@ -44,6 +44,7 @@ final class VolatileDisk: ImageBytes {
     var flushCount: Int { state.withLock { $0.flushCount } }
 
     func grow(to byteCount: Int, with byte: UInt8 = 0) { state.withLock { $0.content += filled(byteCount - $0.content.count, byte) } }
+    func truncate(to byteCount: UInt64) { state.withLock { $0.content = Array($0.content.prefix(Int(byteCount))) } }
     func corrupt(at offset: Int) { state.withLock { $0.content[offset] ^= 1 } }
 
     func loseCache(using random: inout SeededGenerator) {

@@ -84,6 +84,48 @@ struct ReplicaRulesTests {
         #expect(vm.withoutLooseRoom == vm.machine)
     }
 
+    @Test("A truncated journal keeps the fewest extents that hold its content", arguments: UInt64(0)..<20)
+    mutating func truncation(seed: UInt64) throws {
+        var random = SeededGenerator(seed: seed)
+        var vm = add("web", 7, .replica)
+        let journal = VirtualMachine.journalName
+        for number: UInt64 in 10..<15 {
+            let extent = Extent(disk: StateFixture.dataDisk, byteOffset: number << 30, byteCount: UInt64(1 + random.below(99)) << 20)
+            vm.machine = vm.machine.adding([journal: extent])
+        }
+        let (before, extents) = (vm.machine, vm.machine.extents(of: journal))
+        let limit = before.room(of: journal) - extents[4].byteCount
+        #expect(JournalSpace.truncating(before, to: limit + 1) == nil)
+        let size = UInt64(1 + random.below(Int(limit)))
+        vm.machine = try #require(JournalSpace.truncating(before, to: size))
+        #expect(Set(vm.machine.namedExtents) == Set(before.namedExtents))
+        let freed = vm.withoutLooseRoom
+        #expect(freed.moves == nil && freed.room(of: journal) >= size && extents.starts(with: freed.extents(of: journal)))
+        #expect(JournalSpace.truncating(freed, to: size) == nil)
+    }
+
+    @Test("Only disks that replication detached, and that no point needs, are freed")
+    mutating func obsoleteDisks() {
+        for role in [nil] + ReplicationRole.allCases {
+            var vm = add("web", 7, role)
+            vm.machine.detached = ["own", "needed", "expired"].map { VMDisk(name: $0, byteCount: 1 << 20) }
+            for demotions: UInt64? in [nil, 1] {
+                vm.demotions = demotions
+                let expected: Set<String> = role == .replica && demotions == nil ? ["own", "expired"] : ["expired"]
+                #expect(JournalSpace.obsoleteDisks(of: vm, retired: ["root", "needed", "expired"], needed: ["needed"]) == expected)
+            }
+        }
+    }
+
+    @Test("A pinned point is copied in advance only if the quota and the volume have twice its size")
+    mutating func pinnedCopy() {
+        let vm = add("web", 7, .replica)
+        #expect(JournalSpace.allowsCopy(of: ["root"], in: vm, freeBytes: 2 << 30, state: state))
+        #expect(!JournalSpace.allowsCopy(of: ["root"], in: vm, freeBytes: 1 << 30, state: state))
+        state.sites?.peers[site.name]?.grant.quotaBytes = 2 << 30
+        #expect(!JournalSpace.allowsCopy(of: ["root"], in: vm, freeBytes: 2 << 30, state: state))
+    }
+
     @Test("Replicas are spread evenly, and leave only a node that accepts no VMs")
     mutating func placement() throws {
         for number in 1...9 {

@@ -72,7 +72,8 @@ struct SiteReplicaTests {
             let name = VMName(unchecked: "sql")
             let replica = try await dr.machine(name)
             #expect(try await replica.definition == hq.machine(name).definition)
-            #expect(replica.extents(of: "root").count > 1 && replica.extents["old"] == nil)
+            #expect(replica.extents(of: "root").count > 1 && replica.detached?.map(\.name) == ["old"])
+            #expect(replica.room(of: VirtualMachine.journalName) == 16 << 20)
             #expect(try await dr.status(of: name)?.policy?.priority == .high)
 
             try await dr.lab.makeVolume(lun: 3, label: "csv2")
@@ -85,12 +86,50 @@ struct SiteReplicaTests {
             try await dr.apus("vm convert-disks sql thick")
             let restored = try await dr.machine(name)
             #expect(restored.definition.disks.map(\.name) == ["root", "old"] && restored.definition.memoryMiB == 64)
+            #expect(restored.definition.disks.map(\.byteCount) == disks.map(\.byteCount) && restored.detached == nil)
             let volume = try FileHandle(forReadingFrom: URL(filePath: dr.lab.backingFile(lun: 3)))
             for (disk, expected) in ["root": content, "old": small] {
                 try volume.seek(toOffset: #require(restored.extents[disk]).byteOffset)
                 let isIntact = try volume.read(upToCount: expected.count) == expected
                 #expect(isIntact, "disk \(disk)")
             }
+        }
+    }
+
+    @Test("A pinned point keeps its disks after the move back and the end of replication, until its deletion frees the space")
+    func pinnedPoint() async throws {
+        try await TwoSites.run { sites in
+            let (hq, dr, name) = (sites.hq, sites.dr, VMName(unchecked: "db"))
+            try Data(repeating: 1, count: 20 << 20).write(to: URL(filePath: hq.node().stateFolder + "/old.img"))
+            let disks = [VMDisk(name: "root", byteCount: 4 << 20, isThin: true), VMDisk(name: "old", byteCount: 20 << 20)]
+            var request = CreateMachineRequest(
+                definition: VMDefinition(
+                    name: name, id: UUID(), memoryMiB: 64, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2",
+                    firmware: .bios, disks: disks, interfaces: []))
+            request.images = ["old": "/var/lib/apus/old.img"]
+            _ = try await hq.client().createMachine(request)
+            try await hq.apus("replica add db --to dr --every 1h --keep 0")
+            try await hq.apus("replica sync db")
+            try await dr.apus("replica failover db --yes --force --commit")
+            try #require(try await eventually(within: 60) { try await hq.status(of: name)?.replication?.role == .superseded })
+            try await dr.apus("vm stop db --force")
+            try await dr.apus("vm set db disk.root=8MiB disk.old=none")
+            try await dr.apus("vm delete-disk db old --yes")
+            try await hq.apus("replica failback db")
+            try await dr.apus("replica sync db")
+            let pinned = try #require(try await hq.json("replica points db", as: [RecoveryPoint].self).last)
+            // The pinned point needs the detached disk until it has been copied in the background.
+            try #require(try await eventually(within: 120, every: 500) { try await hq.machine(name).extents["old"] == nil })
+
+            try await dr.apus("vm migrate db --to hq/")
+            #expect(try await hq.json("replica points db", as: [RecoveryPoint].self).last == pinned)
+            try await hq.apus("replica remove db")
+            #expect(try await hq.json("replica points db", as: [RecoveryPoint].self) == [pinned])
+            try await hq.apus("replica test db --point \(pinned.id)")
+            #expect(try await hq.machine(VMName(unchecked: "db-test")).definition.disks.map(\.byteCount) == disks.map(\.byteCount))
+            try await hq.apus("replica test db --stop")
+            try await hq.apus("replica points db --delete \(pinned.id) --yes")
+            #expect(try await eventually(within: 60) { try await hq.machine(name).extents.keys.sorted() == ["root"] })
         }
     }
 
