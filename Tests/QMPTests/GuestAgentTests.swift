@@ -51,17 +51,29 @@ struct GuestAgentTests {
     @Test(
         "An agent is told to thaw whatever it is still at, and only its answer to that counts",
         arguments: [
-            (#"{"return": 2}"#, nil),
-            (#"{"error": {"class": "GenericError", "desc": "no\u001b VSS"}}"#, "The guest agent reported an error: no VSS"),
+            (#"{"return": 2}"#, GuestAgent.FreezeResult.completed(count: 2)), (#"{"return": 0}"#, .completed(count: 0)),
+            (#"{"error": {"class": "GenericError", "desc": "no\u001b VSS"}}"#, .failed("The guest agent reported an error: no VSS")),
         ])
-    func thaw(answer: String, problem: String?) async throws {
+    func thaw(answer: String, result: GuestAgent.FreezeResult) async throws {
         let server = try FakeMonitor { peer, _ in
             let number = try peer.text().filter(\.isNumber)
             try #require(try peer.text() == #"{"execute":"guest-fsfreeze-thaw"}"#)
             try peer.send(#"{"return": 3}"# + "\n" + #"{"return": \#(number)}"# + "\n" + answer + "\n")
             peer.untilClosed()
         }
-        #expect(await GuestAgent.thaw(at: server.path, within: .seconds(10)) == problem)
+        #expect(await GuestAgent.thaw(at: server.path, within: .seconds(10)) == result)
+    }
+
+    @Test("A freeze succeeds only if it covers a file system", arguments: [0, 1])
+    func freeze(count: Int) async throws {
+        let server = try FakeMonitor { peer, _ in
+            while let request = try? peer.text() {
+                let value = request.contains("guest-sync") ? request.filter(\.isNumber) : "\(count)"
+                try peer.line(#"{"return": \#(value)}"#)
+            }
+        }
+        let problem = await GuestAgent.freeze(at: server.path)
+        #expect((problem == nil) == (count > 0))
     }
 
     @Test(

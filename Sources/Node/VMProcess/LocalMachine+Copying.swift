@@ -104,12 +104,28 @@ extension LocalMachine {
     package func beginExport(
         _ id: UUID, bitmaps: [String: String], keepingOld targets: [String: DiskAttachment] = [:], freezes: Bool = false
     ) async throws -> String? {
+        try await prepareExport(id, keepingOld: targets)
+        return try await completeExport(id, bitmaps: bitmaps, keepingOld: targets, freezes: freezes)
+    }
+
+    /// The first half of ``beginExport(_:bitmaps:keepingOld:freezes:)``. The caller must exclude other operations on the VM.
+    package func prepareExport(_ id: UUID, keepingOld targets: [String: DiskAttachment]) async throws {
         try await clearAwayCopies()
         note(.endOfCopies, isMet: false)
         exportID = id
-        return try await copyGate.run { () async throws -> String? in
+        try await copyGate.run { () async throws in
             try await self.monitor.execute(.nbdServerStart(path: self.exportSocket))
-            let copies = try await self.prepareCopies(in: targets, thin: [])
+            _ = try await self.prepareCopies(in: targets, thin: [])
+        }
+    }
+
+    /// The second half. It needs no operation lock: it fails if the export was revoked, and a revocation waits for the thaw.
+    package func completeExport(
+        _ id: UUID, bitmaps: [String: String], keepingOld targets: [String: DiskAttachment], freezes: Bool
+    ) async throws -> String? {
+        try await copyGate.run { () async throws -> String? in
+            guard await self.exportID == id else { throw CopyFailure(reason: "another operation canceled the copy") }
+            let copies = ChangeTracker(self).nodes.filter { targets[$0.key] != nil }.values.sorted().map { DiskCopy(disk: $0) }
             var unfrozen: String?
             if freezes { unfrozen = try await self.frozen { try await self.keepDisks(copies) } } else { try await self.keepDisks(copies) }
             let definition = self.machine.definition
@@ -144,33 +160,12 @@ extension LocalMachine {
         }
     }
 
-    /// Does something while the guest's file systems are whole on its disks, or else all the same.
-    ///
-    /// - Returns: Why they were not, as a sentence.
-    private func frozen(_ work: @Sendable () async throws -> Void) async throws -> String? {
-        guard machine.definition.freezesForBackup != false else {
-            try await work()
-            return "Freezing is turned off for this VM (backupFreeze=no)."
-        }
-        let isRunning = try await monitor.execute(.queryStatus).running
-        guard isRunning, try await monitor.isAgentThere else {
-            try await work()
-            return isRunning ? "The VM has no guest agent. Install qemu-guest-agent in the guest." : "The VM was paused."
-        }
-        let socket = process.folder.agentSocket
-        let refusal = await GuestAgent.freeze(at: socket)
-        let outcome = await Swift.Result(of: work)
-        // Windows thaws by itself after ten seconds, and says so now.
-        let late = await toItsEnd { await GuestAgent.thaw(at: socket) }
-        try outcome.get()
-        return refusal ?? late.map { "Failed to thaw the guest file systems. The guest may be unable to write. \($0)" }
-    }
-
-    /// A service that died in the middle of a backup may have left the guest frozen.
+    /// A service that died in the middle of a backup or a replication cycle may have left the guest frozen.
     package func thawAfterCopy() async throws {
         let nodes = try await monitor.execute(.queryNamedBlockNodes).compactMap(\.nodeName)
-        guard nodes.contains(where: { $0.hasPrefix(DiskCopy.prefix) }), try await monitor.isAgentThere else { return }
-        if let problem = await GuestAgent.thaw(at: process.folder.agentSocket, within: .seconds(5)) { throw CopyFailure(reason: problem) }
+        guard nodes.contains(where: { $0.hasPrefix(DiskCopy.prefix) }) else { return }
+        nextThaw = .now
+        try await retryThaw()
     }
 
     private func prepareCopies(in targets: [String: DiskAttachment], thin: Set<String>) async throws -> [DiskCopy] {

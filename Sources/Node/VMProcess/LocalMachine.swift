@@ -36,6 +36,8 @@ package actor LocalMachine {
     package internal(set) var exportID: UUID?
     /// Whether the last cleanup of disk copies has not completed.
     var isCleanupPending = false
+    /// When to repeat a thaw that the guest agent has not confirmed.
+    var nextThaw: ContinuousClock.Instant?
 
     /// What it may need of its node. Of a QEMU that was found nobody knows it.
     package enum Need: CaseIterable {

@@ -95,16 +95,28 @@ public struct GuestAgent: ~Copyable {
         guard let agent = await connect(socketPath), await agent.answers(within: .seconds(5)) else {
             return "The guest agent does not respond."
         }
-        return await agent.carryOut("guest-fsfreeze-freeze", within: freezing)
+        switch await agent.carryOut("guest-fsfreeze-freeze", within: freezing) {
+        case .completed(let count): return count == 0 ? "The guest has no file system that can be frozen." : nil
+        case .failed(let reason), .unconfirmed(let reason): return reason
+        }
+    }
+
+    /// The response to a freeze or thaw command.
+    public enum FreezeResult: Hashable, Sendable {
+        /// The command affected this number of file systems.
+        case completed(count: UInt32?)
+        /// The agent reported an error.
+        case failed(String)
+        /// The agent may not have received the command.
+        case unconfirmed(String)
     }
 
     /// Lets it write again. Does no harm where nothing is frozen.
     ///
     /// - Parameter limit: For its answer; nil for as long as freezing may take.
-    /// - Returns: As ``freeze(at:)``.
-    public static func thaw(at socketPath: String, within limit: Duration? = nil) async -> String? {
+    public static func thaw(at socketPath: String, within limit: Duration? = nil) async -> FreezeResult {
         defer { AgentChannel(socketPath: socketPath).setFrozen(false) }
-        guard let agent = await connect(socketPath) else { return "The guest agent is unreachable." }
+        guard let agent = await connect(socketPath) else { return .unconfirmed("The guest agent is unreachable.") }
         return await agent.carryOut("guest-fsfreeze-thaw", within: limit ?? freezing)
     }
 
@@ -134,16 +146,16 @@ public struct GuestAgent: ~Copyable {
     }
 
     /// The order is sent at once, so that an agent which is still at the one before gets it, however long that takes.
-    private func carryOut(_ order: String, within limit: Duration) async -> String? {
+    private func carryOut(_ order: String, within limit: Duration) async -> FreezeResult {
         let (number, greeting) = Self.greeting()
-        guard send(greeting), send(Self.order(order)) else { return "The guest agent is unreachable." }
+        guard send(greeting), send(Self.order(order)) else { return .unconfirmed("The guest agent is unreachable.") }
         var isGreeted = false
         let answer = await line(within: limit) { answer in
             defer { isGreeted = isGreeted || answer.return == number }
             return isGreeted
         }
-        guard let answer else { return "The guest agent did not respond within \(limit.components.seconds) s." }
-        return answer.error.map { "The guest agent reported an error: " + $0.text }
+        guard let answer else { return .unconfirmed("The guest agent did not respond within \(limit.components.seconds) s.") }
+        return answer.error.map { .failed("The guest agent reported an error: " + $0.text) } ?? .completed(count: answer.return)
     }
 
     private static func order(_ name: String) -> [UInt8] { Array(#"{"execute":"\#(name)"}"#.utf8) }

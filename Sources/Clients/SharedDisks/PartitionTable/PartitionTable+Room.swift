@@ -65,6 +65,12 @@ extension PartitionTable {
 
     var freeByteCount: UInt64 { alignedFreeRuns(besides: []).reduce(0) { $0 + byteCount(of: $1) } }
 
+    func freeExtents(besides given: [NamedExtent], on disk: DiskID) -> [Extent] {
+        alignedFreeRuns(besides: given).map {
+            Extent(disk: disk, byteOffset: $0.lowerBound * UInt64(blockByteCount), byteCount: byteCount(of: $0))
+        }
+    }
+
     private func freeSlot(upTo last: Int) -> Int? {
         let used = Set(partitions.map(\.slot))
         return (0...last).first { !used.contains($0) }

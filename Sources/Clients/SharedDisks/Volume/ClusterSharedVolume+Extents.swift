@@ -27,6 +27,7 @@ public struct VolumeUse: Hashable, Sendable {
     public var leased: [Extent] = []
     /// Extents that may be being freed. They leave the partition table before the configuration, so adding them again would leak them.
     public var transient: Set<Extent> = []
+    var unavailable: [NamedExtent] { extents + leased.map { NamedExtent(name: "", extent: $0) } }
     public init(extents: [NamedExtent], slots: Set<Int>, extentLimit: Int = VolumeLimits.legacyExtentCount) {
         self.extentLimit = extentLimit
         self.extents = extents
@@ -58,6 +59,11 @@ extension ClusterSharedVolume {
 
     /// What is not given out yet, in one run or many.
     public func freeByteCount() async throws(VolumeError) -> UInt64 { try await volume().table.freeByteCount }
+
+    /// The space that neither the partition table nor the configuration uses.
+    public func freeExtents(besides use: VolumeUse) async throws(VolumeError) -> [Extent] {
+        try await volume().table.freeExtents(besides: use.unavailable, on: disk.id)
+    }
 
     /// Coordinator only: gives a machine room for its disks, each in the first run that is large enough, and an ownership slot.
     ///
@@ -115,8 +121,7 @@ extension ClusterSharedVolume {
         let limit = use?.extentLimit ?? VolumeLimits.legacyExtentCount
         // A previous coordinator may have committed extents without writing them.
         if let use { table.add(use.extents.filter { !use.transient.contains($0.extent) }, extentLimit: limit) }
-        let unavailable = use.map { $0.extents + $0.leased.map { NamedExtent(name: "", extent: $0) } }
-        return try table.take(requests, besides: unavailable, on: disk.id, volume: label, extentLimit: limit)
+        return try table.take(requests, besides: use?.unavailable, on: disk.id, volume: label, extentLimit: limit)
     }
 
     /// Coordinator only: names extents as they are called now.

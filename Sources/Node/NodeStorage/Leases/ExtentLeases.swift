@@ -54,6 +54,21 @@ package actor ExtentLeases {
         return handle
     }
 
+    /// Leases free space for as long as the handle exists.
+    ///
+    /// - Throws: ``RoomWasTaken`` if the space was allocated in the meantime.
+    func reserve(_ extent: Extent) async throws -> ExtentHandle {
+        guard let registry, let own = registry.nodeID else { throw APIError(.refused, "\(node) is not a member of a cluster.") }
+        let (handle, id) = (ExtentHandle([extent]), UUID())
+        entries.removeAll { $0.handle == nil }
+        entries.append(Entry(handle: handle))
+        try await registry.settle(
+            .changeLeases(change: .reserve(node: own, id: id, extent: extent)), isTaken: { $0.isAllocated(extent) },
+            isDone: { $0.protects([extent], for: own, under: id) })
+        handle.grant(under: id, isWritable: true)
+        return handle
+    }
+
     // MARK: Revoking and releasing
 
     /// Runs until it is canceled.

@@ -248,6 +248,7 @@ extension VMController {
         if arrival == nil, state == .running { await local.poller.pollIfDue(local.machine.definition) }
         await tools.launcher.applyScope(to: local.process, of: local.machine)
         _ = await giveRoom(local)
+        do { if state == .running { try await local.retryThaw() } } catch { log("a guest may still be frozen", error, .error) }
         do { try await local.retryCleanup() } catch { log("failed to clean up a disk copy", error) }
         await LiveRestore.bringOverOrigin(self, local)
         await LiveRestore.endRestoring(self)

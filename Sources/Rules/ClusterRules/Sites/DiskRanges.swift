@@ -11,6 +11,17 @@ public struct DiskRanges: Sendable {
     /// The size of all ranges.
     public var byteCount: UInt64 { disks.values.joined().reduce(0) { $0 + ($1.upperBound - $1.lowerBound) } }
 
+    /// Whether a range of the disk contains the offset.
+    public func contains(_ offset: UInt64, of disk: String) -> Bool {
+        var ranges = disks[disk, default: []][...]
+        while !ranges.isEmpty {
+            let middle = ranges.startIndex + ranges.count / 2
+            if ranges[middle].contains(offset) { return true }
+            ranges = offset < ranges[middle].lowerBound ? ranges[(middle + 1)...] : ranges[..<middle]
+        }
+        return false
+    }
+
     /// Adds ranges, and merges those that are at most `gap` bytes apart.
     public mutating func insert(_ ranges: [Range<UInt64>], of disk: String, bridging gap: UInt64 = 0) {
         var merged: [Range<UInt64>] = []
