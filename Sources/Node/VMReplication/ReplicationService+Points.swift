@@ -13,7 +13,8 @@ extension ReplicationService {
     static let pointRoutes: [Route<ReplicationService>] = [
         Route(Endpoints.recoveryPoints) { try await $0.points(of: $1.name()) },
         Route(Endpoints.deleteRecoveryPoint) { try await $0.deletePoint($1.uuid("point"), of: $1.name()) },
-        Route(Endpoints.syncReplica) { try await $0.sync($1.name()) },
+        Route(Endpoints.syncReplica) { try await $0.sync($1.name(), freezes: false) },
+        Route(Endpoints.syncConsistentReplica) { try await $0.sync($1.name(), freezes: true) },
     ]
 
     /// The request of ``SiteService/recoveryPoints``. The reply is the list of points, oldest first.
@@ -97,15 +98,17 @@ extension ReplicationService {
         try await ReplicaStorage(runtime: runtime).deletePoint(vm.machine.definition.id, id)
     }
 
-    private func sync(_ name: VMName) async throws -> ReplicaSyncResult {
+    private func sync(_ name: VMName, freezes: Bool) async throws -> ReplicaSyncResult {
         try await requireQuorum(to: "replicate a VM")
         let state = try await memberView().state
         let (vm, replication) = try replicated(name, in: state)
         guard replication.role == .primary else {
             throw error(.refused, "\(name) is a copy of a VM at site \(state.siteName(replication.site)). Run this command at that site.")
         }
-        if let owner = try ownerClient(state.nodes[vm.owner]?.name, in: state) { return try await owner.call(Endpoints.syncReplica, name) }
-        let cycle = try await runtime.state.sender.replicateNow(vm.machine.definition.id)
+        if let owner = try ownerClient(state.nodes[vm.owner]?.name, in: state) {
+            return try await owner.call(freezes ? Endpoints.syncConsistentReplica : Endpoints.syncReplica, name)
+        }
+        let cycle = try await runtime.state.sender.replicateNow(vm.machine.definition.id, freezes: freezes)
         return ReplicaSyncResult(
             point: cycle.point, capturedAt: cycle.capturedAt, changedBytes: cycle.changedBytes, sentBytes: cycle.sentBytes)
     }

@@ -19,7 +19,7 @@ struct ReplicaOffer: Sendable, Codable {
     var isFirstCopy: Bool?
 }
 
-/// A message from the sender after its offer was accepted. Only `hashes` and `commit` have a reply.
+/// A message from the sender after its offer was accepted. Only `hashes`, `checkpoint` and `commit` have a reply.
 enum ReplicaRequest: Sendable, Codable {
     /// The maximum size of one write before compression.
     static let writeLimit = 1 << 20
@@ -32,7 +32,9 @@ enum ReplicaRequest: Sendable, Codable {
     /// A binary message with a ``BlockPayload`` follows.
     case write(disk: String, offset: UInt64, count: Int)
     case zero(disk: String, range: Range<UInt64>)
-    case commit(id: UUID, capturedAt: WallTime)
+    /// Makes the blocks of the cycle durable. Only for a receiver of level 19 or higher.
+    case checkpoint(progress: CycleCheckpoint)
+    case commit(id: UUID, capturedAt: WallTime, isApplicationConsistent: Bool? = nil)
     case finish
 }
 
@@ -43,9 +45,11 @@ enum ReplicaReply: Sendable, Codable {
     /// Another node stores the replica.
     case redirect(node: NodeName)
     /// The replica accepts changes against this point. Without a point, the sender must compare hashes.
-    case ready(base: UUID?)
+    ///
+    /// From level 19 on, the receiver adds its protocol level, and the checkpoint of an interrupted cycle.
+    case ready(base: UUID?, level: Int? = nil, checkpoint: CycleCheckpoint? = nil)
     /// A ``BlockPayload`` with the concatenated hashes.
     case hashes(payload: Data)
-    /// The point is durable.
+    /// The point or checkpoint is durable.
     case committed
 }

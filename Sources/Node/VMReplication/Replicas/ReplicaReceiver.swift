@@ -29,7 +29,8 @@ final class ReplicaReceiver: SitePart {
     /// Serves the upload until the sender finishes it.
     func run() async throws(APIError) {
         do {
-            let offer = try await channel.receive(ReplicaOffer.self, within: .seconds(30))
+            var offer = try await channel.receive(ReplicaOffer.self, within: .seconds(30))
+            if await registry.state?.hasLevel(ClusterState.recoveryLevel) != true { offer.settings.isApplicationConsistent = nil }
             try await withThrowingTaskGroup(of: Void.self) { group in
                 group.addTask { try await self.sendKeepalives() }
                 defer { group.cancelAll() }
@@ -75,7 +76,10 @@ final class ReplicaReceiver: SitePart {
         // The copy would otherwise delay the promotion, while the guest is paused.
         if offer.isMoving { try await disks.preservePinnedPoints(in: store) }
         let hasShrunk = store.basePoint?.diskByteCounts.contains { sizes[$0.key] ?? .max < $0.value } == true
-        try await channel.send(ReplicaReply.ready(base: hasShrunk ? nil : store.basePoint?.id))
+        let checkpoint = try store.resumeToken.map { try JSONDecoder().decode(CycleCheckpoint.self, from: $0) }
+        var hasCheckpoint = checkpoint != nil
+        try await channel.send(
+            ReplicaReply.ready(base: hasShrunk ? nil : store.basePoint?.id, level: ClusterState.recoveryLevel, checkpoint: checkpoint))
         var isInCycle = false
         while true {
             isWorking.withLock { $0 = false }
@@ -85,9 +89,12 @@ final class ReplicaReceiver: SitePart {
             if !isInCycle {
                 let resumes = if case .resume = request { true } else { false }
                 try await store.beginCycle(disks: Set(sizes.keys), resuming: resumes, now: Date())
-                isInCycle = true
+                if resumes, hasCheckpoint, store.resumeToken == nil {
+                    throw error(.busy, "The interrupted cycle of \(entry.name) cannot be resumed. Replication is retried automatically.")
+                }
+                (isInCycle, hasCheckpoint) = (true, false)
             }
-            guard case .commit(let id, let capturedAt) = request else {
+            guard case .commit(let id, let capturedAt, let isApplicationConsistent) = request else {
                 try await perform(request, on: store)
                 continue
             }
@@ -96,7 +103,8 @@ final class ReplicaReceiver: SitePart {
             let time = min(max(capturedAt.date, Date(timeIntervalSince1970: 0)), Date())
             let hours = offer.settings.isTemporary == true ? 0 : offer.settings.keepHours
             try await store.commit(
-                id: id, capturedAt: time, metadata: PointMetadata(entry).encoded, now: Date(), keep: .seconds(hours * 3_600))
+                id: id, capturedAt: time, metadata: PointMetadata(entry).encoded, now: Date(), keep: .seconds(hours * 3_600),
+                isApplicationConsistent: isApplicationConsistent == true)
             isInCycle = false
             try await channel.send(ReplicaReply.committed)
         }
@@ -112,6 +120,9 @@ final class ReplicaReceiver: SitePart {
             let payload = try await channel.receiveBytes(within: Self.idleTimeout)
             try await store.write(BlockPayload.decode(payload, count: count), to: disk, at: offset)
         case .zero(let disk, let range): try await store.zero(disk, in: range)
+        case .checkpoint(let progress):
+            try await store.saveCycle(resumeToken: JSONEncoder().encode(progress))
+            try await channel.send(ReplicaReply.committed)
         case .hashes, .write: throw error(.invalid, "A replication request has an invalid size.")
         case .resume, .commit, .finish: break
         }

@@ -15,6 +15,8 @@ import Synchronization
 final class ReplicaUpload: Sendable {
     private struct State {
         var basePoint: UUID?
+        var level: Int?
+        var checkpoint: CycleCheckpoint?
         var sentBytes: UInt64 = 0
         /// When the bandwidth limit allows the next write.
         var nextWrite = ContinuousClock.now
@@ -51,8 +53,8 @@ final class ReplicaUpload: Sendable {
                 case .redirect(let next):
                     owner = next
                     return nil
-                case .ready(let base):
-                    upload.state.withLock { $0.basePoint = base }
+                case .ready(let base, let level, let checkpoint):
+                    upload.state.withLock { ($0.basePoint, $0.level, $0.checkpoint) = (base, level, checkpoint) }
                     if offer.isFirstCopy == true { try await upload.beginFirstCopy(of: offer.definition, environment) }
                     let value = try await body(upload)
                     // All commits are durable, and a promotion may have closed the channel already.
@@ -79,9 +81,20 @@ final class ReplicaUpload: Sendable {
     var basePoint: UUID? { state.withLock { $0.basePoint } }
     /// The disk data that was sent, after compression.
     var sentBytes: UInt64 { state.withLock { $0.sentBytes } }
+    /// Whether the receiver stores checkpoints and marks application-consistent points.
+    var isCurrentVersion: Bool { state.withLock { $0.level ?? 0 >= ClusterState.recoveryLevel } }
+    /// The last checkpoint that the receiver has confirmed since ``basePoint``.
+    var checkpoint: CycleCheckpoint? { state.withLock { $0.checkpoint } }
 
-    /// Starts a cycle that compares all blocks of all disks. The receiver then keeps the blocks of an interrupted cycle.
-    func beginComparison() async throws { try await send(.resume) }
+    /// Starts a cycle in which the receiver keeps the blocks of an interrupted one.
+    func keepReceivedBlocks() async throws { try await send(.resume) }
+
+    /// Waits until the writes of this cycle are durable with a checkpoint. It does nothing if the receiver is older.
+    func save(_ checkpoint: CycleCheckpoint) async throws {
+        guard isCurrentVersion else { return }
+        guard case .committed = try await call(ReplicaRequest.checkpoint(progress: checkpoint)) else { throw unexpectedReply }
+        state.withLock { $0.checkpoint = checkpoint }
+    }
 
     /// The hash of each block in a byte range of the replica.
     func hashes(of disk: String, in range: Range<UInt64>) async throws -> [BlockHash] {
@@ -115,11 +128,10 @@ final class ReplicaUpload: Sendable {
     func zero(_ disk: String, in range: Range<UInt64>) async throws { try await send(.zero(disk: disk, range: range)) }
 
     /// Turns the writes since the last commit into a recovery point, and waits until it is durable.
-    func commit(id: UUID, capturedAt: Date) async throws {
-        guard case .committed = try await call(ReplicaRequest.commit(id: id, capturedAt: WallTime(capturedAt))) else {
-            throw unexpectedReply
-        }
-        state.withLock { $0.basePoint = id }
+    func commit(id: UUID, capturedAt: Date, isApplicationConsistent: Bool = false) async throws {
+        let request = ReplicaRequest.commit(id: id, capturedAt: WallTime(capturedAt), isApplicationConsistent: isApplicationConsistent)
+        guard case .committed = try await call(request) else { throw unexpectedReply }
+        state.withLock { ($0.basePoint, $0.checkpoint) = (id, nil) }
     }
 
     /// Splits data into runs of zero blocks and of other blocks that each fit into one message.

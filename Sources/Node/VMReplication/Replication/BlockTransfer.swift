@@ -2,7 +2,6 @@ import ClusterModel
 import ClusterRules
 import Foundation
 import RecoveryPoints
-import VMRuntime
 
 /// Moves the blocks of one replication cycle to the replica. A step that fails can be repeated, and continues where it stopped.
 actor BlockTransfer {
@@ -10,6 +9,8 @@ actor BlockTransfer {
     private static let chunkBytes = 1 << 20
     /// The range whose hashes one request fetches.
     private static let windowBytes = 64 << 20
+    /// The work that an interruption loses.
+    private static let checkpointInterval = Duration.seconds(10)
     private static let zeroHashes = Array(repeating: BlockHashes.zero, count: chunkBytes / blockBytes)
 
     private let upload: ReplicaUpload
@@ -18,14 +19,25 @@ actor BlockTransfer {
     private var countedBytes: UInt64
     /// Blocks that are sent only if their hashes differ.
     private var unverified = DiskRanges()
-    private var changed = DiskRanges()
+    private(set) var changed = DiskRanges()
     private var spooled = DiskRanges()
-    private var spools: [String: SpareRoom] = [:]
+    private let buffer: BlockSpool
+    /// The last pass that sent blocks to the replica.
+    private var pass: CycleCheckpoint?
+    private var lastContact = ContinuousClock.now
+    private let diskNames: [String]
+    nonisolated let space: SpoolSpace
 
-    init(to upload: ReplicaUpload, meter: ReplicationMeter, takeBulkSlot: @escaping @Sendable () async -> Bool) {
+    init(to upload: ReplicaUpload, space: SpoolSpace, meter: ReplicationMeter, takeBulkSlot: @escaping @Sendable () async -> Bool) {
         (self.upload, self.meter, self.takeBulkSlot, countedBytes) = (upload, meter, takeBulkSlot, upload.sentBytes)
+        (self.space, diskNames) = (space, space.machine.definition.disks.map(\.name))
+        buffer = BlockSpool { try await space.allocate(upTo: $0) }
     }
 
+    /// The checkpoint that the replica has stored.
+    var checkpoint: CycleCheckpoint? { upload.checkpoint }
+    /// The bitmaps that the stored checkpoint and the next one refer to.
+    var checkpointBitmaps: [UUID] { (checkpoint?.points ?? []) + (pass?.points ?? []) }
     var needsComparison: Bool { unverified.byteCount > 0 }
     /// The size of the blocks that remain to be read.
     var pendingBytes: UInt64 { unverified.byteCount + changed.byteCount }
@@ -34,27 +46,56 @@ actor BlockTransfer {
     /// Reading a small gap is faster than another request for hashes.
     func add(unverified ranges: [Range<UInt64>], of disk: String) { unverified.insert(ranges, of: disk, bridging: 1 << 20) }
 
-    /// Declares that all blocks will be compared, so that the replica keeps those of an interrupted cycle.
-    func beginComparison() async throws { try await upload.beginComparison() }
+    /// Makes the replica keep the blocks of an interrupted cycle. This cycle must compare all blocks, or resume the checkpoint.
+    func keepReceivedBlocks() async throws { try await upload.keepReceivedBlocks() }
+
+    /// Starts a pass that sends the blocks that were added.
+    ///
+    /// - Parameter point: Names a record of all writes that the added blocks do not cover.
+    func beginPass(_ point: UUID) {
+        pass = CycleCheckpoint(point: point, previous: pass?.point, byteCount: pendingBytes + spooled.byteCount)
+        lastContact = .now
+    }
+
+    /// Continues the pass of a checkpoint, and skips the added blocks that the replica has received.
+    func resumePass(_ checkpoint: CycleCheckpoint) {
+        pass = checkpoint
+        for name in diskNames {
+            let end = (checkpoint.offsets[name] ?? .max) / UInt64(Self.blockBytes) * UInt64(Self.blockBytes)
+            unverified.remove(upTo: end, of: name)
+            changed.remove(upTo: end, of: name)
+        }
+    }
+
+    /// The first offset of a disk that remains to be sent.
+    func firstUnsentOffset(of disk: String) -> UInt64? {
+        [unverified, changed, spooled].compactMap { $0.first(of: disk, limit: 1)?.lowerBound }.min()
+    }
 
     /// Sends the pending blocks directly.
     func send(from disks: [String: any BlockSource]) async throws {
-        if pendingBytes > CapturePlan.spoolBytes, await !takeBulkSlot() { throw CycleInterruption.noBulkSlot }
+        if pendingBytes > CapturePlan.bulkBytes, await !takeBulkSlot() { throw CycleInterruption.noBulkSlot }
         meter.begin(
             upload.basePoint == nil ? "copying disks" : needsComparison ? "comparing disks" : "sending changes", totalBytes: pendingBytes)
         for (name, disk) in disks {
             while let window = unverified.first(of: name, limit: Self.windowBytes) { try await compare(window, of: name, disk) }
-            try await readChanges(of: name, from: disk) { try await self.write($0, to: name, at: $1) }
+            try await readChanges(of: name, from: disk) { bytes, offset in
+                try await self.saveProgressIfDue()
+                try await self.write(bytes, to: name, at: offset)
+            }
         }
     }
 
-    /// Copies the changed blocks to unnamed sparse files in `directory`. A block that several passes copy is sent once.
-    func spool(from disks: [String: any BlockSource], sizes: [String: UInt64], in directory: String) async throws {
+    /// Copies the changed blocks to the spool. A block that several passes copy is stored and sent once.
+    func spool(from disks: [String: any BlockSource]) async throws {
         meter.begin("reading changes", totalBytes: pendingBytes)
         for (name, disk) in disks where !changed[name].isEmpty {
-            if spools[name] == nil { spools[name] = try await SpareRoom(in: directory, byteCount: sizes[name] ?? 0, for: .replication) }
             spooled.insert(changed[name], of: name)
-            try await readChanges(of: name, from: disk) { [spool = spools[name]] in try await spool?.write($0, at: $1) }
+            try await readChanges(of: name, from: disk) { bytes, offset in
+                // An empty write keeps the receiver from closing an idle upload.
+                if await self.beginContactIfDue() { try await self.upload.zero(name, in: 0..<0) }
+                try await self.buffer.write(bytes, to: name, at: offset)
+            }
         }
     }
 
@@ -69,18 +110,34 @@ actor BlockTransfer {
     func commit(_ cycle: CompletedCycle) async throws {
         precondition(pendingBytes == 0, "\(pendingBytes) bytes of a recovery point were not read")
         meter.begin("sending changes", totalBytes: spooled.byteCount)
-        // Each file is closed as early as possible, so that the kernel discards its pages instead of writing them.
-        while let (name, spool) = spools.popFirst() {
+        beginPass(cycle.point)
+        for name in diskNames {
             while let chunk = spooled.first(of: name, limit: Self.chunkBytes) {
-                try await write(spool.read(at: chunk.lowerBound, count: chunk.count), to: name, at: chunk.lowerBound)
+                try await saveProgressIfDue()
+                try await write(buffer.read(name, at: chunk.lowerBound, count: chunk.count), to: name, at: chunk.lowerBound)
                 spooled.remove(upTo: chunk.upperBound, of: name)
                 meter.advance(by: chunk.count)
             }
         }
+        // The kernel discards the pages of a closed file instead of writing them.
+        await buffer.removeAll()
         meter.begin("completing the recovery point")
-        try await upload.commit(id: cycle.point, capturedAt: cycle.capturedAt)
+        try await upload.commit(id: cycle.point, capturedAt: cycle.capturedAt, isApplicationConsistent: cycle.freeze == .held)
         count(changedBytes: 0)
         meter.complete(capturedAt: cycle.capturedAt)
+    }
+
+    private func beginContactIfDue() -> Bool {
+        guard lastContact.duration(to: .now) >= Self.checkpointInterval else { return false }
+        lastContact = .now
+        return true
+    }
+
+    private func saveProgressIfDue() async throws {
+        guard beginContactIfDue(), var checkpoint = pass else { return }
+        for name in diskNames { checkpoint.offsets[name] = firstUnsentOffset(of: name) }
+        try await upload.save(checkpoint)
+        lastContact = .now
     }
 
     /// Reads in batches, because scattered blocks would otherwise each wait for a round trip to the storage.
@@ -107,6 +164,7 @@ actor BlockTransfer {
                 try await write(disk.read([chunk])[0], to: name, at: start, unlessIn: hashes)
             }
             unverified.remove(upTo: chunk.upperBound, of: name)
+            try await saveProgressIfDue()
             meter.advance(by: chunk.count)
         }
     }

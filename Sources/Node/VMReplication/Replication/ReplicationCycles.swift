@@ -6,6 +6,14 @@ import VMRuntime
 
 /// A cycle whose recovery point is durable at the other site.
 struct CompletedCycle: Sendable {
+    /// The result of a requested freeze.
+    enum Freeze: Hashable {
+        case held
+        case failed(String)
+        /// The VM was not running.
+        case noGuest
+    }
+
     var point: UUID
     var capturedAt: Date
     /// The size of the transferred blocks.
@@ -13,6 +21,8 @@ struct CompletedCycle: Sendable {
     /// The bytes on the link, after compression.
     var sentBytes: UInt64 = 0
     var duration = Duration.zero
+    /// nil unless a freeze was requested.
+    var freeze: Freeze?
     /// ``capturedAt`` on the monotonic clock.
     let instant = ContinuousClock.now
 
@@ -53,18 +63,28 @@ struct ReplicationCycles: Sendable {
     ///
     /// - Parameter isGuestStopped: Sends the changes in one pass, and fails if the guest writes in the meantime.
     @discardableResult
-    func run(isGuestStopped: Bool) async throws -> CompletedCycle { try await run(isGuestStopped: isGuestStopped) { true } }
+    func run(isGuestStopped: Bool) async throws -> CompletedCycle {
+        try await run(isGuestStopped: isGuestStopped, willFreeze: nil) { true }
+    }
 
-    /// - Parameter takeBulkSlot: Returns whether the cycle may read a large amount of data.
-    func run(isGuestStopped: Bool, takeBulkSlot: @escaping @Sendable () async -> Bool) async throws -> CompletedCycle {
+    /// - Parameters:
+    ///   - willFreeze: Requests an application-consistent point. It is called before the guest is frozen.
+    ///   - takeBulkSlot: Returns whether the cycle may read a large amount of data.
+    func run(
+        isGuestStopped: Bool, willFreeze: (@Sendable () async -> Void)?, takeBulkSlot: @escaping @Sendable () async -> Bool
+    ) async throws -> CompletedCycle {
         let (start, before) = (ContinuousClock.now, meter.progress)
         defer { meter.begin(nil) }
-        let transfer = BlockTransfer(to: upload, meter: meter, takeBulkSlot: takeBulkSlot)
+        let space = SpoolSpace(vm: vm.controller, machine: machine)
+        let transfer = BlockTransfer(to: upload, space: space, meter: meter, takeBulkSlot: takeBulkSlot)
         var cycle: CompletedCycle
         if let local = await vm.controller.local {
-            cycle = try await LiveCapture(vm, machine, local, transfer).run(from: upload.basePoint, isGuestStopped: isGuestStopped)
+            let capture = LiveCapture(vm, machine, local, transfer, willFreeze: upload.isCurrentVersion ? willFreeze : nil)
+            cycle = try await capture.run(from: upload.basePoint, isGuestStopped: isGuestStopped)
+            if willFreeze != nil, !upload.isCurrentVersion { cycle.freeze = .failed("The other site runs an older version. Update it.") }
         } else {
             cycle = try await StoppedCapture(vm: vm, machine: machine, transfer: transfer).run(from: upload.basePoint)
+            if willFreeze != nil { cycle.freeze = .noGuest }
         }
         try await transfer.commit(cycle)
         cycle.changedBytes = meter.progress.changedBytes - before.changedBytes

@@ -49,6 +49,8 @@ final class ReplicationMeter: Sendable {
         }
     }
 
+    func setFreezeProblem(_ problem: String?) { state.withLock { $0.progress.freezeProblem = problem } }
+
     func fail(_ problem: String) {
         begin(nil)
         state.withLock { $0.progress.problem = problem }

@@ -14,6 +14,7 @@ actor ReplicationSender {
         var name: VMName
         var replication: ReplicationState
         var schedule: ReplicationSchedule
+        var freezes: FreezeSchedule
         let meter = ReplicationMeter()
         var task: Task<Void, Never>?
         /// Whether a planned move runs the cycles.
@@ -24,8 +25,9 @@ actor ReplicationSender {
         var listed: BackgroundJob?
     }
 
-    /// A caller of ``replicateNow(_:)``.
+    /// A caller of ``replicateNow(_:freezes:)``.
     private struct Request {
+        let freezes: Bool
         let time = ContinuousClock.now
         let reply = Inbox<Result<CompletedCycle, APIError>>()
     }
@@ -57,9 +59,11 @@ actor ReplicationSender {
     func progress(of vm: UUID) -> ReplicationProgress? { jobs[vm]?.meter.progress }
 
     /// Returns when the other site has a recovery point that was captured after this call. The caller sets the deadline.
+    ///
+    /// - Parameter freezes: Whether to freeze the guest. The call then fails if the point is only crash-consistent.
     @discardableResult
-    func replicateNow(_ vm: UUID) async throws(APIError) -> CompletedCycle {
-        let (id, request) = (UUID(), Request())
+    func replicateNow(_ vm: UUID, freezes: Bool) async throws(APIError) -> CompletedCycle {
+        let (id, request) = (UUID(), Request(freezes: freezes))
         let controller = try await controller(of: vm)
         try await controller.requireQuorum(to: "replicate a VM")
         await refresh()
@@ -68,7 +72,12 @@ actor ReplicationSender {
         jobs[vm]?.requests[id] = request
         defer { jobs[vm]?.requests[id] = nil }
         startDueCycles()
-        for await result in request.reply { return try result.get() }
+        for await result in request.reply {
+            let cycle = try result.get()
+            guard freezes, cycle.freeze != .held else { return cycle }
+            let reason = if case .failed(let reason) = cycle.freeze { reason } else { "The VM is not running." }
+            throw controller.error(.failed, "\(name) was replicated, but the recovery point is only crash-consistent. \(reason)")
+        }
         throw controller.error(.timeout, "The replication of \(name) has not completed yet. See: apus replica list")
     }
 
@@ -134,9 +143,14 @@ actor ReplicationSender {
         for entry in state.machines.values where entry.owner == own && entry.machine.isIncomplete != true {
             guard let replication = entry.replication, replication.role == .primary else { continue }
             let (id, interval) = (entry.machine.definition.id, Duration.seconds(replication.settings.intervalSeconds))
-            var job = jobs[id] ?? Job(name: entry.name, replication: replication, schedule: ReplicationSchedule(interval: interval))
+            var job =
+                jobs[id]
+                ?? Job(
+                    name: entry.name, replication: replication, schedule: ReplicationSchedule(interval: interval),
+                    freezes: FreezeSchedule(vm: id))
             guard job.replication.site == replication.site else { continue }
             if job.replication.settings.bytesPerSecond != replication.settings.bytesPerSecond { job.task?.cancel() }
+            if replication.settings.isApplicationConsistent != true { job.meter.setFreezeProblem(nil) }
             (job.name, job.replication, job.schedule.interval) = (entry.name, replication, interval)
             jobs[id] = job
             obsolete.remove(id)
@@ -188,12 +202,16 @@ actor ReplicationSender {
     private func runCycle(_ id: UUID, of controller: any SiteHandle, _ job: Job) async {
         let start = ContinuousClock.now
         let outcome: ReplicationSchedule.Outcome
+        let isFreezeDue = job.replication.settings.isApplicationConsistent == true && job.freezes.isDue(at: Date())
+        let freezes = isFreezeDue || job.requests.values.contains(where: \.freezes)
+        let willFreeze: @Sendable () async -> Void = { await self.recordFreezeAttempt(id) }
         do {
             let vm = ReplicatedVM(controller, takesLock: true)
             try await vm.whenIdle(within: .seconds(2)) {}
             let cycle = try await ReplicationCycles.with(vm, node: nil, meter: job.meter) { cycles in
-                try await cycles.run(isGuestStopped: false) { await self.takeBulkSlot(id) }
+                try await cycles.run(isGuestStopped: false, willFreeze: freezes ? willFreeze : nil) { await self.takeBulkSlot(id) }
             }
+            recordFreeze(of: cycle, for: id, logger: controller.logger)
             reply(.success(cycle), for: id, toRequestsBefore: cycle.instant)
             jobs[id]?.listed.take()?.complete()
             outcome = .completed
@@ -216,6 +234,17 @@ actor ReplicationSender {
         startDueCycles()
     }
 
+    private func recordFreezeAttempt(_ id: UUID) { jobs[id]?.freezes.attempt(at: Date()) }
+
+    private func recordFreeze(of cycle: CompletedCycle, for id: UUID, logger: Logger) {
+        guard let freeze = cycle.freeze, let job = jobs[id] else { return }
+        // A stopped VM counts too, so that the next attempt does not always meet a guest that is still booting.
+        jobs[id]?.freezes.complete(capturedAt: cycle.capturedAt)
+        guard case .failed(let reason) = freeze else { return job.meter.setFreezeProblem(nil) }
+        logger.warning("a recovery point is only crash-consistent", metadata: ["vm": "\(job.name)", "reason": "\(reason)"])
+        job.meter.setFreezeProblem(reason)
+    }
+
     private func takeBulkSlot(_ id: UUID) -> Bool {
         if ReplicationSchedule.hasBulkSlot(among: jobs.values.map(\.schedule)) { jobs[id]?.schedule.isBulk = true }
         return jobs[id]?.schedule.isBulk == true
@@ -223,6 +252,7 @@ actor ReplicationSender {
 
     private func reply(_ result: Result<CompletedCycle, APIError>, for vm: UUID, toRequestsBefore time: ContinuousClock.Instant) {
         for (id, request) in jobs[vm]?.requests ?? [:] where request.time <= time {
+            if request.freezes, case .success(let cycle) = result, cycle.freeze == nil { continue }
             request.reply.put(result)
             jobs[vm]?.requests[id] = nil
         }

@@ -26,27 +26,35 @@ struct StoppedCapture {
         }
         let epoch = try await vm.confirmOwnership()
         let known = await Baselines.current(controller, epoch: epoch)
-        if base.flatMap({ known?.knows($0) }) != true { try await transfer.beginComparison() }
+        let resumed = await transfer.checkpoint.flatMap { checkpoint in
+            machine.definition.disks.allSatisfy { known?.changes(of: $0.name, since: checkpoint.point) == [] } ? checkpoint : nil
+        }
+        let point = resumed?.point ?? UUID()
+        // The baseline keeps both points, because the cycle can fail, or its acknowledgment can be lost.
+        try await vm.whenIdle {
+            try await validate()
+            try await Baselines.record(controller, point, keeping: base, epoch: epoch)
+        }
+        if resumed != nil || base.flatMap({ known?.knows($0) }) != true { try await transfer.keepReceivedBlocks() }
         for disk in machine.definition.disks {
             if let changes = known?.changes(of: disk.name, since: base) {
                 await transfer.add(changed: changes, of: disk.name)
             } else {
                 await transfer.add(unverified: [0..<disk.byteCount], of: disk.name)
             }
-            guard await transfer.pendingBytes > 0 else { continue }
+        }
+        if let resumed { await transfer.resumePass(resumed) } else { await transfer.beginPass(point) }
+        for disk in machine.definition.disks {
+            guard await transfer.firstUnsentOffset(of: disk.name) != nil else { continue }
             do { try await send(disk, validate) } catch {
                 try await validate()
                 throw error
             }
         }
-        let cycle = CompletedCycle(capturing: UUID())
+        let cycle = CompletedCycle(capturing: point)
         let firmware = try await vm.firmware()
         guard try await vm.confirmOwnership() == epoch else { throw CycleInterruption.operation }
-        // The baseline keeps both points, because the acknowledgment of the new one can be lost.
-        try await vm.whenIdle {
-            try await validate()
-            try await Baselines.record(controller, cycle.point, keeping: base, epoch: epoch)
-        }
+        try await vm.whenIdle(validate)
         try await transfer.send(firmware: firmware)
         return cycle
     }
