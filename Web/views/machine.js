@@ -26,6 +26,7 @@ import { Disks, Drives, NextStart } from './machine-parts.js'
 import { Missing } from './missing.js'
 import { MoveHistory } from './move-history.js'
 import { ProtectionTable } from './protection.js'
+import { KeptPoints } from './replication.js'
 import { Screen } from './screen.js'
 import { Snapshots } from './snapshots.js'
 
@@ -72,6 +73,7 @@ export function Machine({ name }) {
         h('h2.subhead', 'Settings', !refusal(session, 'operator') && h('a', { href: pageOf('machines', name, 'policy') }, 'High availability')),
         h(Settings, { machine })),
       h('section', h('h2.subhead', 'Events', h('a', { href: eventsAbout(name) }, `All events for ${name}`)), h(EventList, { events }))),
+    machine.machine.hasJournal && machine.replication?.role !== 'replica' && h(KeptPoints, { key: definition.id, name }),
     !session?.seesSomeMachines && h(RecentBackups, { name }),
     h(MoveHistory, { migrations: migrations.filter(migration => migration.order.vm === name && hadName(machine, migration.record?.startedAt)) }))
 }

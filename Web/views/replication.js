@@ -91,7 +91,19 @@ const Rules = ({ rules, mayEdit, reload }) => h('section',
         h('a.button.is-slim', { href: pageOf('replicate', `tag:${tag}`) }, 'Edit rule…'), ' ',
         h('button.button.is-slim', { onClick: () => removeRule(tag, reload) }, 'Remove rule…'))))))))
 
-/** @param {{ status: ReplicaStatus, mayEdit: boolean, changes: number, reload: () => void }} props */
+/**
+ * The recovery points of a VM that is not a replica, but still stores some at this site.
+ * @param {{ name: string }} props
+ */
+export function KeptPoints({ name }) {
+  const session = useStore(state => state.session)
+  const [changes, setChanges] = useState(0)
+  return together(
+    h(Points, { status: { name }, mayEdit: !refusal(session, 'administrator'), changes, reload: () => setChanges(changes + 1) }),
+    !refusal(session, 'operator') && h('p', h('a.button.is-slim', { href: pageOf('test-failover', name) }, 'Test a point…')))
+}
+
+/** @param {{ status: { name: string, role?: string, health?: string }, mayEdit: boolean, changes: number, reload: () => void }} props */
 function Points({ status: { name, role, health }, mayEdit, changes, reload }) {
   const again = [changes, role, health, useNow(pointRefreshInterval)].join()
   const { answer: points, problem } = /** @type {Answer<RecoveryPoint[]>} */ (useSlowAnswer(route('machines', name, 'recovery-points'), again))
@@ -103,6 +115,6 @@ function Points({ status: { name, role, health }, mayEdit, changes, reload }) {
         h('th', { scope: 'row' }, `${day(point.capturedAt)}, ${clock(point.capturedAt)}`),
         h('td.less', h('small', point.id.toLowerCase())),
         h('td', point.isPinned ? 'Pinned' : 'Automatic'),
-        h('td', point.isPinned && role === 'replica' && mayEdit
+        h('td', point.isPinned && mayEdit
           && h('button.button.is-slim', { onClick: () => deletePoint(name, point, reload) }, 'Delete point…')))))))
 }

@@ -22,7 +22,8 @@ const primaryStates = { running: 'VM is running', stopped: 'VM is stopped', unre
  */
 export function SiteFailover({ name, isTest }) {
   const { at, goTo } = useStep()
-  const replicas = sortedMachines(useCluster()).filter(({ replication }) => replication?.role === 'replica')
+  const replicas = sortedMachines(useCluster())
+    .filter(({ machine, replication }) => (isTest && machine.hasJournal) || replication?.role === 'replica')
   const [scope, setScope] = useState(name ? `vm:${name}` : 'all')
   const [point, setPoint] = useState('')
   const [force, setForce] = useState(false)

@@ -80,7 +80,7 @@ struct SiteReplicaTests {
             try await dr.apus("disk drain csv1 --to csv2")
             try await hq.apus("replica sync sql")
 
-            try await dr.apus("replica failover sql --point \(first.id) --yes --force")
+            try await dr.apus("replica failover sql --point \(first.id) --yes --force --commit")
             #expect(try await eventually(within: 60, every: 500) { try await dr.machine(name).room(of: VirtualMachine.journalName) == 0 })
             try await dr.apus("vm stop sql --force")
             try await dr.apus("vm convert-disks sql thick")
