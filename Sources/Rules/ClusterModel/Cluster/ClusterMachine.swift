@@ -74,6 +74,13 @@ public struct ClusterMachine: Hashable, Sendable, Codable {
     /// Whether another site owns the VM, so that only replication may change its disks and definition here.
     public var isStandby: Bool { replication?.role.mayRun == false }
 
+    /// The generation ID that the guest sees after its next start; nil if it starts without the device, or cannot start at this site.
+    public var generationIDAtStart: UUID? {
+        let hasDevice =
+            savedState.map { $0.layout >= HardwareLayout.generationID.rawValue } ?? (planned ?? machine.definition).supportsGenerationID
+        return hasDevice && !isStandby ? generationID : nil
+    }
+
     /// Whether backup plans apply to the VM. Replicas and their test copies are backed up at the site of the primary.
     public var isBackedUpByPlans: Bool { machine.isIncomplete != true && (replication?.role ?? .primary) == .primary }
 
