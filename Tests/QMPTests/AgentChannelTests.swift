@@ -44,7 +44,7 @@ struct AgentChannelTests {
         }
         #expect(await GuestAgent.freeze(at: server.path) == nil)
         #expect(await query(server).isEmpty)
-        #expect(await GuestAgent.thaw(at: server.path) == .completed(count: nil))
+        #expect(await GuestAgent.thaw(at: server.path) == .completed(count: 1))
         #expect(await query(server) == [Self.reply, Self.reply])
     }
 

@@ -53,6 +53,10 @@ export function replicaActions({ name, role, site }, session, reload) {
         label: 'Replicate now', reason: machineRefusal(session, 'operator'),
         run: () => order(`Replicating ${name}`, 'POST', route('machines', name, 'replicate')).then(reload),
       },
+      {
+        label: 'Freeze and replicate', reason: machineRefusal(session, 'operator'),
+        run: () => order(`Replicating ${name}`, 'POST', route('machines', name, 'replicate', 'consistent')).then(reload),
+      },
       { label: 'Edit replication…', key: 'e', to: pageOf('replicate', `vm:${name}`), reason },
       { label: `Move to ${site}…`, to: pageOf('site-move', name), reason },
       action('Confirm ownership…', {

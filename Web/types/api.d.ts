@@ -558,6 +558,7 @@ interface ReceiverStatus {
 interface RecoveryPoint {
   capturedAt: string  // Instant that the point contains.
   id: string
+  isApplicationConsistent?: boolean  // True if the guest file systems were frozen at the instant.
   isPinned: boolean  // Whether the point is kept until an administrator deletes it.
   receivedAt: string  // When the point was complete at the site that stores it.
 }
@@ -608,7 +609,7 @@ interface ReplicaStatus {
   owner?: string
   pointCount?: number  // Number of recovery points. Only for a replica.
   problem?: string
-  progress?: { activity?: string, changedBytes: number, cycles: number, fraction?: number, newestPointAt?: string, problem?: string, sentBytes: number }  // Only for a primary.
+  progress?: { activity?: string, changedBytes: number, cycles: number, fraction?: number, freezeProblem?: string, newestPointAt?: string, problem?: string, sentBytes: number }  // Only for a primary.
   revision?: string
   role: ReplicationRole
   settings: ReplicationSettings
@@ -621,6 +622,7 @@ type ReplicationHealth = 'ok' | 'syncing' | 'failing' | 'late' | 'unknown' | 'in
 interface ReplicationOptions {
   bytesPerSecond?: number  // At least 100000, or 0 for no limit.
   intervalSeconds?: number  // From 1 to 86400. The default is 30.
+  isApplicationConsistent?: boolean  // Whether to freeze the guest for one recovery point per hour. The default is false.
   keepHours?: number  // From 0 to 168. The default is 24.
 }
 
@@ -636,6 +638,7 @@ interface ReplicationRuleStatus {
 interface ReplicationSettings {
   bytesPerSecond?: number  // Bandwidth limit of the VM. Absent for no limit.
   intervalSeconds: number  // Time between the starts of two cycles.
+  isApplicationConsistent?: boolean  // True if the guest is frozen for one recovery point per hour.
   isTemporary?: boolean  // True if the replica exists only for one migration.
   keepHours: number  // How long hourly recovery points are kept.
 }

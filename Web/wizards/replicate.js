@@ -1,5 +1,5 @@
 import { h, together, useState } from '../parts/element.js'
-import { ChoiceField, TextField, optionsOf } from '../parts/fields.js'
+import { CheckField, ChoiceField, TextField, optionsOf } from '../parts/fields.js'
 import { go, pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
 import { sortedMachines } from '../state/machines.js'
@@ -55,6 +55,10 @@ function ReplicateForm({ scope: initial = '', reload }) {
             value: settings.bytesPerSecond / bytesPerMegabit,
             set: text => setOptions({ ...options, bytesPerSecond: Math.round(Number(text) * bytesPerMegabit) }),
           })),
+        h(CheckField, {
+          label: 'Application-consistent points', hint: 'Freezes the guest briefly once per hour. Needs the guest agent.',
+          isOn: settings.isApplicationConsistent ?? false, set: isOn => setOptions({ ...options, isApplicationConsistent: isOn }),
+        }),
         h(Problem, { text: problem, reload })),
   }] })
 }

@@ -29,9 +29,9 @@ export const activityText = ({ progress }) =>
   progress?.activity && progress.activity + (progress.fraction === undefined ? '' : ` (${percent(progress.fraction)})`)
 
 /** @param {ReplicationSettings} settings */
-export const settingsText = ({ intervalSeconds, keepHours, bytesPerSecond }) => [
+export const settingsText = ({ intervalSeconds, keepHours, bytesPerSecond, isApplicationConsistent }) => [
   `Every ${ageText(intervalSeconds)}`, keepHours ? `hourly points for ${keepHours} h` : 'no hourly points',
-  ...bytesPerSecond ? [`up to ${bandwidth(bytesPerSecond)}`] : [],
+  ...bytesPerSecond ? [`up to ${bandwidth(bytesPerSecond)}`] : [], ...isApplicationConsistent ? ['hourly freeze'] : [],
 ].join(', ')
 
 /** @param {Record<string, string>} [mappings] */

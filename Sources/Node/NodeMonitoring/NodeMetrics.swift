@@ -165,6 +165,9 @@ struct NodeMetrics {
         add(.gauge, "stale", "Whether the other site no longer updates a replica.") { $0.isStale == true ? 1 : 0 }
         add(.gauge, "uncommitted", "Whether the failover of a VM awaits a commit.") { $0.uncommittedFailover == nil ? 0 : 1 }
         add(.gauge, "recovery_points", "Number of recovery points of a replica.") { $0.pointCount.map { Double($0) } }
+        add(.gauge, "freeze_failed", "Whether the last freeze of a VM for a recovery point failed.") { vm in
+            vm.progress.map { $0.freezeProblem == nil ? 0 : 1 }
+        }
         add(.counter, "cycles_total", "Completed replication cycles of a VM.") { $0.progress.map { Double($0.cycles) } }
         add(.counter, "changed_bytes_total", "Size of the changed blocks of a VM.") { $0.progress.map { Double($0.changedBytes) } }
         add(.counter, "sent_bytes_total", "Bytes sent for a VM, after compression.") { $0.progress.map { Double($0.sentBytes) } }

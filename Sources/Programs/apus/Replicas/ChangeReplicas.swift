@@ -16,6 +16,7 @@ struct AddReplicas: RemoteCommand {
               apus replica add web db --to dr
               apus replica add --tag shop --to dr --every 5min --keep 2d
               apus replica add web --bandwidth 50Mbit
+              apus replica add db --app-consistent
             """)
     @OptionGroup var vms: VMSelectionOptions
     @Option(help: ArgumentHelp("The paired site. Required the first time.", valueName: "site"), transform: SiteName.parse)
@@ -32,9 +33,13 @@ struct AddReplicas: RemoteCommand {
         help: ArgumentHelp("Limit the bandwidth of each VM, such as 50Mbit or 5MB/s, at least 100kB/s. (default: none)", valueName: "rate"),
         transform: ReplicaUnits.parseBytesPerSecond)
     var bandwidth: UInt64?
+    @Flag(inversion: .prefixedNo, help: "Freeze the guest for one recovery point per hour. Needs the guest agent. (default: off)")
+    var appConsistent: Bool?
     @OptionGroup var connection: ConnectionOptions
 
-    private var options: ReplicationOptions { ReplicationOptions(intervalSeconds: every, keepHours: keep, bytesPerSecond: bandwidth) }
+    private var options: ReplicationOptions {
+        ReplicationOptions(intervalSeconds: every, keepHours: keep, bytesPerSecond: bandwidth, isApplicationConsistent: appConsistent)
+    }
 
     func validate() throws { if let problem = options.applied(to: nil).problem { throw ValidationError(problem) } }
 

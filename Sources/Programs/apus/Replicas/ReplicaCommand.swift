@@ -79,20 +79,23 @@ struct ReplicaCommand: AsyncParsableCommand {
             discussion: """
                 Run this command at the site that owns the VM. If the first copy is in progress, the command also waits for it.
 
-                EXAMPLE
+                EXAMPLES
                   apus replica sync web
+                  apus replica sync db --app-consistent
                 """)
         @Argument(help: "The name of the VM.", completion: Completions.machines, transform: VMName.parse) var name: VMName
+        @Flag(help: "Freeze the guest for the point, and fail if the point is only crash-consistent.") var appConsistent = false
         @OptionGroup var connection: ConnectionOptions
 
         func run(asking client: NodeClient) async throws {
             let note = { @Sendable [name] in try await client.call(Endpoints.replicas).first { $0.name == name }.flatMap(ReplicaText.note) }
             let result = try await OrderProgress.showing(note, farewell: "Replication continues. See: apus replica list") {
-                try await client.call(Endpoints.syncReplica, name)
+                try await client.call(appConsistent ? Endpoints.syncConsistentReplica : Endpoints.syncReplica, name)
             }
             try show(result) {
                 "\(name) is replicated up to \(Units.time(result.capturedAt)): "
                     + "\(Units.bytes(result.changedBytes)) changed, \(Units.bytes(result.sentBytes)) sent."
+                    + (appConsistent ? " The recovery point is application-consistent." : "")
             }
         }
     }

@@ -25,6 +25,7 @@ enum ReplicaText {
         if status.health == .ok, status.siteFailover?.state == .unprotected { return status.siteFailover?.reason }
         let percent = status.progress?.fraction.map { " (\(Units.decimal($0 * 100, digits: 0))%)" } ?? ""
         let parts = [status.progress?.activity.map { $0 + percent }, status.problem].compactMap(\.self)
+        if parts.isEmpty, let problem = status.progress?.freezeProblem { return "The last freeze failed. \(problem)" }
         return parts.isEmpty ? status.pointCount.map { Units.count($0, "recovery point") } : parts.joined(separator: "; last error: ")
     }
 
@@ -32,15 +33,17 @@ enum ReplicaText {
         "every \(ReplicaUnits.duration(Double(settings.intervalSeconds)))"
             + (settings.bytesPerSecond.map { " at up to \(ReplicaUnits.bandwidth($0))" } ?? "")
             + (settings.keepHours == 0 ? ", without hourly recovery points" : ", with hourly recovery points for \(settings.keepHours) h")
+            + (settings.isApplicationConsistent == true ? ", and one application-consistent point per hour" : "")
     }
 
     static func points(_ points: [RecoveryPoint], of name: VMName, now: Date) -> String {
         var table = Table("ID", "TIME", ">AGE", "NOTE")
         for point in points {
+            let notes = (point.isPinned ? ["pinned"] : []) + (point.isApplicationConsistent == true ? ["application-consistent"] : [])
             table.add(
                 point.id.uuidString.lowercased(), Units.time(point.capturedAt),
                 ReplicaUnits.duration(now.timeIntervalSince(point.capturedAt)),
-                point.isPinned ? "pinned" : nil)
+                notes.isEmpty ? nil : notes.joined(separator: ", "))
         }
         return table.text(none: "\(name) has no recovery point yet, because its first copy is not complete. See: apus replica list")
     }

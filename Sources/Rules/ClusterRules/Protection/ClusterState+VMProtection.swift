@@ -137,6 +137,8 @@ extension ReplicaStatus {
         let newest = lagSeconds.map { Date(timeIntervalSince1970: (time.timeIntervalSince1970 - $0).rounded(.down)) }
         let start = siteFailover ?? ProtectionStatus(.unknown, reason: "It is unknown whether a site failover could start the VM.")
         return switch health {
+        case .ok where start.state == .protected:
+            ProtectionStatus(.protected, reason: progress?.freezeProblem.map { "The last freeze failed. \($0)" }, newestAt: newest)
         case .ok: ProtectionStatus(start.state, reason: start.reason, newestAt: newest)
         case .syncing: ProtectionStatus(.pending, reason: "No recovery point is known yet.")
         case .failing, .late: ProtectionStatus(.unprotected, reason: problem ?? "Replication is late.", newestAt: newest)

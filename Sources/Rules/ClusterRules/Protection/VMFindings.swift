@@ -48,7 +48,9 @@ struct VMFindings {
     ) {
         guard status.state != .off else { return }
         states[ProtectionAlert(kind, vm: vm.machine.definition.id)] = status.state
-        guard status.state == .unprotected || status.state == .unknown else { return }
+        // A replica with only crash-consistent points still protects its VM.
+        let hasWarning = kind == .replica && status.state == .protected && status.reason != nil
+        guard status.state == .unprotected || status.state == .unknown || hasWarning else { return }
         if kind == .replica, vm.replication.flatMap(ReplicationFault.init) != nil { return }
         let group = Group(kind: kind, isUnknown: status.state == .unknown, owner: kind == .failover ? vm.owner : nil, cause: cause)
         groups[group, default: ([], status.reason)].names.append(vm.name)
