@@ -1,4 +1,5 @@
 import ClusterRules
+import Foundation
 import SeededRandom
 import Testing
 
@@ -57,6 +58,50 @@ struct ReplicationSenderRuleTests {
         #expect(!passes.drop { $0 == .send }.contains(.send))
     }
 
+    @Test("A burst bypasses a small spool, and a working set that does not shrink is spooled, even after an interruption")
+    func smallSpool() {
+        var plan = CapturePlan(localBytes: 16 << 20)
+        let passes = [plan.next(dirtyBytes: 64 << 20), plan.next(dirtyBytes: 64 << 20)]
+        #expect(passes == [.send, .spool(isPaced: true)])
+        plan = CapturePlan(localBytes: 20 << 30, resumedBytes: 100 << 30)
+        let resumed = plan.next(dirtyBytes: 100 << 30)
+        #expect(resumed == .spool(isPaced: true))
+    }
+
+    @Test("Spools leave half of the free system disk and the reserve of a volume", arguments: UInt64(0)..<50)
+    func budget(seed: UInt64) {
+        var random = SeededGenerator(seed: seed)
+        let total = UInt64(1) << (24 + random.below(20))
+        let free = total / 100 * UInt64(random.below(101))
+        var (reserved, written): (UInt64, UInt64) = (0, 0)
+        for _ in 0..<1_000 {
+            let budget = SpoolBudget.localBytes(freeBytes: free - written, totalBytes: total, reservedBytes: reserved)
+            reserved += min(budget, SpoolBudget.growth(ofCapacity: reserved))
+            if random.chance(500) { written = reserved }
+        }
+        #expect(reserved <= free / 2)
+        if free > total / 2 { #expect(reserved > 0) }
+        let reserve: UInt64 = min(free, total / 20, 64 << 30)
+        #expect(free - SpoolBudget.volumeBytes(freeBytes: free, totalBytes: total) >= reserve)
+    }
+
+    @Test("A guest is frozen once in each hour, and at most every ten minutes while cycles fail", arguments: [0, 99, 255] as [UInt8])
+    func freezes(byte: UInt8) {
+        func times(completes: Bool) -> [Int] {
+            var schedule = FreezeSchedule(vm: UUID(uuid: (0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, byte)))
+            return stride(from: 3_000, to: 86_400, by: 30).filter { seconds in
+                let now = Date(timeIntervalSince1970: Double(seconds))
+                guard schedule.isDue(at: now) else { return false }
+                schedule.attempt(at: now)
+                if completes { schedule.complete(capturedAt: now) }
+                return true
+            }
+        }
+        let hours = times(completes: true).map { $0 / 3_600 }
+        #expect(hours == Array(0..<24))
+        #expect(times(completes: false) == Array(stride(from: 3_000, to: 86_400, by: 600)))
+    }
+
     @Test("Disk ranges behave like a set of bytes", arguments: UInt64(0)..<20)
     func ranges(seed: UInt64) throws {
         var random = SeededGenerator(seed: seed)
@@ -73,6 +118,8 @@ struct ReplicationSenderRuleTests {
             }
             try #require(Array(ranges["root"].joined()) == model.sorted())
             try #require(ranges.prefix(of: "root", limit: 30).joined().elementsEqual(model.sorted().prefix(30)))
+            let probe = UInt64(random.below(320))
+            try #require(ranges.contains(probe, of: "root") == model.contains(probe))
             try #require(ranges.byteCount == UInt64(model.count))
         }
     }

@@ -40,6 +40,22 @@ struct ExtentLeaseTests {
     private func acquire(_ place: Int) -> ClusterCommand { .changeLeases(change: .acquire(node: two, id: id, extents: [extent(place)])) }
     private func releaseAll(_ state: ClusterState) -> ClusterCommand { .changeLeases(change: .release(leases: state.leases ?? [])) }
 
+    @Test("A spool leases only free space, which is not allocated until the lease ends")
+    func reservation() throws {
+        func reserve(_ place: Int, on node: NodeID) -> ClusterCommand {
+            .changeLeases(change: .reserve(node: node, id: id, extent: extent(place)))
+        }
+        #expect(try cluster().obstacle(to: reserve(2, on: two)) != nil)
+        var state = try cluster(level: ClusterState.recoveryLevel)
+        try run([addImage(at: 1), reserve(2, on: two), reserve(2, on: two)], &state)
+        #expect(state.leases?.count == 1)
+        let create = ClusterCommand.addMachine(machine: vm(1, at: 2), owner: one, epoch: 1)
+        for command in [create, reserve(1, on: one), reserve(2, on: one)] {
+            #expect(throws: CommandRejection.self) { try run([command], &state) }
+        }
+        try run([releaseAll(state), create], &state)
+    }
+
     @Test("The space of a removed image is reused only after its lease has ended", arguments: ["release", "fence", "confirm", "evict"])
     func removedImage(end: String) throws {
         var state = try cluster()

@@ -95,6 +95,83 @@ struct SiteReplicationTests {
         }
     }
 
+    @Test("A busy VM on a small system disk catches up, and interrupted cycles keep their progress", .timeLimit(.minutes(15)))
+    func smallSystemDisk() async throws {
+        try await TwoSites.run { sites in
+            let (hq, node) = (sites.hq, try sites.hq.node("n1"))
+            try #require(node.signal(SIGSTOP, processesNamed: "apusd") == 1)
+            let mount = "cd /var/lib/apus && mount -t tmpfs -o size=32m small /var/lib/apus && cp -a . /var/lib/apus"
+            try #require(await node.exec(["sh", "-c", mount]).isSuccess)
+            try await hq.killReplicationSender()
+            let guest = try await sites.guest(1, churnKBPerSecond: 6_000) { $0.disks[2].byteCount = 20 << 20 }
+            try await guest.replicate(every: "1h")
+            func progress() async throws -> ReplicationProgress {
+                try #require(await hq.client().call(Endpoints.replicas).first?.progress)
+            }
+
+            // The paused guest shows what a resumed cycle sends again. The running one also rewrites the blocks that were sent.
+            for isPaused in [true, false] {
+                try await hq.apus("replica add web1 --bandwidth 8Mbit")
+                let start = guest.churnedBlocks(on: node)
+                try #require(await eventually(within: 120, every: 500) { guest.churnedBlocks(on: node) > start + 640 })
+                let written = guest.lastRecord(at: hq)
+                if isPaused { try await hq.apus("vm pause web1") }
+                let before = try await progress()
+                async let sync = hq.apus("replica sync web1")
+                var now = before
+                let isHalfway = try await eventually(within: 120, every: 200) {
+                    now = try await progress()
+                    return now.sentBytes - before.sentBytes > 13 << 20
+                }
+                try #require(isHalfway)
+                let total = Double(now.changedBytes - before.changedBytes) / (try #require(now.fraction))
+                // A new limit interrupts the cycle.
+                try await hq.apus("replica add web1 --bandwidth 16Mbit")
+                if !isPaused { try await hq.waitForSpoolLease(true) }
+                _ = try await sync
+                let repeated = try await Double(progress().changedBytes - before.changedBytes) - total
+                #expect(try await guest.verifyDisks(at: sites.dr).last >= written)
+                guard isPaused else { continue }
+                #expect(repeated < 12e6)
+                try await guest.expectEqualContent(of: "load")
+                try await hq.apus("vm resume web1")
+            }
+            try await hq.waitForSpoolLease(false)
+        }
+    }
+
+    @Test("Only a frozen guest gets an application-consistent point, and it is always thawed", .timeLimit(.minutes(15)))
+    func applicationConsistent() async throws {
+        try await TwoSites.run { sites in
+            let (hq, dr, node) = (sites.hq, sites.dr, try sites.hq.node("n1"))
+            let guest = try await sites.guest(1)
+            try await hq.apus("replica add web1 --to dr --every 1h --app-consistent")
+            for _ in 0..<2 { try await hq.apus("replica sync web1") }
+            #expect(try await dr.apus("replica points web1").contains("application-consistent"))
+
+            try await hq.apus("vm set web1 backupFreeze=no")
+            #expect(try await !hq.attempt("replica sync web1 --app-consistent").isSuccess)
+            #expect(try await guest.points(at: dr).last?.isApplicationConsistent == nil)
+            #expect(try await hq.apus("replica list").contains("backupFreeze=no"))
+            try await hq.apus("vm set web1 backupFreeze=yes")
+            let requested = try await hq.json("replica sync web1 --app-consistent", as: ReplicaSyncResult.self)
+            let newest = try #require(await guest.points(at: dr).last)
+            #expect(newest.id == requested.point && newest.isApplicationConsistent == true)
+            #expect(try await !hq.apus("replica list").contains("freeze"))
+            try await guest.verifyDisks(at: dr)
+
+            // Without the option, no later freeze can thaw the guest.
+            try await hq.apus("replica add web1 --no-app-consistent")
+            func count(_ word: String) -> Int { guest.console(on: node).components(separatedBy: word).count }
+            let freezes = count("FROZEN")
+            async let interrupted = hq.attempt("replica sync web1 --app-consistent")
+            try #require(await eventually(within: 60, every: 1) { count("FROZEN") > freezes })
+            try await hq.killReplicationSender()
+            _ = try await interrupted
+            try await guest.waitForWrites(at: hq)
+        }
+    }
+
     @Test(
         "UEFI variables and TPM state are replicated", .timeLimit(.minutes(15)),
         .enabled(if: FileManager.default.fileExists(atPath: "/dev/fuse"), "A TPM needs /dev/fuse."))
@@ -117,7 +194,30 @@ struct SiteReplicationTests {
     }
 }
 
+extension TestSite {
+    /// Kills the node service of `n1`, and waits for its restart.
+    fileprivate func killReplicationSender() async throws {
+        try #require(node("n1").signal(SIGKILL, processesNamed: "apusd") == 1)
+        try await node("n1").waitForService(seconds: 120)
+        try await stage.settle()
+    }
+
+    fileprivate func waitForSpoolLease(_ exists: Bool) async throws {
+        let isReached = try await eventually(within: 120, every: 500) {
+            try await json("disk list", as: [SharedDiskStatus].self).contains { $0.leasedBy != nil } == exists
+        }
+        #expect(isReached, "The spool did not \(exists ? "lease" : "release") volume space.")
+    }
+}
+
 extension SiteGuest {
+    fileprivate func console(on node: LabNode) -> String { GuestConsole(node.folder(of: name) + "/serial.log").text }
+
+    /// The number of blocks that the guest has written to the disk `load`.
+    fileprivate func churnedBlocks(on node: LabNode) -> Int {
+        console(on: node).split(whereSeparator: \.isNewline).compactMap { $0.hasPrefix("CHURN ") ? Int($0.dropFirst(6)) : nil }.max() ?? 0
+    }
+
     /// Opens the file of the SAN at the first extent of a disk.
     fileprivate func withExtent<Value>(
         _ disk: String, at site: TestSite, _ body: (FileHandle, ClusterModel.Extent) throws -> Value

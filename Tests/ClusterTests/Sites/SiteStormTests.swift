@@ -24,6 +24,8 @@ struct SiteStormTests {
         try await TwoSites.run(hq: 2, dr: 2) { sites in
             let guest = try await sites.guest(1, churnKBPerSecond: 400)
             try await guest.replicate(every: "2s")
+            // Each new owner and each restarted service freezes the guest in its first cycle.
+            try await sites.hq.apus("replica add web1 --app-consistent")
             var generator = SeededGenerator(seed: Self.seed)
             var verified: Set<UUID> = []
             var round = 0
