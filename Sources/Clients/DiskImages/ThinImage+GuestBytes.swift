@@ -9,7 +9,7 @@ extension ThinImage {
 
     /// Provides the disk as its guest sees it, through `qemu-nbd`. When this call returns, all writes are durable and the image is closed.
     ///
-    /// `snapshot` selects a snapshot for reading. Its clusters do not change, so QEMU may write to the image meanwhile.
+    /// `snapshot` selects a snapshot for reading. See ``withSnapshot(_:byteCount:validate:_:)``.
     public nonisolated(nonsending) func withGuestBytes<Value>(
         writable: Bool, grow: Grow? = nil, snapshot: String? = nil, _ body: nonisolated(nonsending) (any ImageBytes) async throws -> Value
     ) async throws -> Value {

@@ -63,7 +63,8 @@ extension MembershipService {
             warnings: [
                 isIsolated ? [ClusterState.isolationWarning(about: node)] : [], linkWarnings(of: standing, state),
                 corosyncWarnings(of: standing, state), state.nodeWarnings(at: WallTime(Date())), state.quorumWarnings,
-                state.backupWarnings(at: WallTime(Date())), state.replicationWarnings, state.rehearsalWarnings, endingWarnings(),
+                state.backupWarnings(at: WallTime(Date())), state.replicationWarnings, state.uncommittedFailoverWarnings,
+                state.rehearsalWarnings, endingWarnings(),
             ].flatMap(\.self),
             nodes: state.nodes.values.sorted { $0.id < $1.id }.map { member in
                 .init(

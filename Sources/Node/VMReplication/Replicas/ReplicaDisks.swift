@@ -36,6 +36,7 @@ struct ReplicaDisks: SitePart {
 
     /// Opens the store with the attached and detached disks. The guest owns the disks of a primary, so its store has none.
     func withStore<Value: Sendable>(_ body: @Sendable (RecoveryPointStore) async throws -> Value) async throws -> Value {
+        if try await entry().uncommittedFailover != nil { return try await KeptPoints(disks: self).withStore(body) }
         let machine = try await entry().machine
         let variables = machine.firmwareVariables.map { [VMDisk(name: VirtualMachine.firmwareVariablesName, byteCount: $0.byteCount)] }
         let journal = try await journal()
@@ -53,6 +54,15 @@ struct ReplicaDisks: SitePart {
     private func holdsPoint() async throws -> Bool {
         guard verified.replication?.role == .superseded else { return verified.isStandby }
         return try await replicas.storedPoints(of: entry()).last?.isCurrent(for: verified) == true
+    }
+
+    /// Makes the disks of a replica hold a point. Only pinned points remain valid when a guest then writes to them.
+    func revert(to point: StoredPoint) async throws {
+        try await withStore { store in
+            try await preservePinnedPoints(in: store)
+            try await store.revert(to: point.id)
+        }
+        try await shrink(to: point)
     }
 
     /// Gives the disks the sizes of the point that they hold. The store must be closed. It is safe to repeat.
@@ -83,6 +93,7 @@ struct ReplicaDisks: SitePart {
 
     /// Makes the present content of the disks the newest point. It removes the points that depend on their earlier content.
     func adopt(as point: RecoveryPoint) async throws {
+        if verified.uncommittedFailover != nil { try await KeptPoints(disks: self).commit() }
         let journal = try await journal()
         let entry = try await entry()
         let attached = entry.machine.replicatedDisks.map { entry.machine.storedDisk($0.key) ?? VMDisk(name: $0.key, byteCount: $0.value) }
@@ -117,7 +128,7 @@ struct ReplicaDisks: SitePart {
     }
 
     /// Opens disks as the guest sees them. It is recursive, because a thin disk is open only inside a closure.
-    private func open<Value: Sendable>(
+    func open<Value: Sendable>(
         _ disks: [VMDisk], besides opened: [String: any ImageBytes], _ body: @Sendable ([String: any ImageBytes]) async throws -> Value
     ) async throws -> Value {
         guard let disk = disks.first else { return try await body(opened) }
@@ -139,7 +150,7 @@ struct ReplicaDisks: SitePart {
 
     // MARK: Extents
 
-    private func bytes(of disk: String) async throws -> any ImageBytes {
+    func bytes(of disk: String) async throws -> any ImageBytes {
         guarded(try await storage.bytes(of: entry().machine.extents(of: disk)))
     }
 

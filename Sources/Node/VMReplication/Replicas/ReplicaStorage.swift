@@ -34,19 +34,34 @@ struct ReplicaStorage: SitePart {
     @discardableResult
     func promote(_ id: UUID, to point: UUID?) async throws(APIError) -> RecoveryPoint {
         try await exclusively(id, "Promoting the replica") { access in
-            try await access.adoptIfNeeded()
-            let disks = try await access.disks(enforcingQuota: false)
-            let target = try await find(point, of: disks.verified)
-            let change = try await ReplicaReconfiguration(disks, revertingTo: target)
-            if change.isNeeded { try await change.apply() }
-            try await disks.withStore { store in
-                try await disks.preservePinnedPoints(in: store)
-                try await store.revert(to: target.id)
-            }
-            try await disks.shrink(to: target)
+            let (disks, target) = try await prepareForPromotion(to: point, access)
+            try await disks.revert(to: target)
             access.holdUploads(for: disks.verified)
             return target.summary
         }
+    }
+
+    /// Finds a point, by default the newest, and gives the replica its definition. The caller holds the lock of `access`.
+    func prepareForPromotion(to point: UUID?, _ access: isolated ReplicaAccess) async throws -> (ReplicaDisks, StoredPoint) {
+        try await access.adoptIfNeeded()
+        let disks = try await access.disks(enforcingQuota: false)
+        let target = try await find(point, of: disks.verified)
+        let change = try await ReplicaReconfiguration(disks, revertingTo: target)
+        if change.isNeeded { try await change.apply() }
+        return (disks, target)
+    }
+
+    /// What a failover to a point, by default the newest, does with the other points.
+    func retention(of entry: ClusterMachine, at point: UUID?, commits: Bool) async throws -> PointRetention {
+        guard let stored = try await journal(of: entry), let target = point ?? stored.points.last?.id else {
+            throw error(.notFound, "\(entry.name) has no complete recovery point yet. See: apus replica points \(entry.name)")
+        }
+        let pinned = Set(stored.uncopiedPinnedPoints.map(\.id))
+        var facts = PointRetention.Journal(
+            newest: stored.basePoint?.id, dependentPoints: pinned.union(stored.points.filter { !$0.isPinned }.map(\.id)),
+            usedBytes: stored.compactedByteCount)
+        facts.uncopiedPinnedPoints = pinned
+        return PointRetention(of: entry, to: target, journal: facts, commits: commits, in: try await currentState())
     }
 
     /// Makes the disks of a former primary its newest point. No QEMU may write to them again. A repeated call has no effect.
@@ -115,7 +130,7 @@ struct ReplicaStorage: SitePart {
         try await translating(doing) { try await access(to: id).exclusively(body) }
     }
 
-    private func find(_ point: UUID?, of entry: ClusterMachine) async throws -> StoredPoint {
+    func find(_ point: UUID?, of entry: ClusterMachine) async throws -> StoredPoint {
         if let found = try await storedPoints(of: entry).last(where: { point == nil || $0.id == point }) { return found }
         let missing = point.map { "recovery point \($0.uuidString.lowercased())" } ?? "complete recovery point yet"
         throw error(.notFound, "\(entry.name) has no \(missing). See: apus replica points \(entry.name)")

@@ -17,6 +17,7 @@ struct StoppedCapture {
         let controller = vm.controller
         let revision = try await vm.whenIdle {
             guard await controller.process == nil, machine.reverting == nil else { throw CycleInterruption.operation }
+            if let problem = await controller.logEntry?.incompleteFailoverProblem { throw APIError(.refused, problem) }
             return await controller.copies.revision
         }
         let validate = { @Sendable () async throws in

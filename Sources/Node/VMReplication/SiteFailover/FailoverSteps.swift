@@ -21,7 +21,8 @@ struct FailoverSteps: SitePart {
         let vm = try await service.handle(of: entry.name)
         switch step.action {
         case .inspect: return try await inspect(entry, step)
-        case .promote: return try await result(entry.name, promote(vm, to: selectedID(step.point, of: entry)))
+        case .promote: return try await result(entry.name, promote(vm, to: selectedID(step.point, of: entry), commits: step.commit == true))
+        case .commit: try await commit(vm)
         case .start: return try await start(vm, entry, on: step.node)
         case .failBack: return try await SiteFailoverResult(vm: entry.name, node: node, point: failBack(vm).id)
         case .createCopy: return try await createCopy(of: entry, at: selectedID(step.point, of: entry), step)
@@ -73,7 +74,7 @@ struct FailoverSteps: SitePart {
     }
 
     /// Runs `body` under the VM's lock, after checking its role and powering off its QEMU.
-    private func whileStopped<Value>(
+    func whileStopped<Value>(
         _ vm: isolated some SiteHandle, role: ReplicationRole, doing: String,
         _ body: nonisolated(nonsending) (ClusterMachine, ReplicationState) async throws -> Value
     ) async throws(APIError) -> Value {
@@ -90,19 +91,7 @@ struct FailoverSteps: SitePart {
         }
     }
 
-    // MARK: Failover and failback
-
-    private func promote(_ vm: isolated some SiteHandle, to pointID: UUID?) async throws -> RecoveryPoint {
-        try await whileStopped(vm, role: .replica, doing: "Failing over") { entry, replication in
-            let id = entry.machine.definition.id
-            let point = try await replicas.promote(id, to: pointID)
-            try await OwnershipEnforcer(runtime: runtime).commit(.failOver(generation: replication.generation), to: entry)
-            try await vm.refreshStored()
-            // The failover is the administrator's confirmation that this site owns the VM.
-            ClearanceFile(runtime: runtime).add(SiteClearance(vms: [id]))
-            return point
-        }
-    }
+    // MARK: Failback
 
     /// The point is pinned before the role changes, because the other site overwrites the disks of a replica.
     private func failBack(_ vm: isolated some SiteHandle) async throws -> RecoveryPoint {

@@ -21,6 +21,7 @@ struct SiteFailover: SitePart {
     static let routes: [Route<SiteFailover>] = [
         Route(Endpoints.planSiteFailover) { try await $0.assess($0.selectForFailover($1.body), $1.body).plans },
         Route(Endpoints.failOverReplicas) { site, call in try await toItsEnd { try await site.failOver(call.body) } },
+        Route(Endpoints.commitFailovers) { site, call in try await toItsEnd { try await site.commit(call.body) } },
         Route(Endpoints.failBackReplicas) { site, call in try await toItsEnd { try await site.failBack(call.body) } },
         Route(Endpoints.confirmReplicas) { try await $0.perform(.confirm, on: $0.select($1.body, role: .primary)) },
         Route(Endpoints.startTestFailover) { site, call in try await toItsEnd { try await site.startTest(call.body) } },
@@ -85,6 +86,15 @@ struct SiteFailover: SitePart {
             } catch { recordEvent(copy, "A failover could not power off the test copy \(copy). \(error.message)", .warning) }
         }
         return placement
+    }
+
+    /// Ignores primaries with nothing to commit, so that the request can be repeated.
+    private func commit(_ request: SiteFailoverRequest) async throws -> [SiteFailoverResult] {
+        guard request.point == nil else {
+            throw error(.invalid, "A commit keeps the current disks. Select a point with: apus replica failover")
+        }
+        let entries = try await select(request, role: .primary) { $0.awaitsCommit }
+        return await performUnlessCanceled(.commit, on: entries.filter(\.awaitsCommit))
     }
 
     private func failBack(_ request: SiteFailoverRequest) async throws -> [SiteFailoverResult] {

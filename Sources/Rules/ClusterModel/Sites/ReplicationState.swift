@@ -18,6 +18,8 @@ public struct ReplicationState: Hashable, Sendable, Codable {
     public var handover: SiteHandover?
     /// True on a primary whose generation began with a planned move, not with a failover; otherwise nil.
     public var isAcquired: Bool?
+    /// True after a failover that kept no recovery points, until `apus replica commit`; otherwise nil. From level 19 on.
+    public var isFailoverRepeatable: Bool?
     /// For a test copy, the UUID of its replica.
     public var original: UUID?
     /// For a test copy that the cluster removes automatically, the ID of its rehearsal.

@@ -101,6 +101,7 @@ extension ClusterState {
             try vm.require(vm.replication(in: .replica).generation == generation)
             vm.become(.primary, generation: generation + 1)
             vm.uncommittedFailover = point.map(UncommittedFailover.init(restoring:))
+            if point == nil, hasLevel(Self.recoveryLevel) { vm.replication?.isFailoverRepeatable = true }
             return .replicaFailedOver
         case .switchPoint(let point):
             try vm.require(vm.canSwitchPoint)
@@ -115,6 +116,7 @@ extension ClusterState {
         case .commitFailover:
             try vm.requireRestoredDisks()
             vm.uncommittedFailover = nil
+            vm.replication?.isFailoverRepeatable = nil
             return .failoverCommitted
         case .supersede(let generation):
             try vm.require(vm.replication(in: .primary).generation < generation && generation < SiteOwnership.generationLimit)

@@ -1,0 +1,99 @@
+import ClusterModel
+import Foundation
+
+/// Whether a failover keeps the other recovery points of a VM, and what that costs (decision 0072).
+public struct PointRetention: Hashable, Sendable {
+    /// The content of a replica's journal.
+    public struct Journal: Sendable {
+        /// The point that the disks hold.
+        public var newest: UUID?
+        /// The points that need the disks: all except the pinned points that have a full copy.
+        public var dependentPoints: Set<UUID>
+        /// The pinned points among them.
+        public var uncopiedPinnedPoints: Set<UUID> = []
+        /// An upper limit of the differences between the points.
+        public var usedBytes: UInt64
+
+        /// Describes a journal without pinned points.
+        public init(newest: UUID?, dependentPoints: Set<UUID>, usedBytes: UInt64) {
+            (self.newest, self.dependentPoints, self.usedBytes) = (newest, dependentPoints, usedBytes)
+        }
+    }
+
+    /// Whether the VM has an ``UncommittedFailover`` afterward.
+    public private(set) var keepsPoints = false
+    /// An upper limit of the space that the VM needs to start, by volume.
+    public private(set) var neededBytes: [DiskID: UInt64] = [:]
+    /// What the failover deletes, keeps and copies.
+    public private(set) var warnings: [String] = []
+
+    /// Decides for the failover of a replica, or for another point of an uncommitted failover.
+    public init(of vm: ClusterMachine, to point: UUID, journal: Journal, commits: Bool, in state: ClusterState) {
+        let (machine, name) = (vm.machine, vm.name)
+        let hasOthers = journal.dependentPoints.contains { $0 != point }
+        let isSupported = state.hasLevel(ClusterState.recoveryLevel)
+        keepsPoints = !commits && (vm.canSwitchPoint || hasOthers && isSupported)
+        let thin = machine.storedDisks.filter { $0.isThin == true }
+        if vm.canSwitchPoint ? vm.needsRestore(of: point) : keepsPoints {
+            let copiedBytes = machine.storedDisks.filter { $0.isThin != true }.reduce(0) { $0 + $1.byteCount }
+            if point != journal.newest { for disk in thin { reserve(min(journal.usedBytes, disk.byteCount), for: disk.name, of: machine) } }
+            if vm.canSwitchPoint {
+                warnings.append("\(name) is powered off, and loses all writes and hardware changes since its failover.")
+                if copiedBytes > 0 { warnings.append("\(name) starts after \(Self.text(copiedBytes)) of thick disks are rewritten.") }
+            } else {
+                // With a snapshot, every write of the guest needs new space.
+                for disk in thin { reserve(ThinRoom.next(after: 0, for: disk.byteCount), for: disk.name, of: machine) }
+                reserveCopy(of: copiedBytes + (machine.firmwareVariables?.byteCount ?? 0), in: machine)
+                if copiedBytes > 0 {
+                    warnings.append(
+                        "\(name) starts after up to \(Self.text(copiedBytes)) of thick disks are copied for its recovery points. "
+                            + "To skip the copy and delete the points, use --commit.")
+                }
+            }
+        }
+        if keepsPoints {
+            warnings.append("The recovery points stay available and use volume space until you run: apus replica commit")
+            return
+        }
+        if hasOthers {
+            let cause = isSupported ? "" : " Apus can keep them only after all nodes are updated."
+            warnings.append("The failover deletes the other recovery points of \(name), except pinned ones.\(cause)")
+        }
+        if !journal.uncopiedPinnedPoints.isEmpty {
+            warnings.append(
+                "\(name) starts after its pinned points are copied, which needs volume space. "
+                    + "To skip the copy, run: apus replica points \(name) --delete ID")
+        }
+    }
+
+    /// Reserves journal space for blocks and their maps.
+    private mutating func reserveCopy(of bytes: UInt64, in machine: VirtualMachine) {
+        if bytes > 0 { reserve(bytes + bytes / 512 + (2 << 20), for: VirtualMachine.journalName, of: machine) }
+    }
+
+    private mutating func reserve(_ bytes: UInt64, for disk: String, of machine: VirtualMachine) {
+        if let volume = machine.extents[disk]?.disk { neededBytes[volume, default: 0] += ReplicaAdmission.wholeMebibytes(bytes) }
+    }
+
+    private static func text(_ bytes: UInt64) -> String { bytes < 10 << 30 ? "\(bytes >> 20) MiB" : "\(bytes >> 30) GiB" }
+}
+
+extension ClusterMachine {
+    /// Whether a repeated failover to a point overwrites the disks. The current point keeps the guest's writes.
+    public func needsRestore(of point: UUID) -> Bool { uncommittedFailover.map { $0.isRestoring || $0.point != point } ?? false }
+
+    /// Whether `apus replica commit` has an effect on the VM.
+    public var awaitsCommit: Bool { uncommittedFailover != nil || replication?.isFailoverRepeatable == true }
+}
+
+extension ClusterState {
+    /// The warnings of `apus cluster status` about failovers that are incomplete or not committed.
+    public var uncommittedFailoverWarnings: [String] {
+        let vms = machines.values.filter { $0.uncommittedFailover != nil }.sorted { $0.name < $1.name }
+        let complete = vms.filter { $0.incompleteFailoverProblem == nil }.map(\.name)
+        let reminder =
+            "The failover of \(VMSelection(names: complete)) is not committed, and its recovery points use volume space. "
+            + "Check the data, and then run: apus replica commit --all"
+        return vms.compactMap(\.incompleteFailoverProblem) + (complete.isEmpty ? [] : [reminder])
+    }
+}
