@@ -43,7 +43,7 @@ extension SiteFailover {
             guard let outcome = outcomes[result.vm] else { return result }
             var result = result
             result.node = outcome.node ?? result.node
-            let retry = state.machines[result.vm]?.uncommittedFailover == nil ? "run: apus vm start \(result.vm)" : "repeat the failover."
+            let retry = state.machines[result.vm]?.awaitsCommit != true ? "run: apus vm start \(result.vm)" : "repeat the failover."
             let advice = rehearsal == nil ? " To retry, \(retry)" : ""
             result.problem = outcome.problem.map { "The disks of \(outcome.vm) are ready, but it did not start. \($0)\(advice)" }
             return result

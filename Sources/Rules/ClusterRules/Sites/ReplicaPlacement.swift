@@ -68,7 +68,8 @@ extension ClusterState {
             "The test copy cannot start: \($0) All test copies share one node. Test fewer VMs at a time, or remove other test copies."
         }
         for (name, problem) in blocked {
-            placement.problems[name] = "A failover could not start the VM: \(problem) Correct this, or use --force to test only the data."
+            placement.problems[name] =
+                "A failover could not start the VM: \(problem) To test only its data, run: apus replica test \(name) --force"
         }
         return placement
     }
