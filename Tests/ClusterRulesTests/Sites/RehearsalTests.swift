@@ -205,7 +205,7 @@ struct RehearsalTests {
         #expect(result.recoverySeconds == expected)
         #expect((result.problem == nil) == (expected != nil))
         #expect(result.vms.count { $0.recoverySeconds == nil } == silentCount)
-        #expect(try ClusterCoding.encode(result).count < 65_536)
+        #expect(try JSONEncoder().encode(result).count < 65_536)
         #expect(RehearsalResult(id: UUID(), vms: [], copySeconds: 0).problem != nil)
     }
 
@@ -216,6 +216,6 @@ struct RehearsalTests {
         #expect(ClusterCommand.changeReplication(vm: id, change: .createTest(original: id, rehearsal: id)).level == level)
         let manual = ClusterCommand.changeReplication(vm: id, change: .createTest(original: id))
         #expect(manual.level == ClusterState.siteLevel)
-        #expect(try !String(decoding: ClusterCoding.encode(manual), as: UTF8.self).contains("rehearsal"))
+        #expect(try !String(decoding: JSONEncoder().encode(manual), as: UTF8.self).contains("rehearsal"))
     }
 }
