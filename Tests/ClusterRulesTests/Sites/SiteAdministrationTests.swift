@@ -68,6 +68,7 @@ struct SiteAdministrationTests {
     func duplicates() throws {
         try play([(.stop, hq), (.delete, hq), (.restore, hq), (.purge, hq), (.start, hq)], rejecting: (.failOver, dr))
         try play([(.stop, hq), (.delete, hq), (.failOver, dr), (.restore, hq)], rejecting: (.start, hq))
+        try play([(.stop, hq), (.delete, hq), (.purge, hq), (.poll, dr), (.restore, hq), (.poll, dr)], rejecting: (.failOverAll, dr))
         try play([(.test, dr), (.stop, hq), (.start, hq)])
     }
 

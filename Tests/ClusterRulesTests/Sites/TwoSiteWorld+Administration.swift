@@ -23,7 +23,7 @@ extension TwoSiteWorld {
         static let name = VMName(unchecked: "web")
         private(set) var states: [ClusterState]
         private var reports: [OwnershipReport?] = [nil, nil]
-        /// Whether the site has run `replica add` for its VM since the last failover.
+        /// Whether the site has enabled the replication of its VM since the last failover.
         private var hasResumed = [false, false]
         private var isLinkUp = true
         private var lastNumber = 100
@@ -131,7 +131,7 @@ extension TwoSiteWorld {
             let restored = RestoredProtection(of: definition, original: (backup.id, backup.name), former: protection, in: states[here])
             try create(definition, as: nil, at: here)
             for command in restored.commands { try log(command, at: here) }
-            hasResumed[here] = false
+            hasResumed[here] = true
         }
 
         private mutating func test(at here: Int) throws {
@@ -196,7 +196,7 @@ extension TwoSiteWorld {
                     throw Violation(reason: "replica add powered off the VM")
                 }
                 try change(step, at: here)
-            } else if local.role == .replica, (local.isStale == true) == isReplicated(to: here) {
+            } else if local.role == .replica, self[1 - here]?.awaitsFirstCopy != true, (local.isStale == true) == isReplicated(to: here) {
                 throw Violation(reason: "the stale mark is wrong")
             }
         }
@@ -205,12 +205,14 @@ extension TwoSiteWorld {
             let (definition, there) = (try vm(at: here).machine.definition, 1 - here)
             guard isLinkUp, let local = self[here]?.replication, local.role == .primary else { throw Rejected() }
             if let replica = states[there].machine(withID: definition.id) {
+                try require(self[here]?.awaitsFirstCopy != true)
                 return try ReplicaAdmission.check(replica, from: Self.peer, generation: local.generation)
             }
             if try ReplicaAdmission.replaceableCopy(of: definition.id, from: Self.peer, in: states[there]) != nil {
                 try purge(definition.id, at: there)
             }
             try create(definition, as: .createReplica(site: Self.peer, generation: local.generation, settings: local.settings), at: there)
+            try change(.beginFirstCopy, at: here)
         }
 
         // MARK: The log

@@ -93,8 +93,10 @@ public struct SiteClaim: Hashable, Sendable, Codable {
     public var role: ReplicationRole
     public var generation: UInt64
     public var handover: SiteHandover?
-    /// True for a primary that still has its ``FormerReplication``; otherwise nil.
+    /// True for a primary that still has its ``FormerReplication`` or awaits its first copy; otherwise nil.
     public var isResumed: Bool?
+    /// See ``ClusterMachine/awaitsFirstCopy``.
+    public var awaitsFirstCopy: Bool?
 
     public init(vm: UUID, _ state: ReplicationState) {
         (self.vm, role, generation, handover) = (vm, state.role, state.generation, state.handover)

@@ -51,7 +51,8 @@ public struct OwnershipReport: Hashable, Sendable, Codable {
         for entry in state.machines.values where entry.counterpartSite == site {
             let id = entry.machine.definition.id
             claims[id] = entry.replication.map { SiteClaim(vm: id, $0) }
-            if entry.formerReplication != nil { claims[id]?.isResumed = true }
+            if entry.mayHaveDiverged { claims[id]?.isResumed = true }
+            claims[id]?.awaitsFirstCopy = entry.awaitsFirstCopy
             if entry.desired == .running { running.insert(id) }
         }
         // An older release sends no inquiry, and would start the replica of a deleted VM beside its replacement.
@@ -121,6 +122,9 @@ public struct OwnershipReport: Hashable, Sendable, Codable {
 extension ClusterMachine {
     /// The site that the VM is or was replicated with; nil for a test copy.
     public var counterpartSite: UUID? { replication?.role == .test ? nil : replication?.site ?? formerReplication?.site }
+
+    /// Whether a copy at the other site can stem from earlier replication.
+    var mayHaveDiverged: Bool { formerReplication != nil || awaitsFirstCopy == true }
 
     /// The current or last generation; nil if the VM is independent or was never replicated.
     public var siteGeneration: UInt64? { replication?.generation ?? formerReplication?.generation }

@@ -42,7 +42,7 @@ public struct PeerVerdict: Hashable, Sendable {
                 "Site \(site) responds and runs \(name). To move the VM without data loss, run `apus vm migrate` there. "
                 + "To fail over anyway, use --force."
             if claim?.isResumed == true {
-                warnings.append("Site \(site) has only just resumed the replication of \(name). A failover does not power that VM off.")
+                warnings.append("Site \(site) has not resumed the replication of \(name) yet. A failover does not power that VM off.")
             }
         } else if isRunning {
             let replaced =
@@ -53,7 +53,8 @@ public struct PeerVerdict: Hashable, Sendable {
             warnings.append("\(conflict) A failover does not power that VM off.")
         } else if !isKnown {
             problem =
-                "Site \(site) responds, but its release does not report whether it runs \(name). Check that the VM is off there, and use --force."
+                "Site \(site) responds, but its release does not report whether it runs \(name). "
+                + "Check that the VM is off there, and use --force."
         } else if claim == nil, peer.copy != nil {
             warnings.append("\(name) is stopped at site \(site), and can have newer data there.")
         } else if claim == nil, peer.duplicate != nil {
@@ -67,6 +68,8 @@ extension ClusterMachine {
     /// Whether the VM is a replica that the other site no longer updates. Without a report, the mark in the log decides.
     func isStaleReplica(given report: OwnershipReport?) -> Bool {
         guard let replication, replication.role == .replica, replication.handover == nil else { return false }
-        return report.map { !$0.replicates(machine.definition.id) } ?? (replication.isStale == true)
+        // Before its first copy, a primary can have either a new replica or that of an earlier VM with its UUID.
+        guard let report, report.claims[machine.definition.id]?.awaitsFirstCopy != true else { return replication.isStale == true }
+        return !report.replicates(machine.definition.id)
     }
 }
