@@ -44,7 +44,7 @@ struct ConsoleCoverageTests {
         "replica test": "Test failover…", "replica failover": "Fail over…", "replica failback": "Fail back…",
         "replica rehearsal add": "Schedule rehearsal…", "replica rehearsal list": "Rehearsals", "replica rehearsal run": "Rehearse now",
         "replica rehearsal show": "Not verified", "replica rehearsal remove": "Remove rehearsal…",
-        "replica confirm": "Confirm ownership…",
+        "replica commit": "Commit failover…", "replica confirm": "Confirm ownership…",
     ]
 
     /// Maps a command alias to the name that `places` uses.

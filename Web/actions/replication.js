@@ -41,7 +41,7 @@ export const failoverActions = (name, session) => [
  * @param {() => void} reload called after a change
  * @returns {Action[]}
  */
-export function replicaActions({ name, role, site }, session, reload) {
+export function replicaActions({ name, role, site, uncommittedFailover }, session, reload) {
   const reason = refusal(session, 'administrator')
   const selection = { names: [name] }
   /** @type {(label: string, question: Question, title: string, send: () => Promise<unknown>) => Action} */
@@ -49,6 +49,10 @@ export function replicaActions({ name, role, site }, session, reload) {
     ({ label, reason, isDangerous: question.isDangerous, run: () => confirm(question, title, send, reload) })
   switch (role) {
     case 'primary': return [
+      ...uncommittedFailover ? [...failoverActions(name, session), action('Commit failover…', {
+        title: `Commit the failover of ${name}?`, yes: 'Commit', isDangerous: true,
+        text: 'The VM keeps running. Its recovery points at this site are deleted, except pinned ones.',
+      }, `Committing the failover of ${name}`, () => failoverRequest(selection, 'commit'))] : [],
       {
         label: 'Replicate now', reason: machineRefusal(session, 'operator'),
         run: () => order(`Replicating ${name}`, 'POST', route('machines', name, 'replicate')).then(reload),

@@ -615,6 +615,7 @@ interface ReplicaStatus {
   settings: ReplicationSettings
   site: string  // Name of the other site, or its ID if the pairing was revoked.
   siteFailover?: ProtectionStatus  // Whether the site of the replica could start it together with the other replicas.
+  uncommittedFailover?: UncommittedFailover
 }
 
 type ReplicationHealth = 'ok' | 'syncing' | 'failing' | 'late' | 'unknown' | 'inactive'
@@ -749,6 +750,11 @@ interface TokenReply {
   token: string  // One-time join token. Use it on another node to add this node to a cluster.
 }
 
+interface UncommittedFailover {
+  isRestoring: boolean  // Whether the point is not completely restored yet. If the failover was interrupted, repeat it.
+  point: string  // ID of the recovery point that the VM started from. The other points are kept until the failover is committed.
+}
+
 interface UserStatus {
   hasSecondFactor?: boolean
   name: string
@@ -841,6 +847,7 @@ interface VMStatus {
   replication?: { isLate: boolean, isStale?: boolean, role: ReplicationRole, site: string }  // Role in replication. Absent if the VM has no counterpart at another site.
   savedAt?: string  // Time of the saved state that the next start continues from. The state of a saved VM is `stopped`.
   state: VMRunState
+  uncommittedFailover?: UncommittedFailover
 }
 
 interface ValidationOffer {

@@ -10,7 +10,7 @@ import { refusal } from '../state/session.js'
 import { useStore } from '../state/store.js'
 import { bad, good, waiting } from '../words/conditions.js'
 import { bytes, outOf } from '../words/numbers.js'
-import { activityText, ageText, mappingText, replicaCondition, roleText, settingsText } from '../words/replication.js'
+import { activityText, ageText, failoverCondition, mappingText, replicaCondition, roleText, settingsText } from '../words/replication.js'
 import { clock, day, moment } from '../words/times.js'
 import { RehearsalList } from './rehearsals.js'
 
@@ -30,7 +30,7 @@ export function Replication() {
   const { answer: sites } = /** @type {Answer<SiteStatus[]>} */ (useAnswer(session?.seesSomeMachines ? undefined : route('sites'), again))
   const chosen = replicas?.find(status => status.name === name) ?? (replicas?.length === 1 ? replicas[0] : undefined)
   const mayEdit = !refusal(session, 'administrator')
-  const hasOtherReplicas = chosen?.role !== 'replica' && replicas?.some(({ role }) => role === 'replica')
+  const hasOtherReplicas = chosen?.role !== 'replica' && !chosen?.uncommittedFailover && replicas?.some(({ role }) => role === 'replica')
   return h(Page, {
     title: 'Replication', subject: chosen?.name ?? 'Replication', shell: 'apus replica list',
     note: chosen || !replicas?.length ? undefined : 'Select a VM to see its recovery points and actions.',
@@ -73,7 +73,8 @@ const Replicas = ({ replicas, chosen, setName }) => h('table.choose',
       type: 'radio', name: 'replica', 'aria-label': status.name, checked: status === chosen, onChange: () => setName(status.name),
     })),
     h('th', { scope: 'row' }, h('a', { href: pageOf('machines', status.name) }, status.name)),
-    h('td', roleText(status)),
+    h('td', roleText(status),
+      status.uncommittedFailover && h('p.small', h(ConditionText, { is: failoverCondition(status.uncommittedFailover) }))),
     h('td', h(ConditionText, { is: replicaCondition(status) }),
       status.progress?.freezeProblem && h('p.small', 'The last freeze failed. ', h('bdi', status.progress.freezeProblem)),
       status.health !== 'ok' && h('p.small.quiet', h('bdi', status.problem ?? activityText(status))),

@@ -27,10 +27,12 @@ export function SiteFailover({ name, isTest }) {
   const [scope, setScope] = useState(name ? `vm:${name}` : 'all')
   const [point, setPoint] = useState('')
   const [force, setForce] = useState(false)
+  const [commit, setCommit] = useState(false)
   const [isAccepted, setAccepted] = useState(false)
   const [outcome, setOutcome] = useState(/** @type {Answer<SiteFailoverResult[]>} */ ({}))
   const vms = selectionOf(scope)
-  const request = { vms, point: point || undefined, force }
+  const hasFailedOver = replicas.some(({ machine, uncommittedFailover }) => uncommittedFailover && machine.definition.name === vms.names?.[0])
+  const request = { vms, point: point || undefined, force, commit }
   const { answer: points = [] } = /** @type {Answer<RecoveryPoint[]>} */ (useAnswer(vms.names && route('machines', vms.names[0], 'recovery-points')))
   const { answer: plans, problem } = /** @type {Answer<SiteFailoverPlan[]>} */ (
     useAnswer(!isTest && at === 2 ? route('site-failover', 'plan') : undefined, undefined, request))
@@ -48,8 +50,7 @@ export function SiteFailover({ name, isTest }) {
       h('p', 'The VMs start here in this order. They lack all writes after their recovery points.'),
       h(Plans, { plans }),
       h(WarningList, { warnings: plans.filter(plan => !plan.problem).flatMap(plan => plan.warnings ?? []) }),
-      h('p.after', 'A failover discards the other recovery points of a VM, unless they are pinned. ',
-        'If the other site is only disconnected, the VM runs at both sites until the link returns.'),
+      h('p.after', 'If the other site is only disconnected, the VM runs at both sites until the link returns.'),
       (force || plans.some(plan => plan.problem && !plan.isSkipped)) && h(CheckField, {
         label: 'Also take over VMs that are running or cannot start yet',
         hint: 'A planned move from the other site loses no data.', isOn: force, set: setForce,
@@ -68,7 +69,13 @@ export function SiteFailover({ name, isTest }) {
             label: 'VM or tag', value: scope, set: scope => { setScope(scope); setPoint('') },
             options: [['all', 'All replicas'], ...scopeOptions(replicas)],
           }),
-          vms.names && h(ChoiceField, { label: 'Recovery point', value: point, set: setPoint, options: [['', 'Newest'], ...points.map(pointOption)] })),
+          vms.names && h(ChoiceField, {
+            label: 'Recovery point', value: point, set: setPoint,
+            options: [['', hasFailedOver ? 'Select a point' : 'Newest'], ...points.map(pointOption)],
+          })),
+        !isTest && h(CheckField, {
+          label: 'Commit at once', hint: 'Deletes the other recovery points. Thick disks then need no copy.', isOn: commit, set: setCommit,
+        }),
         isTest && h(CheckField, { label: 'Also test VMs that a real failover could not start', isOn: force, set: setForce })),
     },
     ...isTest ? [] : [review],

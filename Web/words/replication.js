@@ -18,6 +18,9 @@ const healths = {
 export const replicaCondition = ({ role, health, isStale }) =>
   isStale ? warning('Stale') : role === 'superseded' ? warning('Needs failback') : healths[health]
 
+/** @param {{ isRestoring: boolean }} failover */
+export const failoverCondition = ({ isRestoring }) => isRestoring ? bad('Failover incomplete') : warning('Failover not committed')
+
 /** @param {number | undefined} seconds */
 export const ageText = seconds => seconds === undefined ? '-' : seconds < 0.5 ? '0 s' : duration(Math.round(seconds) * 1000)
 

@@ -123,6 +123,7 @@ struct VMCommand: AsyncParsableCommand {
                 ("Saved", status.savedAt.map { Units.time($0) }),
                 ("Note", status.note),
                 ("Replication", status.replication.map(ReplicaText.role)),
+                ("Site failover", status.uncommittedFailover.map(ReplicaText.state)),
                 ("Node", status.owner?.rawValue ?? "none"),
                 ("Process", status.processID.map(String.init)),
                 ("Ownership", status.epoch == 1 ? "changed once" : "changed \(status.epoch) times"),

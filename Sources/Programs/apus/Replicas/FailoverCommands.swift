@@ -46,6 +46,9 @@ struct FailOverReplicas: RemoteCommand {
             starts the VMs in start order. If only the link has failed, the VMs run at both sites until the link returns. While both sites \
             work, use `apus vm migrate`, which loses no data. To complete an interrupted failover, repeat the command.
 
+            The other recovery points are kept until `apus replica commit`. Until then, --point restarts the VM from another point. \
+            To keep the points, the failover first copies any thick disks.
+
             EXAMPLES
               apus replica failover --all --plan
               apus replica failover --tag shop
@@ -55,6 +58,7 @@ struct FailOverReplicas: RemoteCommand {
     @OptionGroup var selection: VMSelectionOptions
     @Option(help: VMSelectionOptions.pointHelp) var point: String?
     @Flag(help: "Show the data loss, the start order and the nodes, and change nothing.") var plan = false
+    @Flag(help: "Commit at once: delete the other recovery points, and copy no thick disks.") var commit = false
     @Flag(help: "Skip the confirmation prompt.") var yes = false
     @Flag(help: "Fail over although the primary site runs the VM, which it then powers off, or although the VM cannot start yet.")
     var force = false
@@ -65,8 +69,9 @@ struct FailOverReplicas: RemoteCommand {
     func run(asking client: NodeClient) async throws {
         var request = try selection.request(point: point)
         request.force = force
+        request.commit = commit
         let plans = try await client.call(Endpoints.planSiteFailover, body: request)
-        let text = Self.text(of: plans) + (point == nil ? "" : "\nThe failover deletes all newer recovery points that are not pinned.")
+        let text = Self.text(of: plans)
         if plan { return try show(plans) { text } }
         if connection.json { Console.progress(text + "\n") } else { Console.print(text) }
         let ready = plans.count { $0.problem == nil }
@@ -78,7 +83,7 @@ struct FailOverReplicas: RemoteCommand {
                 .confirmExplicitly()
         }
         // The confirmation applies only to the VMs that were shown.
-        request = SiteFailoverRequest(vms: VMSelection(names: plans.filter { $0.isSkipped != true }.map(\.vm)), point: point, force: force)
+        request.vms = VMSelection(names: plans.filter { $0.isSkipped != true }.map(\.vm))
         try await perform(Endpoints.failOverReplicas, request, on: client) { $0.startText }
     }
 
@@ -101,13 +106,43 @@ struct FailOverReplicas: RemoteCommand {
     }
 }
 
+struct CommitFailovers: RemoteCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "commit", abstract: "Make a failover final, and delete the recovery points that it has kept.",
+        discussion: """
+            Run this command at the site that took over the VMs, after you have checked their data. The VMs keep running, and pinned \
+            points are kept. Moving a VM back to the other site also commits its failover.
+
+            EXAMPLES
+              apus replica commit web1
+              apus replica commit --all --yes
+            """)
+
+    @OptionGroup var selection: VMSelectionOptions
+    @Flag(help: "Skip the confirmation prompt.") var yes = false
+    @OptionGroup var connection: ConnectionOptions
+
+    func run(asking client: NodeClient) async throws {
+        let request = try selection.request()
+        if !yes {
+            try Question(
+                text: "Commit the failover of \(request.vms), and delete the unpinned recovery points?",
+                refusal: "No failover was committed."
+            ).confirmExplicitly()
+        }
+        try await perform(Endpoints.commitFailovers, request, on: client, none: "No selected VM has a failover to commit.") {
+            "The failover of \($0.vm) was committed. Its recovery points at this site were deleted, except pinned ones."
+        }
+    }
+}
+
 struct FailBackReplicas: RemoteCommand {
     static let configuration = CommandConfiguration(
         commandName: "failback", abstract: "Replicate VMs back to this site after a failover.",
         discussion: """
             Run this command at the original site. Each superseded VM becomes a replica, and the other site sends only the differences. \
             The writes that were never replicated are kept in a pinned recovery point. To move a VM back, run `apus vm migrate` at the \
-            other site afterward.
+            other site afterward. A failback commits any earlier failover of the VM to this site.
 
             EXAMPLES
               apus replica failback web1
@@ -161,7 +196,7 @@ extension RemoteCommand {
     /// Sends the request and prints one line for each VM. Fails if any VM has a problem.
     fileprivate func perform(
         _ endpoint: Endpoint<SiteFailoverRequest, [SiteFailoverResult]>, _ request: SiteFailoverRequest, on client: NodeClient,
-        line: (SiteFailoverResult) -> String
+        none: String? = nil, line: (SiteFailoverResult) -> String
     ) async throws {
         let progress = { @Sendable () async throws -> String? in
             let vms = try await client.waiting(.seconds(5)).machines()
@@ -174,6 +209,7 @@ extension RemoteCommand {
             try await client.call(endpoint, body: request)
         }
         let lines = results.filter { $0.problem == nil }.map(line)
+        if results.isEmpty, let none { return try show(results) { none } }
         if connection.json || !lines.isEmpty { try show(results) { lines.joined(separator: "\n") } }
         // Skipped replicas are a failure only if nothing else was selected.
         let isTolerated = { (result: SiteFailoverResult) in result.isSkipped == true && !lines.isEmpty }

@@ -18,7 +18,8 @@ struct ReplicaCommand: AsyncParsableCommand {
             """,
         subcommands: [
             List.self, AddReplicas.self, RemoveReplicas.self, Points.self, Sync.self,
-            TestReplicas.self, RehearsalCommand.self, FailOverReplicas.self, FailBackReplicas.self, ConfirmReplicas.self,
+            TestReplicas.self, RehearsalCommand.self, FailOverReplicas.self, CommitFailovers.self, FailBackReplicas.self,
+            ConfirmReplicas.self,
         ])
 
     struct List: RemoteCommand {

@@ -22,11 +22,19 @@ enum ReplicaText {
     /// The current step and the last error.
     static func note(_ status: ReplicaStatus) -> String? {
         if status.role == .superseded { return "To resume replication, run: apus replica failback \(status.name)" }
+        if let failover = status.uncommittedFailover {
+            return "Failover \(state(failover))" + (status.problem.map { "; last error: \($0)" } ?? "")
+        }
         if status.health == .ok, status.siteFailover?.state == .unprotected { return status.siteFailover?.reason }
         let percent = status.progress?.fraction.map { " (\(Units.decimal($0 * 100, digits: 0))%)" } ?? ""
         let parts = [status.progress?.activity.map { $0 + percent }, status.problem].compactMap(\.self)
         if parts.isEmpty, let problem = status.progress?.freezeProblem { return "The last freeze failed. \(problem)" }
         return parts.isEmpty ? status.pointCount.map { Units.count($0, "recovery point") } : parts.joined(separator: "; last error: ")
+    }
+
+    /// The state of a failover, and its recovery point.
+    static func state(_ failover: UncommittedFailover) -> String {
+        "\(failover.isRestoring ? "incomplete" : "not committed") (point \(failover.point.uuidString.prefix(8).lowercased()))"
     }
 
     static func settings(_ settings: ReplicationSettings) -> String {

@@ -81,6 +81,20 @@ public struct ClusterMachine: Hashable, Sendable, Codable {
         return hasDevice && !isStandby ? generationID : nil
     }
 
+    /// Whether the VM has failed over to this site, and its other recovery points can still be tested and selected.
+    public var canSwitchPoint: Bool { uncommittedFailover != nil && replication?.role == .primary }
+
+    /// Whether a failover of this primary restores a recovery point: the requested one, or the one whose restore was interrupted.
+    public func acceptsFailover(toPoint point: String?) -> Bool {
+        canSwitchPoint && (point != nil || uncommittedFailover?.isRestoring == true)
+    }
+
+    /// Why the disks cannot be used until the failover is repeated; nil if they can.
+    public var incompleteFailoverProblem: String? {
+        guard canSwitchPoint, uncommittedFailover?.isRestoring == true else { return nil }
+        return "The failover of \(name) has not finished restoring its recovery point. To complete it, run: apus replica failover \(name)"
+    }
+
     /// Whether backup plans apply to the VM. Replicas and their test copies are backed up at the site of the primary.
     public var isBackedUpByPlans: Bool { machine.isIncomplete != true && (replication?.role ?? .primary) == .primary }
 

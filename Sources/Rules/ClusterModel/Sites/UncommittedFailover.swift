@@ -13,19 +13,3 @@ public struct UncommittedFailover: Hashable, Sendable, Codable {
     /// Creates the state in which a failover begins.
     public init(restoring point: UUID) { (self.point, isRestoring) = (point, true) }
 }
-
-extension ClusterMachine {
-    /// Whether the VM has failed over to this site, and its other recovery points can still be tested and selected.
-    public var canSwitchPoint: Bool { uncommittedFailover != nil && replication?.role == .primary }
-
-    /// Whether a failover of this primary restores a recovery point: the requested one, or the one whose restore was interrupted.
-    public func acceptsFailover(toPoint point: String?) -> Bool {
-        canSwitchPoint && (point != nil || uncommittedFailover?.isRestoring == true)
-    }
-
-    /// Why the disks cannot be used until the failover is repeated; nil if they can.
-    public var incompleteFailoverProblem: String? {
-        guard canSwitchPoint, uncommittedFailover?.isRestoring == true else { return nil }
-        return "The failover of \(name) has not finished restoring its recovery point. To complete it, run: apus replica failover \(name)"
-    }
-}
