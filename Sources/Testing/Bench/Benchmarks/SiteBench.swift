@@ -110,7 +110,7 @@ struct SiteBench: Sendable {
             try await Task.sleep(for: .seconds(30))
             seconds.append(
                 try await timed {
-                    try await lab.dr.apus(["replica", "failover", vm.rawValue, "--yes"])
+                    try await lab.dr.apus(["replica", "failover", vm.rawValue, "--yes", "--commit"])
                     try await poll("\(vm) runs at dr") { try await dr.machine(vm).state == .running }
                 })
             settings.progress("\(name) \(run)/\(settings.runs): \(shortNumber(seconds[run - 1])) s")
