@@ -37,6 +37,30 @@ import Testing
         }
     }
 
+    @Test func readsASnapshotOfAnOpenImageThatHasShrunk() async throws {
+        let image = ThinImage(in: MemoryDisk(byteCount: 16 << 20))
+        try await image.make(byteCount: 4 << 40, in: NSTemporaryDirectory())
+        try await image.withGuestBytes(writable: true) { disk in
+            for offset: UInt64 in [0, 3 << 40] { try await disk.write(data, at: offset) }
+        }
+        let growing = image.growing { _ in throw VolumeFull() }
+        try await growing.takeSnapshot("base")
+        try await image.resize(to: 64 << 20, allowsShrinking: true)
+        try await image.withGuestBytes(writable: true) { disk in
+            try await growing.withSnapshot("base", byteCount: 4 << 40, validate: {}) { snapshot in
+                try await disk.write([UInt8](repeating: 9, count: 512), at: 0)
+                try await disk.synchronize()
+                for offset: UInt64 in [0, 3 << 40] {
+                    let bytes = try await snapshot.read(at: offset, count: 512)
+                    #expect(bytes == Array(data[..<512]))
+                }
+            }
+        }
+        try await growing.revert(to: "base")
+        try await growing.deleteSnapshot("base")
+        #expect(try await image.withGuestBytes(writable: false) { try await $0.read(at: 3 << 40, count: 512) } == Array(data[..<512]))
+    }
+
     @Test func reportsWhyTheImageCannotGrow() async throws {
         let image = try await image()
         let grow: ThinImage.Grow = { _ in throw VolumeFull() }

@@ -54,7 +54,7 @@ struct EventCodeTests {
         let events =
             try finalState().history.dropFirst() + placementEvents() + PairingRulesTests.events() + TwoSiteStormTests.events()
             + ProtectionEventTests.events() + RehearsalTests.events()
-            + QuarantineTests.events() + KeptProtectionTests.events()
+            + QuarantineTests.events() + KeptProtectionTests.events() + FailoverCommitTests.events()
         // A cluster is created at level 1.
         #expect(
             Set(EventCode.allCases.map(\.rawValue)).subtracting(PowerTests.codes.map(\.rawValue))

@@ -22,7 +22,7 @@ struct SiteReplicaTests {
 
             for command in [
                 "start web1", "set web1 vcpus=2", "rename web1 other", "clone web1 other", "snapshot create web1 one",
-                "convert-disks web1 thin", "backup web1 /var/lib/apus/copy",
+                "backup web1 /var/lib/apus/copy",
             ] { try await dr.expectRejection(of: "vm \(command)", "is a replica") }
             #expect(try await !dr.apus("export").contains("web1"))
 

@@ -53,7 +53,26 @@ struct SiteStormTests {
                 print("    Round \(round): \(verified.count) recovery points verified so far, record \(replicated) replicated")
             } while ContinuousClock.now < end
             try #require(try await guest.verifyPoint(at: sites.dr).last >= replicated)
+            try await failOver(guest, round: round + 1, using: &generator)
         }
+    }
+
+    /// Injects faults during an uncommitted failover, and then uses its recovery points.
+    private func failOver(_ guest: SiteGuest, round: Int, using generator: inout SeededGenerator) async throws {
+        let dr = guest.sites.dr
+        try await guest.waitForPoint(at: dr)
+        try await dr.apus("replica failover web1 --force --yes")
+        let points = try await guest.points(at: dr)
+        try await guest.waitForWrites(at: dr)
+        for _ in 0..<4 { try await injectFault(guest.sites, round: round, using: &generator) }
+        try await guest.sites.heal()
+        try await guest.waitForWrites(at: dr)
+        for point in points { try await guest.verifyPoint(point.id, at: dr) }
+        let oldest = try #require(points.first)
+        try await dr.apus("replica failover web1 --point \(oldest.id) --yes")
+        try await dr.apus("replica commit web1 --yes")
+        try await guest.waitForWrites(at: dr)
+        try await guest.verifyDisks(at: dr)
     }
 
     /// Injects or ends one fault, and then waits for a random time.
