@@ -20,7 +20,9 @@ struct Checkpoint: Sendable {
     /// The number of slots that data must leave free, so that points can still be deleted or restored when the journal is full.
     var reserveCount: Int {
         let pageCounts = catalog.entries.map { $0.maps.values.reduce(0) { $0 + $1.pages.words.count } }
-        return 8 + 2 * overflowSlots.count + (pageCounts.max() ?? 0)
+        // Merging maps rewrites only pages that exist.
+        let existing: Int = catalog.entries.flatMap(\.maps.values).reduce(0) { $0 + $1.pageNumbers.count }
+        return 8 + 2 * overflowSlots.count + min(pageCounts.max() ?? 0, existing)
     }
 
     /// Reads the newest valid checkpoint.

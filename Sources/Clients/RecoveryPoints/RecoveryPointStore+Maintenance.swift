@@ -48,6 +48,7 @@ extension PointHistory {
         // A position counts eighths of map pages, which cover 64 MiB each.
         var next = 0
         var replacedPages = 0
+        let pageLimit = journal.checkpoint.reserveCount / 4
         for owner in owners {
             for (name, original) in catalog[keyPath: owner].sorted(by: { $0.key < $1.key }) {
                 var map = original
@@ -61,7 +62,7 @@ extension PointHistory {
                     }
                     // Until a checkpoint, each replaced page takes a slot of the reserve.
                     let pauses = shouldPause()
-                    if replacedPages >= (pauses ? 1 : journal.checkpoint.reserveCount / 4) {
+                    if replacedPages >= (pauses ? 1 : pageLimit) {
                         try await save()
                         replacedPages = 0
                     }
