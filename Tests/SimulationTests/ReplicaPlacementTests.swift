@@ -161,18 +161,16 @@ struct ReplicaPlacementTests {
     func repetition() {
         let site = Site(freeMiB: [0], replicaMiB: [1_024])
         var entry = site.replicas[0]
-        func selection(peer: ReplicationRole? = nil) -> [Bool] {
-            [false, true].map { site.state.repeatsFailover(of: entry, commits: $0, peer: peer) }
-        }
+        func isSelected(peer: ReplicationRole? = nil) -> Bool { site.state.repeatsFailover(of: entry, peer: peer) }
         entry.replication?.role = .primary
-        #expect(selection() == [false, false])
         entry.replication?.generation = 2
-        #expect(selection() == [false, true])
-        entry.replication?.isAcquired = true
-        #expect(selection() == [false, false])
+        #expect(!isSelected())
+        entry.replication?.isFailoverRepeatable = true
+        #expect(isSelected())
+        entry.replication?.isFailoverRepeatable = nil
         entry.uncommittedFailover = UncommittedFailover(restoring: UUID())
-        #expect(selection(peer: .superseded) == [true, true])
-        #expect(selection(peer: .replica) == [false, false])
+        #expect(isSelected(peer: .superseded))
+        #expect(!isSelected(peer: .replica))
     }
 
     @Test("The name of a test copy is unused, and fits into the partition table")

@@ -21,11 +21,12 @@ struct SiteManualTests {
         try await TwoSites.run(quota: nil) { sites in
             let guest = try await sites.guest(1)
             var token = ""
+            var space: [UInt64] = []
             for line in try commands(under: "From pairing to a rehearsed failover") {
                 let output = try await run(line.replacing("TOKEN", with: token), in: sites)
                 if line.contains("site token") { token = output }
+                if line.contains("replica sync") { space = try await freeSpace(of: sites) }
             }
-            let space = try await freeSpace(of: sites)
             for _ in 0..<disasters {
                 try await followRunbook(with: guest)
                 let isFreed = try await eventually(within: 90, every: 500) { try await freeSpace(of: sites) == space }
@@ -81,7 +82,7 @@ struct SiteManualTests {
         return output
     }
 
-    /// The free bytes at each site, after the leases of freed extents have ended.
+    /// The free bytes of the volume at each site.
     private func freeSpace(of sites: TwoSites) async throws -> [UInt64] {
         var free: [UInt64] = []
         for site in sites.all { free += try await site.client().disks().compactMap(\.freeByteCount) }

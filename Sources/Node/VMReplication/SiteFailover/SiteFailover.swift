@@ -109,7 +109,7 @@ struct SiteFailover: SitePart {
         let state = try await currentState()
         return try await select(request, role: .replica) { entry in
             let claim = entry.replication.flatMap { contacts.claim(of: entry.machine.definition.id, at: $0.site) }
-            return request.promotes(entry) || state.repeatsFailover(of: entry, commits: request.commit == true, peer: claim?.role)
+            return request.promotes(entry) || state.repeatsFailover(of: entry, peer: claim?.role)
         }
     }
 
