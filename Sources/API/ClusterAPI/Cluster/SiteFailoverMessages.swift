@@ -24,8 +24,10 @@ public struct SiteFailoverRequest: Hashable, Sendable, Codable, Described {
         [
             "point": "For a failover or test of one VM, the ID of a recovery point or a unique prefix. Absent for the newest point.",
             "commit": "Commit the failover at once. This deletes the other recovery points, unless they are pinned.",
-            "force": "Fail over although the primary site responds and runs the VM, or although the VM could not start. "
-                + "For a test, create the copy although a failover could not start the VM.",
+            "force": """
+            Fail over although the primary site responds and runs the VM, or although the VM could not start. \
+            For a test, create the copy although a failover could not start the VM.
+            """,
         ]
     }
 }
