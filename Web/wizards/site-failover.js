@@ -23,7 +23,8 @@ const primaryStates = { running: 'VM is running', stopped: 'VM is stopped', unre
 export function SiteFailover({ name, isTest }) {
   const { at, goTo } = useStep()
   const replicas = sortedMachines(useCluster())
-    .filter(({ machine, replication }) => (isTest && machine.hasJournal) || replication?.role === 'replica')
+    .filter(({ machine, replication, uncommittedFailover }) =>
+      (isTest && machine.hasJournal) || replication?.role === 'replica' || (replication?.role === 'primary' && uncommittedFailover))
   const [scope, setScope] = useState(name ? `vm:${name}` : 'all')
   const [point, setPoint] = useState('')
   const [force, setForce] = useState(false)

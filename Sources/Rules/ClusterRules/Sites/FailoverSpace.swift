@@ -13,8 +13,12 @@ public struct FailoverSpace: Sendable {
     func problem(of vm: VMName, in state: ClusterState) -> String? {
         for (disk, bytes) in needed[vm, default: [:]].sorted(by: { $0.key < $1.key }) {
             guard let available = free[disk], available < bytes else { continue }
+            // A switch to another point needs the snapshots, even with --commit.
+            let remedy =
+                state.machines[vm]?.canSwitchPoint == true
+                ? "The newest point needs no space." : "A failover with --commit deletes them instead."
             return "Volume \(state.volumes[disk] ?? disk.description) has \(available >> 20) MiB free, but keeping the other recovery "
-                + "points needs \(ReplicaAdmission.wholeMebibytes(bytes) >> 20) MiB. A failover with --commit deletes them instead."
+                + "points needs \(ReplicaAdmission.wholeMebibytes(bytes) >> 20) MiB. \(remedy)"
         }
         return nil
     }
