@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import ClusterRules
+import NodeContext
 
 extension MachineService {
     /// The endpoints that this component handles.
