@@ -44,7 +44,7 @@ enum ReadinessCheck {
         guard let local = vm.local else { return ReadinessStatus(.notReady, "\(name) is not running.") }
         let guest = await local.guestInfo
         if guest.reportedAt != nil { return ReadinessStatus(.ready, "The guest agent of \(name) has responded.") }
-        let definition = await local.machine.definition
+        let definition = local.machine.definition
         let ports = await VerifyBackupRequest.usualPorts.mapAtOnce { await check(UInt16($0), at: nil, of: definition, guest: guest) }
         return ports.values.first { $0.state == .ready }
             ?? ReadinessStatus(
