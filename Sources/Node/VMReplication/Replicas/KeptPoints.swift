@@ -3,6 +3,7 @@ import ClusterModel
 import ClusterRules
 import DiskImages
 import Foundation
+import Logging
 import NodeContext
 import RecoveryPoints
 import VMRuntime
