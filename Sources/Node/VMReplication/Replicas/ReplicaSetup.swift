@@ -147,7 +147,7 @@ struct ReplicaSetup: SitePart {
         guard let deleted = try ReplicaAdmission.replaceableCopy(of: id, from: site, in: state) else { return }
         if deleted.isDiscarded != true, deleted.machine.hasJournal == true {
             let journal = deleted.machine.extents(of: VirtualMachine.journalName)
-            let points = try await RecoveryPointStore.points(in: storage.bytes(of: journal))
+            let points = try await RecoveryPointStore.summary(of: storage.bytes(of: journal)).points
             if points.contains(where: \.isPinned) { throw ReplicaAdmission.rejection(keeping: deleted, for: site) }
         }
         try await allocator.change(.discard(machine: id))
