@@ -4,6 +4,7 @@ import ClusterRules
 import Executors
 import Foundation
 import Logging
+import MachineRules
 import NodeContext
 import NodeStorage
 import RecoveryPoints
