@@ -57,7 +57,7 @@ struct ReplicaPlacementTests {
         var placement: ReplicaPlacement { state.replicaPlacement(of: replicas, facts: facts) }
         var nodes: [String?] { replicas.map { placement.nodes[$0.name]?.rawValue } }
         var forecast: [ProtectionStatus.State?] {
-            replicas.map { state.siteFailoverForecast(facts: facts)[$0.machine.definition.id]?.state }
+            replicas.map { state.siteFailoverForecast(facts: facts, freeBytes: [:])[$0.machine.definition.id]?.state }
         }
     }
 
@@ -155,6 +155,23 @@ struct ReplicaPlacementTests {
         space.free[disk] = 6 << 40
         let placement = site.state.replicaPlacement(of: site.replicas, facts: site.facts, space: space)
         #expect(placement.lackingSpace == [vmName(1)] && Array(placement.nodes.keys) == [vmName(0)])
+    }
+
+    @Test("A full volume ends the protection of a replica", arguments: [false, true])
+    func fullVolume(isThin: Bool) {
+        var site = Site(freeMiB: [4_000], replicaMiB: [1_024])
+        let extent = Extent(disk: DiskID("naa.1"), byteOffset: 0, byteCount: 16 << 20)
+        site.state.level = ClusterState.recoveryLevel
+        site.change(0) {
+            $0.machine.definition.disks = [VMDisk(name: "root", byteCount: 4 << 40, isThin: isThin)]
+            $0.machine.extents = ["root": extent, VirtualMachine.journalName: extent]
+        }
+        func forecast(free: UInt64) -> ProtectionStatus.State? {
+            site.state.siteFailoverForecast(facts: site.facts, freeBytes: [extent.disk: free]).values.first?.state
+        }
+        #expect(forecast(free: 5 << 40) == .protected)
+        #expect(forecast(free: 1 << 40) == (isThin ? .protected : .unprotected))
+        #expect(forecast(free: 0) == (isThin ? .unknown : .unprotected))
     }
 
     @Test("A repeated failover selects promoted VMs, but no other primaries")

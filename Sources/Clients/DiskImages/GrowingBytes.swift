@@ -8,9 +8,12 @@ final class GrowingBytes: ImageBytes {
     private let allocated: Mutex<any ImageBytes>
     private let lastError = Mutex<(any Error)?>(nil)
     private let grow: ThinImage.Grow?
+    private let spareBytes: UInt64
     private let gate = SerialGate()
 
-    init(_ space: any ImageBytes, grow: ThinImage.Grow?) {
+    /// - Parameter spareBytes: The space that must remain after the end of each write.
+    init(_ space: any ImageBytes, grow: ThinImage.Grow?, spareBytes: UInt64 = 0) {
+        self.spareBytes = spareBytes
         byteCount = space.byteCount + (64 << 40)
         blockByteCount = space.blockByteCount
         allocated = Mutex(space)
@@ -25,11 +28,11 @@ final class GrowingBytes: ImageBytes {
     }
 
     func write(_ bytes: [UInt8], at offset: UInt64) async throws {
-        try await access(upTo: offset + UInt64(bytes.count)) { try await $0.write(bytes, at: offset) }
+        try await access(upTo: offset + UInt64(bytes.count) + spareBytes) { try await $0.write(bytes, at: offset) }
     }
 
     func zero(at offset: UInt64, count: UInt64) async throws {
-        try await access(upTo: offset + count) { try await $0.zero(at: offset, count: count) }
+        try await access(upTo: offset + count + spareBytes) { try await $0.zero(at: offset, count: count) }
     }
 
     func synchronize() async throws { try await access { try await $0.synchronize() } }

@@ -34,16 +34,18 @@ public struct GuestDisk: Sendable {
     ///
     /// - Parameters:
     ///   - grow: Allocates more space for a thin disk.
+    ///   - spareBytes: The allocated space that a thin disk keeps unused.
     ///   - body: Must synchronize the writes that have to be durable.
     public nonisolated(nonsending) func withWritableBytes<Value>(
-        grow: @escaping ThinImage.Grow, _ body: nonisolated(nonsending) (any ImageBytes) async throws -> Value
+        grow: @escaping ThinImage.Grow, spareBytes: UInt64 = 0, _ body: nonisolated(nonsending) (any ImageBytes) async throws -> Value
     ) async throws -> Value {
         guard let thinImage else { return try await body(space) }
-        let result: Value? = try await thinImage.withGuestBytes(writable: true, grow: grow) {
+        let result: Value? = try await thinImage.withGuestBytes(writable: true, grow: grow, spareBytes: spareBytes) {
             $0.byteCount < byteCount ? nil : .some(try await body($0))
         }
         if let result { return result }
-        return try await thinImage.resize(to: byteCount, grow: grow).withGuestBytes(writable: true, grow: grow, body)
+        return try await thinImage.resize(to: byteCount, grow: grow).withGuestBytes(
+            writable: true, grow: grow, spareBytes: spareBytes, body)
     }
 
     /// Exports the stored content over NBD while `body` runs. The export has an empty name, and only root can connect.

@@ -11,13 +11,14 @@ extension ThinImage {
     ///
     /// `snapshot` selects a snapshot for reading. See ``withSnapshot(_:byteCount:validate:_:)``.
     public nonisolated(nonsending) func withGuestBytes<Value>(
-        writable: Bool, grow: Grow? = nil, snapshot: String? = nil, _ body: nonisolated(nonsending) (any ImageBytes) async throws -> Value
+        writable: Bool, grow: Grow? = nil, spareBytes: UInt64 = 0, snapshot: String? = nil,
+        _ body: nonisolated(nonsending) (any ImageBytes) async throws -> Value
     ) async throws -> Value {
         let path = "/tmp/apus-thin-\(UUID().uuidString).sock"
         let listener = try withExtendedLifetime(ImageSocket.listen(at: path, for: geteuid())) { fcntl($0.number, F_DUPFD_CLOEXEC, 0) }
         defer { unlink(path) }
         guard listener >= 0 else { throw ImageProblem(path, "cannot be served: \(FileBytes.systemMessage()).") }
-        let (space, client) = (GrowingBytes(room, grow: grow), NBDDisk())
+        let (space, client) = (GrowingBytes(room, grow: grow, spareBytes: spareBytes), NBDDisk())
         // This is not a child task, because a cancellation would kill qemu-nbd and leak clusters in the image. It is awaited below.
         let server = Task { await Result(of: { try await Self.export(space, writable: writable, snapshot: snapshot, listener: listener) }) }
         var isConnected = false

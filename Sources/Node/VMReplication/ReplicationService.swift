@@ -47,9 +47,11 @@ package struct ReplicationService: ClusterComponent {
             group.addTask { await OwnershipEnforcer(runtime: runtime).run() }
             group.addTask { await applyRules() }
             group.addTask { await monitorLag() }
+            group.addTask { await SiteFailoverForecast(runtime: runtime).monitorVolumes() }
             group.addTask { await RehearsalCoordinator(log: context, service: machines, runtime: runtime).run() }
         }
         await pointReader.close()
         await runtime.state.failoverForecast.close()
+        await runtime.state.freeVolumeBytes.close()
     }
 }

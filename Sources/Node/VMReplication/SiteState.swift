@@ -12,6 +12,7 @@ package struct SiteState: SecondSite {
     let contacts = SiteContacts()
     let replicaTable = ReplicaTable()
     let failoverForecast = RefreshingCache<SiteFailoverForecast.Sample>()
+    let freeVolumeBytes = RefreshingCache<[DiskID: UInt64]>()
 
     package init() {}
 

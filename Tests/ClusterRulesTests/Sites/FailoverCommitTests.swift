@@ -53,8 +53,8 @@ import Testing
             let journal = PointRetention.Journal(newest: Self.new, dependentPoints: points, usedBytes: 8 << 30)
             return PointRetention(of: vm, to: Self.new, journal: journal, commits: commits, in: state)
         }
-        let needed = try #require(decide().neededBytes.values.first)
-        let expected: ClosedRange<UInt64> = isThin ? 1...(1 << 30) : (4 << 40)...(5 << 40)
+        let needed = decide().neededBytes.values.reduce(0, +)
+        let expected: ClosedRange<UInt64> = isThin ? 0...0 : (4 << 40)...(5 << 40)
         #expect(decide().keepsPoints && expected.contains(needed))
         #expect(decide().warnings.joined().contains("4096 GiB of thick disks") == !isThin)
         let (single, committed) = (decide([Self.new]), decide(commits: true))

@@ -137,7 +137,9 @@ struct ReplicaDisks: SitePart {
         }
         let stored = try await storage.open(disk, of: entry().machine, through: guarded)
         let hasSnapshots = try await stored.thinImage?.hasSnapshots()
-        return try await stored.withWritableBytes(grow: growImage) { bytes in
+        // Replication leaves space for the snapshot of a failover, so that a full volume cannot prevent it.
+        let spare = enforcesQuota ? PointRetention.snapshotBytes(of: disk) : 0
+        return try await stored.withWritableBytes(grow: growImage, spareBytes: spare) { bytes in
             var all = opened
             if let hasSnapshots {
                 all[disk.name] = ThinReplicaDisk(base: bytes, hasSnapshots: hasSnapshots)

@@ -4,7 +4,6 @@ import ClusterRules
 import Executors
 import Foundation
 import NodeContext
-import NodeStorage
 import VMRuntime
 
 /// Gathers the facts for ``ReplicaPlacement`` and ``PeerVerdict``.
@@ -24,7 +23,7 @@ extension SiteFailover {
         var placement: ReplicaPlacement
     }
 
-    func inspect(_ entries: [ClusterMachine], point: String?, commit: Bool? = nil) async throws(APIError) -> Inspection {
+    func inspect(_ entries: [ClusterMachine], point: String?, commit: Bool? = nil) async -> Inspection {
         var inspection = Inspection(results: await perform(.inspect, on: entries, point: point, commit: commit))
         for (entry, found) in zip(entries, inspection.results) where found.problem == nil {
             var vm = entry
@@ -35,14 +34,7 @@ extension SiteFailover {
                 inspection.space.needed[vm.name, default: [:]][DiskID(disk)] = bytes
             }
         }
-        guard !inspection.space.needed.isEmpty else { return inspection }
-        for disk in try await allocator.disks() {
-            inspection.space.free[disk.id] = disk.freeByteCount.map { $0 + (disk.deletedByteCount ?? 0) }
-        }
-        // A failover removes the copies of a scheduled rehearsal first.
-        for extent in try await currentState().rehearsalCopies.flatMap(\.machine.allExtents) {
-            inspection.space.free[extent.disk]? += extent.byteCount
-        }
+        if !inspection.vms.isEmpty { inspection.space.free = await SiteFailoverForecast(runtime: runtime).freeVolumeBytes() }
         return inspection
     }
 
@@ -52,7 +44,7 @@ extension SiteFailover {
         async let inspected = inspect(promotions, point: request.point, commit: request.commit)
         async let facts = SiteFailoverForecast(runtime: runtime).nodeFacts(in: state)
         let reachable = await entries.compactMap(\.replication?.site).filter { state.site($0) != nil }.mapAtOnce { await isReachable($0) }
-        let inspection = try await inspected
+        let inspection = await inspected
         let found = Dictionary(zip(promotions.map(\.name), inspection.results)) { $1 }
         let warnings = state.siteFailoverWarnings(about: entries.filter(\.isStandby))
         var plans = entries.map { entry in

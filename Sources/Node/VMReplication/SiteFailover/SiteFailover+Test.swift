@@ -29,7 +29,7 @@ extension SiteFailover {
         if let tested = entries.first(where: { TestCopy.copy(of: $0, in: state) != nil })?.name {
             throw error(.refused, "\(tested) already has a test copy. Remove it with: apus replica test \(tested) --stop")
         }
-        let inspection = try await inspect(entries, point: point, commit: checksFailover ? nil : true)
+        let inspection = await inspect(entries, point: point, commit: checksFailover ? nil : true)
         let facts = await SiteFailoverForecast(runtime: runtime).nodeFacts(in: state)
         let placement = state.testPlacement(of: inspection.vms, facts: facts, space: inspection.space, checksFailover: checksFailover)
         let ready = inspection.vms.filter { placement.nodes[$0.name] != nil }

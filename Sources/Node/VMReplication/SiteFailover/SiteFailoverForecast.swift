@@ -3,8 +3,10 @@ import ClusterModel
 import ClusterRules
 import Executors
 import Foundation
+import Logging
 import NodeClient
 import NodeContext
+import NodeStorage
 import VMRuntime
 
 /// Finds out whether a site failover could start the replicas, for the protection status at both sites.
@@ -27,6 +29,25 @@ struct SiteFailoverForecast: SitePart {
             if member.name == node { return try? await ownFacts() }
             return try? await peers.client(of: member.name, waiting: Peers.patience)?.facts()
         }.compactMapValues(\.self)
+    }
+
+    /// The space that a failover can use on each volume that this node can read.
+    func freeVolumeBytes() async -> [DiskID: UInt64] {
+        var free: [DiskID: UInt64] = [:]
+        do {
+            for disk in try await allocator.disks() { free[disk.id] = disk.freeByteCount.map { $0 + (disk.deletedByteCount ?? 0) } }
+        } catch { logger.info("the free space of the volumes is unknown", metadata: ["reason": "\(error)"]) }
+        // A failover removes the copies of a scheduled rehearsal first.
+        for extent in await registry.state?.rehearsalCopies.flatMap(\.machine.allExtents) ?? [] { free[extent.disk]? += extent.byteCount }
+        return free
+    }
+
+    /// Reads the free space in the background while this site has replicas, so that a forecast never waits for the storage.
+    func monitorVolumes() async {
+        while await clock.sleep(about: .seconds(2)) {
+            guard await registry.state?.machines.values.contains(where: \.isStandby) == true else { continue }
+            await runtime.state.freeVolumeBytes.renew(after: Self.lifetime) { _ in await freeVolumeBytes() }
+        }
     }
 
     /// The forecast for the replicas of this site, and that of the paired sites for its primaries, by UUID.
@@ -59,6 +80,7 @@ struct SiteFailoverForecast: SitePart {
     private func sample(of state: ClusterState) async -> Sample {
         let time = clock.now
         guard state.machines.values.contains(where: { $0.replication?.role == .replica }) else { return Sample(statuses: [:], time: time) }
-        return Sample(statuses: state.siteFailoverForecast(facts: await nodeFacts(in: state)), time: time)
+        let free = await runtime.state.freeVolumeBytes.known ?? [:]
+        return Sample(statuses: state.siteFailoverForecast(facts: await nodeFacts(in: state), freeBytes: free), time: time)
     }
 }

@@ -24,9 +24,18 @@ public struct FailoverSpace: Sendable {
     }
 
     func assumption(about vm: VMName, in state: ClusterState) -> String? {
-        needed[vm]?.keys.filter { free[$0] == nil }.min().map {
-            "The free space of volume \(state.volumes[$0] ?? $0.description) is unknown."
+        if let disk = needed[vm]?.keys.filter({ free[$0] == nil }).min() {
+            return "The free space of volume \(state.volumes[disk] ?? disk.description) is unknown."
         }
+        guard let machine = state.machines[vm]?.machine else { return nil }
+        for thin in machine.definition.disks where thin.isThin == true {
+            guard let disk = machine.extents[thin.name]?.disk, let available = free[disk],
+                available < ThinRoom.next(after: 0, for: thin.byteCount)
+            else { continue }
+            return "Volume \(state.volumes[disk] ?? disk.description) has only \(available >> 20) MiB free, and the guest pauses when its "
+                + "thin disks cannot grow. Free space on the volume. Until the failover is committed, overwritten blocks need space too."
+        }
+        return nil
     }
 
     /// Reserves the space of a VM that has no ``problem(of:in:)``.

@@ -41,9 +41,7 @@ public struct PointRetention: Hashable, Sendable {
                 warnings.append("\(name) is powered off, and loses all writes and hardware changes since its failover.")
                 if copiedBytes > 0 { warnings.append("\(name) starts after \(Self.text(copiedBytes)) of thick disks are rewritten.") }
             } else {
-                // With a snapshot, every write of the guest needs new space.
-                for disk in thin { reserve(ThinRoom.next(after: 0, for: disk.byteCount), for: disk.name, of: machine) }
-                reserveCopy(of: copiedBytes + (machine.firmwareVariables?.byteCount ?? 0), in: machine)
+                reserveCopy(of: copiedBytes + (machine.firmwareVariables?.byteCount ?? 0), besides: journal.usedBytes, in: machine)
                 if copiedBytes > 0 {
                     warnings.append(
                         "\(name) starts after up to \(Self.text(copiedBytes)) of thick disks are copied for its recovery points. "
@@ -66,9 +64,23 @@ public struct PointRetention: Hashable, Sendable {
         }
     }
 
-    /// Reserves journal space for blocks and their maps.
-    private mutating func reserveCopy(of bytes: UInt64, in machine: VirtualMachine) {
-        if bytes > 0 { reserve(bytes + bytes / 512 + (2 << 20), for: VirtualMachine.journalName, of: machine) }
+    /// Predicts the failover of a replica to its newest point from the configuration alone. It assumes that the journal is full.
+    init(forecasting vm: ClusterMachine, in state: ClusterState) {
+        // Any two different IDs can stand for the newest point and an hourly one.
+        let newest = vm.machine.definition.id
+        let hourly = vm.replication.flatMap { $0.settings.keepHours > 0 ? [$0.site] : nil } ?? []
+        let journal = Journal(newest: newest, dependentPoints: Set(hourly), usedBytes: vm.machine.room(of: VirtualMachine.journalName))
+        self.init(of: vm, to: newest, journal: journal, commits: false, in: state)
+    }
+
+    /// An upper limit of the tables that a snapshot adds to a thin disk. A replica keeps this much of its allocation unused.
+    public static func snapshotBytes(of disk: VMDisk) -> UInt64 { (2 << 20) + disk.byteCount >> 25 }
+
+    /// Reserves the journal's growth for blocks and their maps.
+    private mutating func reserveCopy(of bytes: UInt64, besides usedBytes: UInt64, in machine: VirtualMachine) {
+        let (copy, allocated) = (bytes + bytes / 512 + (2 << 20), machine.room(of: VirtualMachine.journalName))
+        let unused = allocated - min(allocated, usedBytes)
+        if bytes > 0, copy > unused { reserve(copy - unused, for: VirtualMachine.journalName, of: machine) }
     }
 
     private mutating func reserve(_ bytes: UInt64, for disk: String, of machine: VirtualMachine) {

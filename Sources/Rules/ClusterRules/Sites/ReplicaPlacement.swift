@@ -75,11 +75,16 @@ extension ClusterState {
     }
 
     /// Whether each replica could start if its primary site failed now, by UUID.
-    public func siteFailoverForecast(facts: [NodeID: NodeFacts]) -> [UUID: ProtectionStatus] {
+    ///
+    /// - Parameter freeBytes: The available space of the volumes that are known.
+    public func siteFailoverForecast(facts: [NodeID: NodeFacts], freeBytes: [DiskID: UInt64]) -> [UUID: ProtectionStatus] {
         let replicas = machines.values.filter { $0.replication?.role == .replica && $0.replication?.isStale != true }
         var forecast: [UUID: ProtectionStatus] = [:]
         for vms in Dictionary(grouping: replicas, by: { $0.replication?.site }).values {
-            let placement = replicaPlacement(of: vms, facts: facts)
+            var space = FailoverSpace()
+            space.free = freeBytes
+            for vm in vms { space.needed[vm.name] = PointRetention(forecasting: vm, in: self).neededBytes }
+            let placement = replicaPlacement(of: vms, facts: facts, space: space)
             for vm in vms {
                 var status = ProtectionStatus(.protected, destination: placement.nodes[vm.name])
                 if let problem = placement.problems[vm.name] {
