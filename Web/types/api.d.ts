@@ -615,7 +615,7 @@ interface ReplicaStatus {
   settings: ReplicationSettings
   site: string  // Name of the other site, or its ID if the pairing was revoked.
   siteFailover?: ProtectionStatus  // Whether the site of the replica could start it together with the other replicas.
-  uncommittedFailover?: UncommittedFailover
+  uncommittedFailover?: { isRestoring: boolean, point: string }
 }
 
 type ReplicationHealth = 'ok' | 'syncing' | 'failing' | 'late' | 'unknown' | 'inactive'
@@ -703,6 +703,7 @@ interface SiteFailoverPlan {
 
 interface SiteFailoverResult {
   dataLossSeconds?: number  // The age of the recovery point. It lacks all later writes.
+  details?: { definition: VMDefinition, isApplicationConsistent?: boolean, volumeBytes: Record<string, number>, warnings: string[] }  // Only in responses between nodes.
   isSkipped?: boolean  // True for a stale replica that was not selected by name. Its problem is not a failure.
   node?: string
   point?: string  // The ID of the recovery point.
@@ -748,11 +749,6 @@ interface TokenReply {
   node: string
   port: number
   token: string  // One-time join token. Use it on another node to add this node to a cluster.
-}
-
-interface UncommittedFailover {
-  isRestoring: boolean  // Whether the point is not completely restored yet. If the failover was interrupted, repeat it.
-  point: string  // ID of the recovery point that the VM started from. The other points are kept until the failover is committed.
 }
 
 interface UserStatus {
@@ -847,7 +843,7 @@ interface VMStatus {
   replication?: { isLate: boolean, isStale?: boolean, role: ReplicationRole, site: string }  // Role in replication. Absent if the VM has no counterpart at another site.
   savedAt?: string  // Time of the saved state that the next start continues from. The state of a saved VM is `stopped`.
   state: VMRunState
-  uncommittedFailover?: UncommittedFailover
+  uncommittedFailover?: { isRestoring: boolean, point: string }
 }
 
 interface ValidationOffer {
