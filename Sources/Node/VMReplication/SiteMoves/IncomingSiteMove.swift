@@ -73,7 +73,10 @@ struct IncomingSiteMove: SitePart {
             $0.siteMove = StoredSiteMove(id: offer.id, site: site, generation: state.generation, epoch: entry.epoch)
         }
         guard let guest = offer.guest else { return }
-        let parts = entry.machine.definition.hardware.filter { offer.hardware[$0.key] ?? $0.value != $0.value }.keys.sorted()
+        var (own, remote) = (entry.machine.definition.hardware, offer.hardware)
+        // A disk can be thin at only one site. Its device is the same.
+        (own["disks"], remote["disks"]) = (Self.asThick(own["disks"]), Self.asThick(remote["disks"]))
+        let parts = own.filter { remote[$0.key] ?? $0.value != $0.value }.keys.sorted()
         guard parts.isEmpty else {
             throw vm.error(.refused, "The replica of \(vm.name) has different hardware: \(parts.joined(separator: ", ")). Use --restart.")
         }
@@ -110,4 +113,7 @@ struct IncomingSiteMove: SitePart {
         }
         throw vm.error(.failed, "QEMU at the destination did not load the memory of \(vm.name). \(vm.local?.process.lastWords() ?? "")")
     }
+
+    /// Rewrites the part `disks` of ``VMDefinition/hardware`` as if no disk were thin.
+    private static func asThick(_ disks: String?) -> String? { disks?.replacing(/:true(?=,|$)/, with: ":false") }
 }
