@@ -38,19 +38,20 @@ import Testing
     }
 
     @Test func readsASnapshotOfAnOpenImageThatHasShrunk() async throws {
+        // Shrinking allocates 64 KiB of tables for each discarded 512 MiB.
         let image = ThinImage(in: MemoryDisk(byteCount: 16 << 20))
-        try await image.make(byteCount: 4 << 40, in: NSTemporaryDirectory())
+        try await image.make(byteCount: 64 << 30, in: NSTemporaryDirectory())
         try await image.withGuestBytes(writable: true) { disk in
-            for offset: UInt64 in [0, 3 << 40] { try await disk.write(data, at: offset) }
+            for offset: UInt64 in [0, 48 << 30] { try await disk.write(data, at: offset) }
         }
         let growing = image.growing { _ in throw VolumeFull() }
         try await growing.takeSnapshot("base")
         try await image.resize(to: 64 << 20, allowsShrinking: true)
         try await image.withGuestBytes(writable: true) { disk in
-            try await growing.withSnapshot("base", byteCount: 4 << 40, validate: {}) { snapshot in
+            try await growing.withSnapshot("base", byteCount: 64 << 30, validate: {}) { snapshot in
                 try await disk.write([UInt8](repeating: 9, count: 512), at: 0)
                 try await disk.synchronize()
-                for offset: UInt64 in [0, 3 << 40] {
+                for offset: UInt64 in [0, 48 << 30] {
                     let bytes = try await snapshot.read(at: offset, count: 512)
                     #expect(bytes == Array(data[..<512]))
                 }
@@ -58,7 +59,7 @@ import Testing
         }
         try await growing.revert(to: "base")
         try await growing.deleteSnapshot("base")
-        #expect(try await image.withGuestBytes(writable: false) { try await $0.read(at: 3 << 40, count: 512) } == Array(data[..<512]))
+        #expect(try await image.withGuestBytes(writable: false) { try await $0.read(at: 48 << 30, count: 512) } == Array(data[..<512]))
     }
 
     @Test func reportsWhyTheImageCannotGrow() async throws {

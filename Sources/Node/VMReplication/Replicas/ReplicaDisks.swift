@@ -74,7 +74,13 @@ struct ReplicaDisks: SitePart {
             disks[index].byteCount = size
             // After an interrupted enlargement, an image is larger than the definition.
             if disk.isThin == true, try await ThinImage(in: bytes(of: disk.name)).guestByteCount() > size {
-                try await resizeImage(of: disks[index])
+                // QEMU allocates tables for the discarded range. A full volume must not prevent the failover.
+                do { try await resizeImage(of: disks[index]) } catch {
+                    try Task.checkCancellation()
+                    disks[index] = disk
+                    let cause = translate(error, while: "Shrinking it").message
+                    recordEvent(verified.name, "Disk \(disk.name) is larger than at the recovery point. \(cause)", .warning)
+                }
             }
         }
         guard disks != current else { return }
