@@ -30,7 +30,10 @@ struct RelocationTests {
         try run(.addMachine(machine: machine, owner: StateFixture.id(1), epoch: 1))
     }
 
-    private mutating func purge() throws { try run(.shelveMachine(machine: vm.name, epoch: 1), .forgetMachine(id: vm.definition.id)) }
+    private mutating func purge() throws {
+        try run(.shelveMachine(machine: vm.name, epoch: 1), .forgetMachine(id: vm.definition.id))
+        try run(.changeLeases(change: .release(leases: state.leases ?? [])))
+    }
 
     private mutating func createReplica() throws {
         var incomplete = vm
