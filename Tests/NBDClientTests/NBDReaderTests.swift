@@ -63,6 +63,23 @@ import Testing
         }
     }
 
+    @Test("a read that overlaps a released range fails")
+    func releases() async throws {
+        try await withExport { export in
+            let reader = try NBDReader(path: export.socket, export: "root", user: getuid())
+            // Ignored, because there is no handler yet.
+            reader.release(0..<100)
+            reader.onRelease { _ in }
+            let starts: [UInt64] = [30, 10, 50]
+            for start in starts { reader.release(start..<start + 2) }
+            for start in starts {
+                #expect(throws: NBDReaderError.released) { try read(reader, at: start - 1, count: 4) }
+                #expect(throws: NBDReaderError.released) { try reader.read([start + 1..<start + 3]) }
+                #expect(try reader.read([start - 1..<start, start + 2..<start + 3]) == [[1], [1]])
+            }
+        }
+    }
+
     @Test("a missing bitmap is reported, and a rejected read leaves the connection usable")
     func recoverableErrors() async throws {
         try await withExport { export in

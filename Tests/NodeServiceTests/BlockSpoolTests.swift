@@ -1,13 +1,16 @@
 import ClusterRules
+import DiskImages
 import Foundation
+import Logging
 import SeededRandom
 import Synchronization
 import Testing
+import VMBackup
 import VMRuntime
 
 @testable import VMReplication
 
-@Suite("The replication spool and its messages")
+@Suite("Spools")
 struct BlockSpoolTests {
     private final class Space: Sendable {
         private let count = Mutex(0)
@@ -15,7 +18,7 @@ struct BlockSpoolTests {
 
         func allocate() async throws -> SpoolSpace.Segment {
             count.withLock { $0 += 1 }
-            return SpoolSpace.Segment(try await SpareRoom(in: NSTemporaryDirectory(), byteCount: 1 << 20, for: .replication))
+            return SpoolSpace.Segment(try await SpoolFile(in: NSTemporaryDirectory(), byteCount: 1 << 20))
         }
     }
 
@@ -53,6 +56,76 @@ struct BlockSpoolTests {
         try await disk.write([UInt8](repeating: 7, count: 1_024), at: 131_072)
         #expect(try await disk.read(at: 131_071, count: 2) == [0, 7])
         await #expect(throws: (any Error).self) { try await disk.read(at: 0, count: 512) }
+    }
+
+    @Test("Discarded blocks cannot be read, and their space is reused")
+    func reuse() async throws {
+        let space = Space()
+        let spool = BlockSpool { _ in try await space.allocate() }
+        try await spool.write(blocks([99]), to: "other", at: 1 << 40)
+        for round in UInt8(1)...40 {
+            let offset = UInt64(round) << 40
+            try await spool.write(blocks([round, 0, 77]), to: "root", at: offset)
+            // The range covers the last block only partly.
+            await spool.discard(0..<offset + 131_073, of: "root")
+            await #expect(throws: ImageProblem.self) { try await spool.read("root", at: offset, count: 1) }
+            #expect(try await spool.read("root", at: offset + 131_072, count: 1) == [77])
+        }
+        #expect(try await spool.read("other", at: 1 << 40, count: 1) == [99])
+        #expect(space.mebibytes == 1)
+    }
+
+    @Test("A backup keeps its blocks until it releases them, also if the spool has no space", arguments: [true, false])
+    func backup(hasSpace: Bool) async throws {
+        let space = Space()
+        let spool = BlockSpool { _ in
+            guard hasSpace else { throw ImageProblem("The disk", "is full.") }
+            return try await space.allocate()
+        }
+        let target = BackupSpool(SpooledDisk(spool: spool, name: "root", byteCount: 16 << 40))
+        let last = target.byteCount - 131_072
+        try await target.write(blocks([1, 2]), at: 0)
+        try await target.write(blocks([3, 4]), at: last)
+        #expect(try await target.read(at: 65_535, count: 2) == [1, 2])
+        target.release(1..<last + 1)
+        let worker = Task {
+            await target.run(logger: Logger(label: "test")) { range in
+                #expect(range == 65_536..<last)
+                withUnsafeCurrentTask { $0?.cancel() }
+            }
+        }
+        await worker.value
+        #expect(space.mebibytes == (hasSpace ? 1 : 0))
+        #expect(try await target.read(at: 65_535, count: 1) == [1])
+        #expect(try await target.read(at: last + 65_535, count: 2) == [3, 4])
+        await #expect(throws: ImageProblem.self) { try await target.read(at: 65_535, count: 2) }
+        guard !hasSpace else { return }
+        await #expect(throws: ImageProblem.self) { try await target.write([UInt8](repeating: 5, count: 9 << 20), at: last) }
+    }
+
+    @Test("The overlay of a verification behaves like a 16 TiB disk with a short last block", arguments: UInt64(0)..<3)
+    func overlay(seed: UInt64) async throws {
+        var random = SeededGenerator(seed: seed)
+        let space = Space()
+        let spool = BlockSpool { _ in try await space.allocate() }
+        var model = [UInt8](repeating: 255, count: 642 * 512)
+        let base: UInt64 = 16 << 40
+        let original = SpooledDisk(spool: spool, name: "original", byteCount: base + UInt64(model.count))
+        try await original.write(model, at: base)
+        let disk = ScratchDisk(over: original, name: "root", spool: spool)
+        try await disk.zero(at: 0, count: base)
+        #expect(try await disk.read(at: base - 1, count: 2) == [0, 255])
+        for step in UInt8(1)...40 {
+            let start = random.below(642) * 512
+            let count = min((1 + random.below(300)) * 512, model.count - start)
+            let bytes = [UInt8](repeating: random.below(2) == 0 ? 0 : step, count: count)
+            model.replaceSubrange(start..<start + count, with: bytes)
+            let offset = base + UInt64(start)
+            if bytes[0] == 0 { try await disk.zero(at: offset, count: UInt64(count)) } else { try await disk.write(bytes, at: offset) }
+            let isEqual = try await Data(disk.read(at: base, count: model.count)) == Data(model)
+            try #require(isEqual, "step \(step)")
+        }
+        #expect(space.mebibytes == 1)
     }
 
     @Test("An older receiver reports no level, so it gets no checkpoints")

@@ -12,7 +12,13 @@ public final class NBDReader: Sendable {
     private let connection: Mutex<Connection>
     private let bitmapContext: String?
     private let knowsZeros: Bool
+    private let releases = Mutex(Releases())
     private static let allocationContext = "base:allocation"
+
+    private struct Releases {
+        var handler: (@Sendable (Range<UInt64>) -> Void)?
+        var ranges = RangeSet<UInt64>()
+    }
 
     /// Connects to an export.
     ///
@@ -40,6 +46,7 @@ public final class NBDReader: Sendable {
     /// Fills a buffer of at most 32 MiB.
     public func read(at offset: UInt64, into buffer: UnsafeMutableRawBufferPointer) throws(NBDReaderError) {
         guard let start = buffer.baseAddress, !buffer.isEmpty else { return }
+        try requireUnreleased(offset..<offset + UInt64(buffer.count))
         try connection.withLock { (connection) throws(NBDReaderError) in
             try connection.complete { nbd_aio_pread($0, start, buffer.count, offset, nbd_completion_callback(), 0) }
         }
@@ -47,6 +54,7 @@ public final class NBDReader: Sendable {
 
     /// Reads nonempty ranges of at most 32 MiB each with concurrent requests, and returns their content. A failure ends the connection.
     public func read(_ ranges: [Range<UInt64>]) throws(NBDReaderError) -> [[UInt8]] {
+        for range in ranges { try requireUnreleased(range) }
         let buffers = ranges.map { UnsafeMutableRawBufferPointer.allocate(byteCount: $0.count, alignment: 16) }
         defer { for buffer in buffers { buffer.deallocate() } }
         try connection.withLock { (connection) throws(NBDReaderError) in
@@ -56,6 +64,43 @@ public final class NBDReader: Sendable {
             }
         }
         return buffers.map { [UInt8]($0) }
+    }
+
+    /// Enables ``release(_:)``. The handler must not block.
+    public func onRelease(_ handler: @escaping @Sendable (Range<UInt64>) -> Void) { releases.withLock { $0.handler = handler } }
+
+    /// Declares that the content and the block status of a range are no longer needed. Without a handler, this has no effect.
+    ///
+    /// Later reads of the range throw ``NBDReaderError/released``.
+    public func release(_ range: Range<UInt64>) {
+        releases.withLock { releases in
+            guard let handler = releases.handler, !range.isEmpty else { return }
+            releases.ranges.insert(contentsOf: range)
+            handler(range)
+        }
+    }
+
+    /// Discards a range of any length on the server. The export must be writable.
+    public func discard(_ range: Range<UInt64>) throws(NBDReaderError) {
+        try connection.withLock { (connection) throws(NBDReaderError) in
+            for start in stride(from: range.lowerBound, to: range.upperBound, by: 1 << 30) {
+                try connection.complete { nbd_aio_trim($0, min(range.upperBound - start, 1 << 30), start, nbd_completion_callback(), 0) }
+            }
+        }
+    }
+
+    private func requireUnreleased(_ range: Range<UInt64>) throws(NBDReaderError) {
+        let isReleased = releases.withLock { releases in
+            // A binary search, because `isDisjoint(with:)` visits every range.
+            var candidates = releases.ranges.ranges[...]
+            while !candidates.isEmpty {
+                let middle = candidates.startIndex + candidates.count / 2
+                if candidates[middle].overlaps(range) { return true }
+                candidates = range.lowerBound < candidates[middle].lowerBound ? candidates[..<middle] : candidates[(middle + 1)...]
+            }
+            return false
+        }
+        if isReleased { throw .released }
     }
 
     /// Returns the ranges that the dirty bitmap marks as written, in ascending order.
@@ -182,6 +227,8 @@ public struct NBDReaderError: Error, Hashable, CustomStringConvertible {
     public var description: String
 
     init(_ description: String) { self.description = description }
+    /// A read of a range after ``NBDReader/release(_:)``.
+    public static let released = NBDReaderError("a block was read after its removal from the snapshot")
     static let timeout = NBDReaderError("the NBD server of the disk exited or does not respond")
     /// The error of the last libnbd call on this thread.
     static var last: NBDReaderError {

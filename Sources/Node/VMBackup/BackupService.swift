@@ -27,7 +27,7 @@ package struct BackupService: ClusterComponent {
         self.storage = storage
         self.volumes = volumes
         catalog = BackupCatalog(environment: environment)
-        verifier = BackupVerifier(environment: environment, host: host) { try await machines.availableMemoryMiB() }
+        verifier = BackupVerifier(environment: environment, host: host, storage: storage) { try await machines.availableMemoryMiB() }
         fileRestorer = FileRestorer(environment: environment, host: host)
         checker = RepositoryChecker(environment: environment)
     }

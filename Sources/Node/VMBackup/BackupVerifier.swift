@@ -1,6 +1,7 @@
 import CloudInitSeed
 import ClusterAPI
 import ClusterModel
+import ClusterRules
 import DiskImages
 import Executors
 import Foundation
@@ -17,17 +18,22 @@ import VMRuntime
 
 /// Starts backups to see that they work, one at a time.
 ///
-/// Such a guest is no machine of the cluster: it has nothing on a volume, its network leads nowhere, and what it writes is thrown away.
+/// Such a guest is no machine of the cluster: it has no disk on a volume, its network leads nowhere, and what it writes is thrown away.
 actor BackupVerifier: NodeComponent {
     nonisolated let environment: NodeEnvironment
     private nonisolated let host: HostCapabilities
+    private nonisolated let storage: StorageAccess
     private let availableMemoryMiB: @Sendable () async throws -> Int
     private let scopes = MachineScopes()
     private var inHand: VMName?
 
-    init(environment: NodeEnvironment, host: HostCapabilities, availableMemoryMiB: @escaping @Sendable () async throws -> Int) {
+    init(
+        environment: NodeEnvironment, host: HostCapabilities, storage: StorageAccess,
+        availableMemoryMiB: @escaping @Sendable () async throws -> Int
+    ) {
         self.environment = environment
         self.host = host
+        self.storage = storage
         self.availableMemoryMiB = availableMemoryMiB
     }
 
@@ -81,14 +87,15 @@ actor BackupVerifier: NodeComponent {
         guard available >= definition.memoryMiB else {
             throw error(.refused, "\(node) has \(available) MiB of memory free, and the backup needs \(definition.memoryMiB) MiB to start.")
         }
+        let spool = await spool(for: request.machine)
         var disks: [String: any ImageBytes] = [:]
         for (name, disk) in try await open.disks(of: definition) {
-            disks[name] = try await ScratchDisk(over: disk, in: configuration.directories.state)
+            disks[name] = ScratchDisk(over: disk, name: name, spool: spool)
         }
         if let variables = try await open.variables() {
-            let room = try await SpareRoom(in: configuration.directories.state, byteCount: UInt64(variables.count))
-            try await room.write(variables, at: 0)
-            disks[VirtualMachine.firmwareVariablesName] = room
+            let file = try await SpoolFile(in: configuration.directories.state, byteCount: UInt64(variables.count))
+            try await file.write(variables, at: 0)
+            disks[VirtualMachine.firmwareVariablesName] = file
         }
         await clearAway()
         let outcome = await Result { () async throws in
@@ -99,6 +106,16 @@ actor BackupVerifier: NodeComponent {
         }
         await toItsEnd { await self.clearAway() }
         return try outcome.get()
+    }
+
+    /// Returns the storage for the guest's writes. It overflows to the volumes of the VM, or to any volume if the VM was deleted.
+    private func spool(for name: VMName) async -> BlockSpool {
+        let state = await registry.state
+        let volumes = state?.machines[name]?.machine.disks ?? state?.volumes.keys.sorted() ?? []
+        let space = SpoolSpace(
+            environment: environment, storage: storage, volumes: volumes,
+            content: "the blocks that the guest writes during the verification")
+        return BlockSpool { try await space.allocate(upTo: $0) }
     }
 
     private func run(

@@ -59,7 +59,10 @@ extension LocalMachine {
                 "on-cbw-error": "break-snapshot", "cbw-timeout": .integer(LocalMachine.patience), "discard": "unmap",
             ]
         }
-        var viewOptions: [String: QMPValue] { ["driver": "snapshot-access", "node-name": .string(view), "file": .string(filter)] }
+        /// The view rejects writes. A discard removes a range from it, and the filter no longer copies that range.
+        var viewOptions: [String: QMPValue] {
+            ["driver": "snapshot-access", "node-name": .string(view), "file": .string(filter), "discard": "unmap"]
+        }
     }
 
     /// Copies disks into others, all as they are at one moment: as if the power had been cut then. The guest goes on meanwhile.
@@ -97,7 +100,7 @@ extension LocalMachine {
     /// - Parameters:
     ///   - id: Identifies the export. Call this function inside ``endingExport(_:after:)``.
     ///   - bitmaps: The bitmap to disable and export with each disk, by ``VMDisk/name``.
-    ///   - targets: With copy-before-write targets, the export shows one instant. Without, it shows the live disks.
+    ///   - targets: With copy-before-write targets, the export shows one instant and accepts discards. Without, it shows the live disks.
     ///   - freezes: Whether to freeze the guest's file systems for that instant.
     /// - Returns: The reason if a requested freeze did not succeed.
     @discardableResult
@@ -135,7 +138,8 @@ extension LocalMachine {
                 if let bitmap { try await self.monitor.execute(.bitmapDisable(bitmap, of: copy.disk)) }
                 try await self.monitor.execute(
                     .blockExportAdd(
-                        id: copy.view, nodeName: targets[disk.name] == nil ? copy.disk : copy.view, name: disk.name, writable: false,
+                        id: copy.view, nodeName: targets[disk.name] == nil ? copy.disk : copy.view, name: disk.name,
+                        writable: targets[disk.name] != nil,
                         bitmap: bitmap.map { (copy.disk, $0) }))
             }
             return unfrozen

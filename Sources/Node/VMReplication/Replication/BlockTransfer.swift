@@ -2,6 +2,7 @@ import ClusterModel
 import ClusterRules
 import Foundation
 import RecoveryPoints
+import VMRuntime
 
 /// Moves the blocks of one replication cycle to the replica. A step that fails can be repeated, and continues where it stopped.
 actor BlockTransfer {

@@ -97,7 +97,14 @@ enum RepositoryBackup {
                 guard let local = vm.local, !definition.disks.isEmpty else {
                     return try await exportStopped(vm, machine, at: place, add)
                 }
-                return try await exportRunning(vm, local, for: plan, since: last?.bitmap, add)
+                do {
+                    return try await exportRunning(vm, local, for: plan, since: last?.bitmap, keepsAllBlocks: false, add)
+                } catch let error as NBDReaderError where error == .released {
+                    // restic also reads an unchanged piece if the repository has lost its data.
+                    try Task.checkCancellation()
+                    vm.logger.warning("repeating a backup because restic needs a released block", metadata: ["vm": "\(vm.name)"])
+                    return try await exportRunning(vm, local, for: plan, since: last?.bitmap, keepsAllBlocks: true, add)
+                }
             } catch { throw vm.translate(error, while: "Backing up \(vm.name)") }
         }
     }
@@ -140,18 +147,17 @@ enum RepositoryBackup {
 
     /// Exports the disks with the changes in `parentBitmap`. A disk without that bitmap is read completely.
     private static func exportRunning(
-        _ vm: isolated some VMHandle, _ local: LocalMachine, for plan: BackupPlanName, since parentBitmap: String?,
+        _ vm: isolated some VMHandle, _ local: LocalMachine, for plan: BackupPlanName, since parentBitmap: String?, keepsAllBlocks: Bool,
         _ body: @escaping @Sendable (Source) async throws -> Made
     ) async throws -> Made {
         let (disks, tracker, id) = (local.machine.definition.disks, ChangeTracker(local, for: .backup(plan)), UUID())
-        var files: [String: SpareRoom] = [:]
-        for disk in disks { files[disk.name] = try await SpareRoom(in: vm.configuration.directories.state, byteCount: disk.byteCount) }
+        let snapshot = BackupSnapshot(of: local, on: vm, keepsAllBlocks: keepsAllBlocks)
         let parents = try await tracker.recordingBitmaps(named: parentBitmap)
         try await tracker.keep(only: Set(parents.map(\.point)))
         // The new bitmap starts before the snapshot, and its parent stops after it, so no write is missed. All disks use the same name.
         let bitmap = try await tracker.begin(id).values.first
         let exported = Dictionary(uniqueKeysWithValues: parents.map { ($0.disk, $0.name) })
-        return try await local.serving(files) { targets in
+        return try await local.serving(snapshot.targets) { targets in
             try await local.endingExport(id) {
                 var source = Source(bitmap: bitmap)
                 source.unfrozen = try await local.beginExport(id, bitmaps: exported, keepingOld: targets, freezes: true)
@@ -159,7 +165,7 @@ enum RepositoryBackup {
                     source.disks[disk.name] = try await NBDReader.open(
                         local.exportSocket, export: disk.name, user: local.process.user.userID, bitmap: exported[disk.name])
                 }
-                return try await body(source)
+                return try await snapshot.reading(source.disks) { [source] in try await body(source) }
             }
         }
     }
