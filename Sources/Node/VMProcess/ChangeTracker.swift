@@ -13,6 +13,8 @@ package struct ChangeTracker: Sendable {
     package enum Consumer: Hashable, Sendable {
         case replication
         case backup(BackupPlanName)
+        /// Continues the changes that were saved for all backup plans while the VM was stopped.
+        case backupBaseline
 
         /// The bytes that one bit covers.
         var granularity: UInt32 { self == .replication ? 64 << 10 : 4 << 20 }
@@ -23,7 +25,7 @@ package struct ChangeTracker: Sendable {
 
     /// One bitmap of one disk.
     package struct Bitmap: Hashable, Sendable {
-        var consumer: Consumer
+        package var consumer: Consumer
         package var point: UUID
         package var disk: String
         /// Whether a bit covers more than one block, so that marked blocks can be unchanged. Only older nodes create such bitmaps.
@@ -36,7 +38,8 @@ package struct ChangeTracker: Sendable {
         package var name: String {
             switch consumer {
             case .replication: "replica\(isCoarse ? "-coarse" : "").\(point).\(disk)"
-            case .backup(let plan): "backup.\(plan).\(point)"
+            case .backup(let plan): ChangeTracker.backupBitmap(of: plan, point: point)
+            case .backupBaseline: "baseline.backup.\(point)"
             }
         }
     }
@@ -58,7 +61,8 @@ package struct ChangeTracker: Sendable {
     /// Returns the consumer's bitmaps of all disks.
     package func bitmaps() async throws -> [Bitmap] { try await allBitmaps().filter { $0.consumer == consumer } }
 
-    private func allBitmaps() async throws -> [Bitmap] {
+    /// Returns the bitmaps of all consumers.
+    package func allBitmaps() async throws -> [Bitmap] {
         try await nodesAfterArrival().flatMap { node in
             (node.bitmaps ?? []).compactMap { found -> Bitmap? in
                 guard let name = found.name, let node = node.nodeName, var bitmap = parse(name, on: node) else { return nil }
@@ -86,6 +90,14 @@ package struct ChangeTracker: Sendable {
         }
     }
 
+    /// The bitmap name that a backup records. All disks use it.
+    package static func backupBitmap(of plan: BackupPlanName, point: UUID) -> String { "backup.\(plan).\(point)" }
+
+    /// The point in the bitmap name of a backup.
+    package static func point(ofBackupBitmap name: String?) -> UUID? {
+        name?.components(separatedBy: ".").last.flatMap(UUID.init(uuidString:))
+    }
+
     /// The inverse of ``Bitmap/name``. Returns nil for a bitmap that Apus did not create.
     func parse(_ name: String, on node: String) -> Bitmap? {
         let parts = name.components(separatedBy: ".")
@@ -94,11 +106,11 @@ package struct ChangeTracker: Sendable {
             let disk = parts.dropFirst(2).joined(separator: ".")
             return Bitmap(consumer: .replication, point: point, disk: disk, isCoarse: parts[0] != "replica", node: node)
         }
-        guard parts[0] == "backup", let point = UUID(uuidString: parts[parts.count - 1]),
+        guard ["backup", "baseline"].contains(parts[0]), let point = UUID(uuidString: parts[parts.count - 1]),
             let disk = nodes.first(where: { $0.value == node })?.key
         else { return nil }
         let plan = BackupPlanName(unchecked: parts.dropFirst().dropLast().joined(separator: "."))
-        return Bitmap(consumer: .backup(plan), point: point, disk: disk, node: node)
+        return Bitmap(consumer: parts[0] == "backup" ? .backup(plan) : .backupBaseline, point: point, disk: disk, node: node)
     }
 
     /// Returns the bitmaps of this name that have missed no write. They can belong to another plan that uses the same repository.
@@ -113,16 +125,24 @@ package struct ChangeTracker: Sendable {
     @discardableResult
     package func begin(_ point: UUID, copying sources: [String: Bitmap] = [:]) async throws -> [String: String] {
         var names: [String: String] = [:]
-        for (disk, node) in nodes {
-            let name = Bitmap(consumer: consumer, point: point, disk: disk, node: node).name
-            if let source = sources[disk] {
-                try await local.monitor.execute(.bitmapCopy(source.name, to: name, of: node, granularity: consumer.granularity))
-            } else {
-                try await local.monitor.execute(.bitmapAdd(name, to: node, granularity: consumer.granularity))
-            }
-            names[disk] = name
-        }
+        for (disk, node) in nodes { names[disk] = try await add(point, to: disk, node: node, copying: sources[disk]) }
         return names
+    }
+
+    /// Copies a bitmap for an export, which disables the copy. The original keeps recording.
+    ///
+    /// - Returns: The name of the copy.
+    package func copy(_ source: Bitmap) async throws -> String {
+        try await add(UUID(), to: source.disk, node: source.node, copying: source)
+    }
+
+    /// A transaction would block QEMU during a storage stall (decision 0077). Separate commands are safe, because the new bitmap records
+    /// before the merge, and nothing refers to its point until the merge has succeeded.
+    private func add(_ point: UUID, to disk: String, node: String, copying source: Bitmap?) async throws -> String {
+        let name = Bitmap(consumer: consumer, point: point, disk: disk, node: node).name
+        try await local.monitor.execute(.bitmapAdd(name, to: node, granularity: consumer.granularity))
+        if let source { try await local.monitor.execute(.bitmapMerge(source.name, into: name, of: node)) }
+        return name
     }
 
     /// Removes the consumer's bitmaps, except the recording bitmaps of `points`.

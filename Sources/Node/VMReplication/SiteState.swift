@@ -3,7 +3,6 @@ import ClusterModel
 import ClusterRules
 import Foundation
 import NodeContext
-import VMProcess
 import VMRuntime
 
 /// The in-memory state of replication on this node. The VM controllers reach it as their ``SecondSite``.
@@ -19,12 +18,6 @@ package struct SiteState: SecondSite {
     package func obstacle(toStarting entry: ClusterMachine, _ tools: MachineTools) async -> String? {
         await StartGate(runtime: SiteRuntime(tools: tools, state: self)).obstacle(toStarting: entry)
     }
-
-    package func resumeTracking(of vm: any SiteHandle, in local: LocalMachine) async -> ReplicaBaseline? {
-        await Baselines.resume(vm, in: local)
-    }
-
-    package func saveTracking(of vm: any SiteHandle, from local: LocalMachine) async { await Baselines.save(vm, from: local) }
 
     package func recoverMove(of vm: any SiteHandle) async {
         await SiteMoveCompletion(runtime: SiteRuntime(tools: vm.tools, state: self)).recover(vm)

@@ -24,6 +24,12 @@ extension QMPCommands {
         public var name: String
         public var granularity: UInt32
     }
+    public struct BitmapMerge: QMPCommand {
+        public static let name = "block-dirty-bitmap-merge"
+        public var node: String
+        public var target: String
+        public var bitmaps: [String]
+    }
     public struct BitmapDisable: QMPCommand {
         public static let name = "block-dirty-bitmap-disable"
         public var node: String
@@ -44,12 +50,13 @@ extension QMPCommand where Self == QMPCommands.BitmapAdd {
         Self(node: node, name: name, granularity: granularity)
     }
 }
-extension QMPCommand where Self == QMPCommands.Transaction {
-    /// Atomically adds a recording bitmap that starts with the content of another. The granularities can differ.
-    public static func bitmapCopy(_ source: String, to name: String, of node: String, granularity: UInt32) -> Self {
-        bitmapUnion([node: source], to: name, of: node, granularity: granularity, isPersistent: false)
+extension QMPCommand where Self == QMPCommands.BitmapMerge {
+    /// Adds the content of one bitmap to another. The granularities can differ. Unlike a transaction, it does not wait for disk I/O.
+    public static func bitmapMerge(_ source: String, into target: String, of node: String) -> Self {
+        Self(node: node, target: target, bitmaps: [source])
     }
-
+}
+extension QMPCommand where Self == QMPCommands.Transaction {
     /// Atomically adds a recording bitmap that starts with the union of `sources`: bitmap names, by nodes of the same size.
     public static func bitmapUnion(
         _ sources: [String: String], to name: String, of node: String, granularity: UInt32, isPersistent: Bool

@@ -71,9 +71,9 @@ extension FailoverSteps {
         await vm.adopt()
         try vm.update { $0.shouldRun = false }
         try await vm.endQEMU()
-        // Change tracking does not see the restore, so the next replication cycle must compare the disks.
+        // Change tracking does not see the restore, so the next replication cycle and the next backup must read the disks.
         vm.copies.revision += 1
-        try vm.update { $0.replicaBaseline = nil }
+        try vm.update { ($0.replicaBaseline, $0.backupBaseline) = (nil, nil) }
         try await vm.commit(.switchPoint(point: point.id)) { _ in false }
         vm.show(.stopped, note: nil)
         try await replicas.exclusively(entry.machine.definition.id, "Failing over \(entry.name)") { access in

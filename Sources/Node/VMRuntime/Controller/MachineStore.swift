@@ -6,7 +6,12 @@ import Glibc
 
 /// What this node remembers of a machine across restarts. Who may run it is not here: that stands on the shared disk.
 package struct StoredMachine: Codable, Hashable, Sendable {
-    package var machine: VirtualMachine { didSet { replicaBaseline?.follow(machine) } }
+    package var machine: VirtualMachine {
+        didSet {
+            replicaBaseline?.follow(machine)
+            backupBaseline?.follow(machine)
+        }
+    }
     /// A cache of the desired state in the log. With a fixed list of nodes, it is the only copy.
     package var shouldRun: Bool {
         didSet {
@@ -35,7 +40,9 @@ package struct StoredMachine: Codable, Hashable, Sendable {
     /// True for a new VM whose first start selects the best node.
     var awaitsPlacement: Bool?
     /// How the disks differed from the replica when the VM was last stopped; nil if that is unknown.
-    package var replicaBaseline: ReplicaBaseline?
+    package var replicaBaseline: ChangeBaseline?
+    /// How the disks differed from their backups when the VM was last stopped; nil if that is unknown.
+    package var backupBaseline: ChangeBaseline?
     /// The folder that it is being backed up to. nil for none.
     var backup: String?
     /// Set while it moves to or from another site.

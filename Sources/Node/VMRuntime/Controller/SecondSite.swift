@@ -2,16 +2,11 @@ import ClusterAPI
 import ClusterModel
 import ClusterRules
 import Foundation
-import VMProcess
 
 /// The calls from the VMs of a node to replication. `VMReplication` implements them.
 package protocol SecondSite: Sendable {
     /// Why this site must not start the VM now; nil if it may.
     func obstacle(toStarting entry: ClusterMachine, _ tools: MachineTools) async -> String?
-    /// Continues change tracking in a QEMU that has not run yet, and returns the baseline to store.
-    func resumeTracking(of vm: any SiteHandle, in local: LocalMachine) async -> ReplicaBaseline?
-    /// Saves the changed blocks of a guest that has shut down.
-    func saveTracking(of vm: any SiteHandle, from local: LocalMachine) async
     /// Continues a move between sites that no task is executing.
     func recoverMove(of vm: any SiteHandle) async
     /// Stops the uploads and readers of a replica until the returned function is called. The caller holds the VM's operation lock.

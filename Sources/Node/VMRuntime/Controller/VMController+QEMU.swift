@@ -73,11 +73,7 @@ extension VMController {
             // As after a migration, the guest's clock is set when it resumes.
             if loadsMemory { await local.set(.starting) }
             local.noteFollowed(machine)
-            if let stopped = stored.replicaBaseline, stopped.bitmap == nil {
-                // If the old baseline survived a crash, replication would miss the writes of this guest.
-                let baseline = incoming ? nil : await tools.secondSite.resumeTracking(of: self, in: local)
-                try update { $0.replicaBaseline = baseline }
-            }
+            for kind in BaselineKind.allCases { try await kind.resume(self, in: local, isIncoming: incoming) }
             // Now, because memory stays charged to the cgroup in which it was first touched.
             await tools.launcher.applyScope(to: process, of: machine)
             return local
@@ -126,7 +122,7 @@ extension VMController {
     ///   given away. The machine keeps it, and the next look sees when it is gone.
     func endQEMU() async throws(MachineProcessError) {
         if let local {
-            await tools.secondSite.saveTracking(of: self, from: local)
+            for kind in BaselineKind.allCases { await kind.save(self, from: local) }
             try await local.end()
         } else if let process = unreachableProcess {
             try await process.kill()
