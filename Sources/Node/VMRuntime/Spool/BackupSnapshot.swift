@@ -1,4 +1,5 @@
 import ClusterModel
+import ClusterRules
 import DiskImages
 import Foundation
 import Logging

@@ -34,7 +34,7 @@ package actor BlockSpool {
     private var slots: [String: [UInt64: Slot]] = [:]
     private var needed: DiskRanges?
 
-    init(allocate: @escaping Allocate) { self.allocate = allocate }
+    package init(allocate: @escaping Allocate) { self.allocate = allocate }
 
     /// Ignores further writes outside these ranges.
     package func restrict(to ranges: DiskRanges) { needed = ranges }

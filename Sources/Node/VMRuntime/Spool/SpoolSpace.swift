@@ -8,7 +8,7 @@ import NodeStorage
 import Synchronization
 
 /// Provides the segments of a ``BlockSpool``: from the system disk within the ``SpoolBudget``, and then from volumes.
-package struct SpoolSpace: Sendable {
+package struct SpoolSpace: NodeComponent {
     /// A part of a spool. Its space is released with the last reference.
     package final class Segment: Sendable {
         let bytes: any ImageBytes
@@ -21,12 +21,12 @@ package struct SpoolSpace: Sendable {
     /// The size of all segments on the system disk of this node.
     private static let reservedBytes = Mutex<UInt64>(0)
 
-    private let environment: NodeEnvironment
+    package let environment: NodeEnvironment
     private let storage: StorageAccess
     private let volumes: [DiskID]
     private let content: String
     private let remedy: String?
-    private var directory: String { environment.configuration.directories.state }
+    private var directory: String { configuration.directories.state }
 
     /// - Parameters:
     ///   - volumes: The volumes to lease space on, with the preferred one first.
@@ -51,7 +51,6 @@ package struct SpoolSpace: Sendable {
     /// Returns a segment of at least one mebibyte.
     package func allocate(upTo byteCount: UInt64) async throws -> Segment {
         if let segment = try await allocateLocally(upTo: byteCount) { return segment }
-        let registry = environment.registry
         let canLease = await registry.state?.hasLevel(ClusterState.recoveryLevel) == true
         var failure: (any Error)?
         for volume in volumes where canLease {
@@ -65,7 +64,7 @@ package struct SpoolSpace: Sendable {
         if let failure { throw failure }
         let places = directory + (canLease ? " or on a volume of the VM" : "")
         let alternative = remedy.map { ", or \($0)" } ?? ""
-        throw APIError(.failed, "\(storage.node) has no free space for \(content). Free up space in \(places)\(alternative).")
+        throw APIError(.failed, "\(node) has no free space for \(content). Free up space in \(places)\(alternative).")
     }
 
     private func allocateLocally(upTo byteCount: UInt64) async throws -> Segment? {
