@@ -399,7 +399,7 @@ enum Samples {
             checkRepository, recoverCluster,
             verifyBackup, verification, [network], network.network, hostNetworkRequest, hostNetwork,
             moveDisksRequest, snapshot,
-            [snapshot],
+            [snapshot], SnapshotEstimate(pause: .seconds(8), of: web),
             snapshotRequest, image, [image],
             addImageRequest,
             roomGrant,

@@ -1,6 +1,6 @@
 import { ask } from '../parts/question.js'
 import { pageOf } from '../state/address.js'
-import { route } from '../state/calls.js'
+import { call, reasonOf, route } from '../state/calls.js'
 import { isOn, nameOf } from '../state/machines.js'
 import { order } from '../state/orders.js'
 import { machineRefusal, refusal } from '../state/session.js'
@@ -31,16 +31,26 @@ export function copyActions(machine, session) {
  */
 export const snapshotActions = (machine, snapshot) => [
   { label: 'Revert…', run: () => revert(machine, snapshot) },
-  { label: 'Delete…', run: () => deleteSnapshot(nameOf(machine), snapshot.name) },
+  { label: 'Delete…', run: () => deleteSnapshot(machine, snapshot.name) },
 ]
 
+/**
+ * The predicted pause of a running VM, if it exceeds a second.
+ * @param {VMStatus} machine
+ * @returns {Promise<string[]>}
+ */
+const pauseWarnings = async machine => !isOn(machine) ? [] : call('GET', route('machines', nameOf(machine), 'snapshot-estimate')).then(
+  (/** @type {SnapshotEstimate} */ { warning }) => warning ? [warning] : [],
+  error => [`The pause of the VM cannot be predicted. ${reasonOf(error)}`])
+
 /** @param {VMStatus} machine */
-function takeSnapshot(machine) {
+async function takeSnapshot(machine) {
   const name = nameOf(machine)
   const hasMemory = isOn(machine) || Boolean(machine.savedAt)
   ask({
     title: `Take a snapshot of ${name}?`, yes: 'Take snapshot', field: { label: 'Name (lowercase letters, digits and hyphens)' },
     extraField: 'Description (optional)', choice: hasMemory ? { label: 'Include memory' } : undefined,
+    warnings: await pauseWarnings(machine),
     text: 'The snapshot saves the current contents of the disks.'
       + (hasMemory ? ' With memory, a revert also restores the running programs. The VM pauses while its memory is saved.' : ''),
     submit: ({ text, extra, isChecked }, callbacks) => order(`Taking the snapshot ${text} of ${name}`, 'POST', route('machines', name, 'snapshots'),
@@ -64,10 +74,12 @@ function revert(machine, { name: snapshot, memoryByteCount, changedHardware }) {
   })
 }
 
-/** @param {string} machine @param {string} snapshot */
-async function deleteSnapshot(machine, snapshot) {
+/** @param {VMStatus} status @param {string} snapshot */
+async function deleteSnapshot(status, snapshot) {
+  const machine = nameOf(status)
   const yes = await ask({
     title: `Delete the snapshot ${snapshot}?`, yes: 'Delete', isDangerous: true, text: `The current data of ${machine} does not change. You can no longer revert to this snapshot.`,
+    warnings: await pauseWarnings(status),
   })
   if (yes !== undefined) order(`Deleting a snapshot of ${machine}`, 'DELETE', route('machines', machine, 'snapshots', snapshot))
 }

@@ -741,6 +741,11 @@ interface SiteTokenReply {
   token: string  // One-time token for POST /v1/sites at the other site. Keep it secret.
 }
 
+interface SnapshotEstimate {
+  pauseSeconds: number  // Predicted pause, without the time to save the memory. Zero for a stopped VM.
+  warning?: string  // Present if the pause exceeds one second.
+}
+
 type TestState = 'waiting' | 'running' | 'ended'
 
 interface TokenReply {

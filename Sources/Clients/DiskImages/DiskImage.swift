@@ -103,7 +103,9 @@ public struct DiskImage: Sendable {
 
     /// How much room a thin disk takes with what the image holds, in bytes.
     public func thinByteCount() async throws -> UInt64 {
-        do { return try await ImageTool.thinByteCount(of: file, kind.driver ?? "raw") } catch let refusal as ImageTool.Refusal {
+        do { return try await ImageTool.thinByteCount(of: file, kind.driver ?? "raw", diskBytes: byteCount) } catch let refusal
+            as ImageTool.Refusal
+        {
             throw Self.problem(path, kind, refusal)
         }
     }

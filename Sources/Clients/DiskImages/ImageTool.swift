@@ -10,11 +10,14 @@ enum ImageTool {
     /// An image that the tool has, as it is called on its command line.
     enum Place: Int { case input, output }
 
-    /// - Parameter driver: ``ImageKind/driver``.
-    static func name(_ place: Place, _ driver: String) -> String {
+    /// - Parameters:
+    ///   - driver: ``ImageKind/driver``.
+    ///   - options: Options of the driver, as members of a JSON object.
+    static func name(_ place: Place, _ driver: String, options: [String] = []) -> String {
         // A backing file is what an image builds on. Without the word here the image itself could name one.
         let backing = driver == "qcow2" || driver == "qed" ? #""backing":null,"# : ""
-        return #"json:{"driver":"\#(driver)",\#(backing)"file":{"driver":"nbd","server":{"type":"fd","str":"\#(place.rawValue)"}}}"#
+        let members = backing + options.map { $0 + "," }.joined()
+        return #"json:{"driver":"\#(driver)",\#(members)"file":{"driver":"nbd","server":{"type":"fd","str":"\#(place.rawValue)"}}}"#
     }
 
     /// What the tool says of an image.
@@ -54,35 +57,56 @@ enum ImageTool {
     /// - Parameters:
     ///   - option: Of `qemu-img snapshot`.
     ///   - snapshot: A name; to go back to it, its number.
-    static func change(_ image: any ImageBytes, _ driver: String, snapshot option: String, _ snapshot: String) async throws {
-        try await serving(image) { input in
-            let result = try await Confinement.process("qemu-img", ["snapshot", option, snapshot, name(.input, driver)])
+    static func change(_ image: ThinImage, snapshot option: String, _ snapshot: String) async throws {
+        let options = image.snapshotOptions
+        let arguments = ["snapshot", option, snapshot, name(.input, "qcow2", options: options.members)]
+        // The tool sends no requests while it processes the cached tables of a large image.
+        try await serving(image.room, silence: .seconds(600)) { input in
+            let result = try await Confinement.process("qemu-img", arguments, cacheBytes: options.l2CacheBytes + options.refcountCacheBytes)
                 .run(input: .transferred(input))
             guard result.isSuccess else { throw Refusal(result.errors) }
         }
-        try await image.synchronize()
+        try await image.room.synchronize()
     }
 
-    /// How many bytes a qcow2 image would have with what an image holds.
-    static func thinByteCount(of image: any ImageBytes, _ driver: String) async throws -> UInt64 {
-        struct Answer: Decodable { var required: UInt64 }
-        return try await ask(image, ["measure", "--output=json", "-O", "qcow2", name(.input, driver)], for: Answer.self).required
+    /// The size of a qcow2 image with the content of `image`, whose disk has `diskBytes`.
+    static func thinByteCount(of image: any ImageBytes, _ driver: String, diskBytes: UInt64, options: [String] = []) async throws -> UInt64
+    {
+        struct Answer: Decodable {
+            var required, full: UInt64
+            enum CodingKeys: String, CodingKey {
+                case required
+                case full = "fully-allocated"
+            }
+        }
+        let answer = try await ask(
+            image, ["measure", "--output=json", "-O", "qcow2", name(.input, driver, options: options)], for: Answer.self)
+        // The tool counts the metadata of a full disk, which is 2.5 GiB for an empty disk of 16 TiB.
+        let unallocated = answer.full - min(answer.required, answer.full)
+        let clusters = (diskBytes - min(unallocated, diskBytes)) / ThinImage.clusterBytes + 1
+        let tables = driver == "qcow2" ? try await ThinImage(in: image).tableCount() : nil
+        return min(answer.required, ThinImage.byteCount(clusters: clusters, tables: min(tables ?? clusters, clusters)))
     }
 
-    /// Behind the last byte of an image that it uses.
-    static func end(of image: any ImageBytes, _ driver: String) async throws -> UInt64 {
+    /// The offset after the last byte that an image uses.
+    static func end(of image: ThinImage) async throws -> UInt64 {
         struct Answer: Decodable {
             var end: UInt64
             enum CodingKeys: String, CodingKey { case end = "image-end-offset" }
         }
-        return try await ask(image, ["check", "--output=json", name(.input, driver)], for: Answer.self).end
+        // Like a snapshot, a check looks up the refcount of each cluster. It also builds a second copy of the refcounts.
+        let options = image.snapshotOptions
+        return try await ask(
+            image.room, ["check", "--output=json", name(.input, "qcow2", options: options.members)],
+            cacheBytes: options.l2CacheBytes + 2 * options.refcountCacheBytes, for: Answer.self
+        ).end
     }
 
     private static func ask<Answer: Decodable>(
-        _ image: any ImageBytes, _ arguments: [String], for answer: Answer.Type
+        _ image: any ImageBytes, _ arguments: [String], cacheBytes: UInt64 = 0, for answer: Answer.Type
     ) async throws -> Answer {
         let text = try await serving(image) { input in
-            let result = try await Confinement.process("qemu-img", arguments)
+            let result = try await Confinement.process("qemu-img", arguments, cacheBytes: cacheBytes)
                 .run(input: .transferred(input), output: .collected(limit: 1 << 20))
             // qemu-img(1): 3 is room that nothing uses.
             guard [0, 3].contains(result.exitCode) else { throw Refusal(result.errors) }
@@ -105,12 +129,13 @@ enum ImageTool {
     ///
     /// - Parameter progress: How far the first was read, in its own bytes, now and then.
     static func convert(
-        _ image: any ImageBytes, _ driver: String, to other: any ImageBytes, _ otherDriver: String,
+        _ image: any ImageBytes, _ driver: String, options: [String] = [], to other: any ImageBytes, _ otherDriver: String,
         progress: @escaping @Sendable (UInt64) -> Void
     ) async throws {
         let arguments = [
-            "convert", "-n", "--target-is-zero", "-W", "-m", "8", "-t", "writeback", "-O", otherDriver, name(.input, driver),
-            name(.output, otherDriver),
+            "convert", "-n", "--target-is-zero", "-W", "-m", "8", "-t", "writeback", "-O", otherDriver,
+            name(.input, driver, options: options),
+            name(.output, otherDriver, options: otherDriver == "qcow2" ? ThinImage.wholeTables : []),
         ]
         // qemu-img writes nothing while it waits for a read, so the source's limit applies to both images.
         try await serving(image, silence: image.readTimeout, progress: progress) { input in

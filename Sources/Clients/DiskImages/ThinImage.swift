@@ -49,35 +49,47 @@ public struct ThinImage: Sendable {
     /// - Parameter progress: Of its own bytes, from 0 to 1.
     public func write(to disk: any ImageBytes, progress: @escaping @Sendable (Double) -> Void) async throws {
         let total = Double(room.byteCount)
-        try await ImageTool.convert(room, Self.driver, to: disk, "raw") { progress(Double($0) / total) }
+        try await ImageTool.convert(room, Self.driver, options: Self.wholeTables, to: disk, "raw") { progress(Double($0) / total) }
     }
 
-    /// The size of an image with the content of a raw disk. Reads the entire disk, because a volume does not record which blocks are zero.
+    /// The size of an image with the content of a raw disk. Reads all ranges that are not known to be zero.
     ///
     /// - Parameter progress: The bytes that have been read.
     public static func neededByteCount(for disk: any ImageBytes, progress: (UInt64) -> Void) async throws -> UInt64 {
-        let cluster = 64 << 10
-        // The metadata takes at most ten bytes per cluster, and a few tables.
-        var used = disk.byteCount / 6_000 + (4 << 20)
-        for offset in stride(from: 0, to: disk.byteCount, by: disk.sequentialReadSize) {
+        var (offset, clusters): (UInt64, UInt64) = (0, 0)
+        var tables: Set<UInt64> = []
+        while offset < disk.byteCount {
             try Task.checkCancellation()
-            let bytes = try await disk.read(at: offset, count: Int(min(UInt64(disk.sequentialReadSize), disk.byteCount - offset)))
-            for start in stride(from: 0, to: bytes.count, by: cluster) where !Array(bytes[start...].prefix(cluster)).isAllZero {
-                used += UInt64(cluster)
+            let run = await disk.run(at: offset)
+            let end = min(run.end, disk.byteCount)
+            if run.isZero, end >= offset + clusterBytes {
+                offset = end / clusterBytes * clusterBytes
+                continue
             }
+            let wanted = (max(end, offset + 1) - offset + clusterBytes - 1) / clusterBytes * clusterBytes
+            let count = min(wanted, UInt64(disk.sequentialReadSize), disk.byteCount - offset)
+            let bytes = try await disk.read(at: offset, count: Int(count))
+            let cluster = Int(clusterBytes)
+            for start in stride(from: 0, to: bytes.count, by: cluster) where !Array(bytes[start...].prefix(cluster)).isAllZero {
+                clusters += 1
+                tables.insert((offset + UInt64(start)) / bytesPerTable)
+            }
+            offset += count
             progress(offset)
         }
-        return used
+        return byteCount(clusters: clusters, tables: UInt64(tables.count))
     }
 
     /// The size of an image with nothing but what the disk holds now.
-    public func neededByteCount() async throws -> UInt64 { try await ImageTool.thinByteCount(of: room, Self.driver) }
+    public func neededByteCount() async throws -> UInt64 {
+        try await ImageTool.thinByteCount(of: room, Self.driver, diskBytes: guestByteCount(), options: Self.wholeTables)
+    }
 
     /// Writes what it holds into another thin disk, which is empty and at least as large, durably. Snapshots stay behind.
     ///
     /// - Parameter progress: Of its own bytes.
     public func write(to other: ThinImage, progress: @escaping @Sendable (UInt64) -> Void) async throws {
-        try await ImageTool.convert(room, Self.driver, to: other.room, Self.driver, progress: progress)
+        try await ImageTool.convert(room, Self.driver, options: Self.wholeTables, to: other.room, Self.driver, progress: progress)
     }
 
     // MARK: Snapshots
@@ -97,15 +109,15 @@ public struct ThinImage: Sendable {
             Snapshot(name: $0.name, takenAt: Date(timeIntervalSince1970: Double($0.seconds)))
         }
     }
-    public func takeSnapshot(_ name: String) async throws { try await ImageTool.change(room, Self.driver, snapshot: "-c", name) }
+    public func takeSnapshot(_ name: String) async throws { try await ImageTool.change(self, snapshot: "-c", name) }
     /// Deletes all of that name. Safe to repeat.
     public func deleteSnapshot(_ name: String) async throws {
-        for _ in try await numbers(of: name) { try await ImageTool.change(room, Self.driver, snapshot: "-d", name) }
+        for _ in try await numbers(of: name) { try await ImageTool.change(self, snapshot: "-d", name) }
     }
     /// Has the disk hold again what it held then; of several of that name the latest counts. Safe to repeat.
     public func revert(to name: String) async throws {
         guard let number = try await numbers(of: name).last else { throw ImageTool.Refusal("there is no snapshot \(name)") }
-        try await ImageTool.change(room, Self.driver, snapshot: "-a", number)
+        try await ImageTool.change(self, snapshot: "-a", number)
     }
 
     /// Under which the image has them. `qemu-img snapshot -a` takes a name for a number first, and so `1` for the oldest snapshot.
@@ -119,7 +131,7 @@ public struct ThinImage: Sendable {
     ///
     /// - Parameter progress: Of what is written, from 0 to 1.
     public func copy(to other: ThinImage, progress: @escaping @Sendable (Double) -> Void) async throws {
-        let used = try await ImageTool.end(of: room, Self.driver)
+        let used = try await ImageTool.end(of: self)
         try await other.room.copy(ResizedBytes(room, to: min(used, room.byteCount)), isBlank: false) {
             progress(Double($0) / Double(used))
         }

@@ -54,6 +54,7 @@ extension MachineService {
         },
         .onOwner(Endpoints.cancelBackup) { _, vm, _ in try await FileBackup.cancelBackup(vm) },
         .onOwner(Endpoints.snapshots) { _, vm, _ in try await Snapshots.all(vm) },
+        .onOwner(Endpoints.snapshotEstimate) { _, vm, _ in try await Snapshots.estimate(vm) },
         .onOwner(Endpoints.takeSnapshot, needsQuorumTo: "take a snapshot") { _, vm, call in try await Snapshots.create(vm, call.body) },
         .onOwner(Endpoints.deleteSnapshot, needsQuorumTo: "delete a snapshot") { _, vm, call in
             try await Snapshots.delete(vm, call.name("snapshot"))

@@ -44,12 +44,17 @@ public enum Endpoints {
     public static let snapshots = Endpoint<NoContent, [MachineSnapshot]>(
         .get, "/v1/machines/{name}/snapshots", "List the snapshots of a VM, oldest first", for: .operators, allowsTagLimitedUsers: true,
         deadline: .seconds(60))
+    /// The warning of `apus vm snapshot create` and `delete`.
+    public static let snapshotEstimate = Endpoint<NoContent, SnapshotEstimate>(
+        .get, "/v1/machines/{name}/snapshot-estimate", "Predict how long a VM pauses when a snapshot is created or deleted",
+        for: .operators,
+        allowsTagLimitedUsers: true, deadline: .seconds(10))
     public static let takeSnapshot = Endpoint<SnapshotRequest, MachineSnapshot>(
         .post, "/v1/machines/{name}/snapshots", "Create a snapshot of a VM (all its disks must be thin-provisioned)", for: .operators,
         allowsTagLimitedUsers: true, deadline: .seconds(36_000), isCancelable: true, task: { "Taking the snapshot \($0.name) of \($1)" })
     public static let deleteSnapshot = Endpoint<NoContent, NoContent>(
         .delete, "/v1/machines/{name}/snapshots/{snapshot}", "Delete a snapshot", for: .operators, allowsTagLimitedUsers: true,
-        deadline: .seconds(600), task: { "Deleting a snapshot of \($1)" })
+        deadline: .seconds(36_000), task: { "Deleting a snapshot of \($1)" })
     public static let revertMachine = Endpoint<NoContent, VMStatus>(
         .post, "/v1/machines/{name}/snapshots/{snapshot}/revert",
         "Revert a VM to a snapshot and discard all later changes to its disks", for: .operators, allowsTagLimitedUsers: true,

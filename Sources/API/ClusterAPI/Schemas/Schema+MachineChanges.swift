@@ -43,6 +43,15 @@ extension SnapshotRequest: Described {
     }
 }
 
+extension SnapshotEstimate: Described {
+    public static var notes: [String: Note] {
+        [
+            "pauseSeconds": "Predicted pause, without the time to save the memory. Zero for a stopped VM.",
+            "warning": "Present if the pause exceeds one second.",
+        ]
+    }
+}
+
 extension MachineSnapshot: Described {
     public static var notes: [String: Note] {
         [

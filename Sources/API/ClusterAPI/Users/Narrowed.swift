@@ -16,6 +16,7 @@ extension NoContent: OfNoOtherMachine {}
 extension OpenAPIDocument: OfNoOtherMachine {}
 extension ConsoleDoor: OfNoOtherMachine {}
 extension MachineSnapshot: OfNoOtherMachine {}
+extension SnapshotEstimate: OfNoOtherMachine {}
 extension LoadHistory: OfNoOtherMachine {}
 
 extension Array: Narrowed where Element: Narrowed {

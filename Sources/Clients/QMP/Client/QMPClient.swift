@@ -45,6 +45,9 @@ public actor QMPClient {
     private var ending: QMPDisconnection?
     private var endWaiters: [Int: AsyncStream<QMPDisconnection>.Continuation] = [:]
     private var lastEndWaiter = 0
+    /// The calls of ``executeBlocking(_:within:)`` in progress, and the time when the last one ended.
+    private var blockingCount = 0
+    private var unblockedAt: ContinuousClock.Instant?
 
     public nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
 
@@ -79,15 +82,30 @@ public actor QMPClient {
         try await execute(command, within: deadline, keepingEarlyEvents: false)
     }
 
+    /// Runs a command that is expected to block QEMU's main loop for a long time.
+    ///
+    /// Other commands wait for it without timing out. Urgent commands keep their deadlines: `stop`, `quit`, out-of-band commands, and
+    /// those with less than the default deadline.
+    public func executeBlocking<C: QMPCommand>(_ command: C, within deadline: Duration) async throws(QMPError) {
+        blockingCount += 1
+        defer {
+            blockingCount -= 1
+            unblockedAt = .now
+        }
+        try await execute(command, within: deadline, keepingEarlyEvents: false, isBlocking: true)
+    }
+
     @discardableResult
     nonisolated func execute<C: QMPCommand>(
-        _ command: C, within deadline: Duration, keepingEarlyEvents: Bool
+        _ command: C, within deadline: Duration, keepingEarlyEvents: Bool, isBlocking: Bool = false
     ) async throws(QMPError) -> C.Reply {
         let id = "\(idPrefix)\(lastID.add(1, ordering: .relaxed).newValue)"
         let outOfBand = C.isOutOfBand && greeting.offersOutOfBand
         let line = try QMPRequest.line(command, id: id, outOfBand: outOfBand)
+        let isExtensible = !isBlocking && !outOfBand && deadline >= .seconds(5) && C.name != "stop" && C.name != "quit"
         let reply = await request(
-            line, id: id, command: C.name, outOfBand: outOfBand, deadline: deadline, keepingEarlyEvents: keepingEarlyEvents)
+            line, id: id, command: C.name, outOfBand: outOfBand, deadline: deadline, isExtensible: isExtensible,
+            keepingEarlyEvents: keepingEarlyEvents)
         do {
             return try JSONDecoder().decode(QMPReturn<C.Reply>.self, from: reply.get()).value
         } catch let error as QMPError {
@@ -98,7 +116,7 @@ public actor QMPClient {
     }
 
     private func request(
-        _ line: Data, id: String, command: String, outOfBand: Bool, deadline: Duration, keepingEarlyEvents: Bool
+        _ line: Data, id: String, command: String, outOfBand: Bool, deadline: Duration, isExtensible: Bool, keepingEarlyEvents: Bool
     ) async -> Result<Data, QMPError> {
         if !keepingEarlyEvents { forgetEarlyEvents() }
         if let ending { return .failure(.disconnected(ending, command: command)) }
@@ -109,10 +127,7 @@ public actor QMPClient {
         }
         return await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in
-                let timer = channel.eventLoop.scheduleTask(in: deadline.timeAmount) { [weak self] in
-                    guard let self else { return }
-                    assumeIsolated { $0.abandon(id, because: .timeout(command: command, deadline: deadline)) }
-                }
+                let timer = scheduleTimeout(of: id, after: deadline, isExtensible: isExtensible)
                 waiting[id] = Waiting(command: command, continuation: continuation, deadline: timer)
                 if outOfBand {
                     write(line)
@@ -125,6 +140,21 @@ public actor QMPClient {
             // Queued on the event loop, so it runs after the lines above even when the task was cancelled before them.
             channel.eventLoop.execute { self.assumeIsolated { $0.abandon(id, because: .cancelled(command: command)) } }
         }
+    }
+
+    private func scheduleTimeout(of id: String, after deadline: Duration, isExtensible: Bool) -> Scheduled<Void> {
+        channel.eventLoop.scheduleTask(in: deadline.timeAmount) { [weak self] in
+            guard let self else { return }
+            assumeIsolated { $0.expire(id, after: deadline, isExtensible: isExtensible) }
+        }
+    }
+
+    private func expire(_ id: String, after deadline: Duration, isExtensible: Bool) {
+        guard let command = waiting[id]?.command else { return }
+        let wasBlocked = blockingCount > 0 || unblockedAt.map { $0.duration(to: .now) < deadline } == true
+        guard isExtensible, wasBlocked else { return abandon(id, because: .timeout(command: command, deadline: deadline)) }
+        let timer = scheduleTimeout(of: id, after: deadline, isExtensible: true)
+        waiting[id]?.deadline = timer
     }
 
     /// A failed write ends the connection, and that answers whatever waits.

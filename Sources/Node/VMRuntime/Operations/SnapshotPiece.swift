@@ -22,12 +22,13 @@ extension MachineSnapshot {
     ///
     /// Earlier versions let a name be used again while some disks still had a snapshot of that name. The latest counts, without the disks that
     /// only have the other.
-    package static func all(of pieces: [SnapshotPiece]) -> [MachineSnapshot] {
+    /// - Parameter duration: The longest time that the snapshot of one disk can take.
+    package static func all(of pieces: [SnapshotPiece], duration: Duration = .zero) -> [MachineSnapshot] {
         Dictionary(grouping: pieces, by: \.snapshot).compactMap { name, pieces in
             var takenAt: Date?
             var disks: Set<String> = []
             for piece in pieces.sorted(by: { $0.takenAt > $1.takenAt }) {
-                if let takenAt, takenAt.timeIntervalSince(piece.takenAt) > longestGap { break }
+                if let takenAt, takenAt.timeIntervalSince(piece.takenAt) > max(longestGap, duration / .seconds(1)) { break }
                 takenAt = piece.takenAt
                 disks.insert(piece.disk)
             }

@@ -31,6 +31,19 @@ package enum Snapshots {
         throw vm.error(.busy, "The disks of \(vm.name) kept changing while its snapshots were listed. Try again.")
     }
 
+    /// Predicts the pause of the guest when a snapshot is created or deleted. It needs neither the lock nor QEMU.
+    static func estimate(_ vm: isolated some VMHandle) async throws(APIError) -> SnapshotEstimate {
+        let machine = vm.stored.machine
+        var pause = Duration.zero
+        do {
+            for disk in machine.definition.disks where disk.isThin == true && vm.local != nil {
+                let image = try await image(vm, of: disk.name, machine)
+                pause += try await machine.snapshotCost(of: disk).pause(tables: image.tableCount(), latency: image.tableLatency())
+            }
+        } catch { throw vm.translate(error, while: "Estimating the snapshot pause of \(vm.name)") }
+        return SnapshotEstimate(pause: pause, of: vm.name)
+    }
+
     static func create(_ vm: isolated some PowerHandle, _ request: SnapshotRequest) async throws(APIError) -> MachineSnapshot {
         try await vm.withOperationLock(for: .snapshot) { () async throws(APIError) in
             do {
@@ -233,7 +246,8 @@ package enum Snapshots {
     private static func list(_ vm: isolated some VMHandle) async throws -> [MachineSnapshot] {
         let partial = vm.stored.machine.partialSnapshot
         let (details, definition) = (await vm.logEntry?.snapshots, vm.stored.machine.definition)
-        return MachineSnapshot.all(of: try await pieces(vm).filter { $0.snapshot != partial }).map { snapshot in
+        let duration = vm.stored.machine.storedDisks.map { vm.stored.machine.snapshotCost(of: $0).timeout }.max() ?? .zero
+        return MachineSnapshot.all(of: try await pieces(vm).filter { $0.snapshot != partial }, duration: duration).map { snapshot in
             guard let details = details?[snapshot.name.rawValue] else { return snapshot }
             var snapshot = snapshot
             (snapshot.description, snapshot.memoryByteCount) = (details.description, details.memory?.byteCount)
@@ -255,7 +269,8 @@ package enum Snapshots {
 
     /// Deletes a snapshot from all disks that have it. The caller holds the operation lock.
     package static func remove(_ vm: isolated some VMHandle, _ snapshot: SnapshotName) async throws {
-        try await vm.local?.deleteSnapshot(snapshot.rawValue)
+        // QEMU cannot cancel the deletion, so the lock must be held until it responds again.
+        if let local = vm.local { try await toItsEnd { try await local.deleteSnapshot(snapshot.rawValue) } }
         let machine = vm.stored.machine
         for disk in try await restingDisks(vm, of: machine, vm.local) {
             try await image(vm, of: disk, machine).deleteSnapshot(snapshot.rawValue)
@@ -315,7 +330,22 @@ package enum Snapshots {
     }
 }
 
+extension VirtualMachine {
+    fileprivate func snapshotCost(of disk: VMDisk) -> SnapshotCost {
+        SnapshotCost(diskBytes: disk.byteCount, allocatedBytes: room(of: disk.name))
+    }
+}
+
 extension LocalMachine {
+    /// Sizes the metadata caches for the current allocation. QEMU frees their entries after ten minutes without use.
+    private func enlargeCaches(of thin: ThinDisk) async throws {
+        let cost = machine.snapshotCost(of: thin.disk)
+        guard cost.needsLargeCaches else { return }
+        let members = ThinImage.SnapshotOptions(allocatedBytes: machine.room(of: thin.disk.name)).members.joined(separator: ",")
+        let options = try Self.members(DiskAttachment.imageOptions(of: thin.node)).merging(Self.members("{\(members)}")) { $1 }
+        try await monitor.executeBlocking(.blockdevReopen(options), within: cost.timeout)
+    }
+
     /// Of each thin disk, by its name.
     fileprivate func snapshots() async throws -> [String: [ThinImage.Snapshot]] {
         let nodes = try await monitor.execute(.queryNamedBlockNodes)
@@ -338,7 +368,9 @@ extension LocalMachine {
 
     /// Of all disks at one moment.
     fileprivate func takeSnapshot(_ name: String) async throws {
-        try await monitor.execute(.takeSnapshot(name, of: thinDisks.map(\.node)))
+        for thin in thinDisks { try await enlargeCaches(of: thin) }
+        let timeout = thinDisks.reduce(Duration.zero) { $0 + machine.snapshotCost(of: $1.disk).timeout }
+        try await monitor.executeBlocking(.takeSnapshot(name, of: thinDisks.map(\.node)), within: timeout)
         // From now on a disk may need more than it holds.
         note(.room, isMet: false)
     }
@@ -348,7 +380,8 @@ extension LocalMachine {
         let known = try await snapshots()
         for thin in thinDisks {
             for _ in known[thin.disk.name]?.filter({ $0.name == name }) ?? [] {
-                try await monitor.execute(.deleteSnapshot(name, of: thin.node))
+                try await enlargeCaches(of: thin)
+                try await monitor.executeBlocking(.deleteSnapshot(name, of: thin.node), within: machine.snapshotCost(of: thin.disk).timeout)
             }
         }
     }

@@ -12,12 +12,32 @@ struct SnapshotCommand: AsyncParsableCommand {
             Without memory, a reverted VM starts as if it had lost power at that time. A snapshot uses as much space as the guest \
             writes after it. It is stored on the same volume as the disks, so it is not a backup.
 
+            A running VM pauses while a snapshot is created or deleted. If the predicted pause exceeds a second, the command prints it \
+            first. Use --dry-run to see the pause without making a change.
+
             EXAMPLES
               apus vm snapshot create web before-upgrade
               apus vm snapshot revert web before-upgrade
               apus vm snapshot delete web before-upgrade
             """,
         subcommands: [List.self, Create.self, Revert.self, Delete.self])
+
+    /// Reports the predicted pause before a snapshot is created or deleted.
+    struct PauseOption: ParsableArguments {
+        @Flag(help: "Only show how long the guest would pause for its disks.") var dryRun = false
+
+        /// - Returns: Whether the command should make its change.
+        func report(for name: VMName, in command: some RemoteCommand, asking client: NodeClient) async throws -> Bool {
+            guard dryRun else {
+                // An older node has no estimate, which must not prevent the change.
+                if let warning = try? await client.call(Endpoints.snapshotEstimate, name).warning { Console.warn([warning]) }
+                return true
+            }
+            let estimate = try await client.call(Endpoints.snapshotEstimate, name)
+            try command.show(estimate) { "Predicted pause of \(name): \(Units.milliseconds(estimate.pauseSeconds * 1_000))." }
+            return false
+        }
+    }
 
     struct List: RemoteCommand {
         static let configuration = CommandConfiguration(
@@ -55,10 +75,12 @@ struct SnapshotCommand: AsyncParsableCommand {
         @Argument(help: "The name of the new snapshot.", transform: SnapshotName.parse) var snapshot: SnapshotName
         @Flag(help: "Include the memory. The guest is paused while it is written.") var memory = false
         @Option(help: ArgumentHelp("Describe the snapshot in one line.", valueName: "text")) var description: String?
+        @OptionGroup var pause: PauseOption
         @OptionGroup var detach: DetachOption
         @OptionGroup var connection: ConnectionOptions
 
         func run(asking client: NodeClient) async throws {
+            guard try await pause.report(for: name, in: self, asking: client) else { return }
             let request = SnapshotRequest(name: snapshot, description: description, includesMemory: memory ? true : nil)
             if detach.isSet { return try show(detached: await client.start(Endpoints.takeSnapshot, name, body: request)) }
             let taken = try await OrderProgress.showing(name, on: client) {
@@ -115,9 +137,11 @@ struct SnapshotCommand: AsyncParsableCommand {
                 """)
         @Argument(help: "The name of the VM.", completion: Completions.machines, transform: VMName.parse) var name: VMName
         @Argument(help: "The name of the snapshot.", transform: SnapshotName.parse) var snapshot: SnapshotName
+        @OptionGroup var pause: PauseOption
         @OptionGroup var connection: ConnectionOptions
 
         func run(asking client: NodeClient) async throws {
+            guard try await pause.report(for: name, in: self, asking: client) else { return }
             try await client.call(Endpoints.deleteSnapshot, name, snapshot)
             try show(["deleted": snapshot.rawValue]) { "The snapshot \(snapshot) of \(name) was deleted." }
         }

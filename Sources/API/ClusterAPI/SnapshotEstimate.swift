@@ -1,0 +1,16 @@
+import ClusterModel
+
+/// How long a guest is predicted to pause when a snapshot of its disks is created or deleted.
+public struct SnapshotEstimate: Hashable, Sendable, Codable {
+    /// Zero for a stopped VM.
+    public var pauseSeconds: Double
+    /// The text to show before the operation; nil if the pause is at most a second.
+    public var warning: String?
+
+    /// Describes the predicted pause of a VM.
+    public init(pause: Duration, of vm: VMName) {
+        pauseSeconds = (pause / .milliseconds(1)).rounded() / 1_000
+        guard pauseSeconds > 1 else { return }
+        warning = "\(vm) will pause for about \(Int(pauseSeconds.rounded(.up))) s while the metadata of its disks is updated."
+    }
+}
