@@ -29,9 +29,12 @@ actor BlockTransfer {
     private let diskNames: [String]
     nonisolated let space: SpoolSpace
 
-    init(to upload: ReplicaUpload, space: SpoolSpace, meter: ReplicationMeter, takeBulkSlot: @escaping @Sendable () async -> Bool) {
+    init(
+        of machine: VirtualMachine, to upload: ReplicaUpload, space: SpoolSpace, meter: ReplicationMeter,
+        takeBulkSlot: @escaping @Sendable () async -> Bool
+    ) {
         (self.upload, self.meter, self.takeBulkSlot, countedBytes) = (upload, meter, takeBulkSlot, upload.sentBytes)
-        (self.space, diskNames) = (space, space.machine.definition.disks.map(\.name))
+        (self.space, diskNames) = (space, machine.definition.disks.map(\.name))
         buffer = BlockSpool { try await space.allocate(upTo: $0) }
     }
 

@@ -76,7 +76,7 @@ struct ReplicationCycles: Sendable {
         let (start, before) = (ContinuousClock.now, meter.progress)
         defer { meter.begin(nil) }
         let space = SpoolSpace(vm: vm.controller, machine: machine)
-        let transfer = BlockTransfer(to: upload, space: space, meter: meter, takeBulkSlot: takeBulkSlot)
+        let transfer = BlockTransfer(of: machine, to: upload, space: space, meter: meter, takeBulkSlot: takeBulkSlot)
         var cycle: CompletedCycle
         if let local = await vm.controller.local {
             let capture = LiveCapture(vm, machine, local, transfer, willFreeze: upload.isCurrentVersion ? willFreeze : nil)
