@@ -137,7 +137,35 @@ struct SiteReplicationTests {
                 try await hq.apus("vm resume web1")
             }
             try await hq.waitForSpoolLease(false)
+            try await backUpWithOverflow(guest, on: node)
         }
+    }
+
+    /// Suspends restic until the spool of a backup overflows to the volume, and verifies that the backup still has the earlier instant.
+    private func backUpWithOverflow(_ guest: SiteGuest, on node: LabNode) async throws {
+        let (hq, repository) = (guest.sites.hq, "/tmp/apus-spool-\(UUID().uuidString.prefix(8))")
+        defer { try? FileManager.default.removeItem(atPath: repository) }
+        try await hq.apus("backup add nightly web1 --to \(repository) --no-verify")
+        let before = guest.lastRecord(at: hq)
+        async let backup = hq.apus("backup run nightly")
+        var writer: Int32?
+        _ = try await eventually(within: 120, every: 10) {
+            writer = node.member.processes(named: "restic").first {
+                (try? String(contentsOfFile: "/proc/\($0)/cmdline", encoding: .utf8))?.contains("machine=web1") == true
+            }
+            return writer != nil
+        }
+        let process = try #require(writer)
+        try #require(kill(process, SIGSTOP) == 0)
+        let after = try await guest.waitForWrites(at: hq)
+        try await hq.waitForSpoolLease(true)
+        try await guest.waitForWrites(at: hq)
+        kill(process, SIGCONT)
+        _ = try await backup
+        try await hq.waitForSpoolLease(false)
+        try await hq.apus("backup restore web1 --as copy --stopped")
+        let journal = try await SiteJournal.read(VMName(unchecked: "copy"), at: hq)
+        #expect(journal.good && journal.last >= before && journal.last <= after, "\(journal)")
     }
 
     @Test("Only a frozen guest gets an application-consistent point, and it is always thawed", .timeLimit(.minutes(15)))

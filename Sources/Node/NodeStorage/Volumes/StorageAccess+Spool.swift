@@ -6,7 +6,7 @@ import NodeContext
 import SharedDisks
 
 extension StorageAccess {
-    /// Leases free space on a volume for a replication spool, for as long as the result or a copy of it exists. The space is not zeroed.
+    /// Leases free space on a volume for a spool, for as long as the result or a copy of it exists. The space is not zeroed.
     ///
     /// - Parameter byteCount: The maximum size, in whole mebibytes.
     /// - Returns: nil if the volume has no space to spare.

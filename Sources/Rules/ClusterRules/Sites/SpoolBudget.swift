@@ -1,4 +1,4 @@
-/// How much space the replication spools of a node may take (decision 0056). All results are whole mebibytes.
+/// How much space the spools of a node may take (decision 0056). All results are whole mebibytes.
 public enum SpoolBudget {
     /// The additional space on the system disk. All spools share half of what is free above a reserve of 10%, or 10 GiB if that is less.
     ///
