@@ -28,6 +28,7 @@ package actor LocalMachine {
     package private(set) var isHeldByTransfer = false
     private var watcher: Task<Void, Never>?
     private let clock: GuestClock
+    private let storageProbe: StorageProbe?
     /// Caches what the guest reports.
     package nonisolated let poller: GuestPoller
     /// Copies are begun and cleared away by one at a time.
@@ -51,7 +52,10 @@ package actor LocalMachine {
         case steeringByFlow
     }
 
-    private init(machine: VirtualMachine, process: MachineProcess, monitor: QMPClient, state: VMRunState, logger: Logger) {
+    private init(
+        machine: VirtualMachine, process: MachineProcess, monitor: QMPClient, state: VMRunState, storageProbe: StorageProbe?, logger: Logger
+    ) {
+        self.storageProbe = storageProbe
         current = Mutex((machine, false))
         self.process = process
         self.monitor = monitor
@@ -67,12 +71,13 @@ package actor LocalMachine {
 
     /// Connects to a QEMU that was started or found.
     package static func attach(
-        to process: MachineProcess, machine: VirtualMachine, state: VMRunState, logger: Logger
+        to process: MachineProcess, machine: VirtualMachine, state: VMRunState, storageProbe: StorageProbe? = nil, logger: Logger
     ) async throws -> LocalMachine {
         // A QEMU that was just started has answered once, so it is at most slow. One that was found may hang.
         let timeout = Duration.seconds(state == .unknown ? 5 : 30)
         let monitor = try await QMPClient.connect(to: process.folder.controlSocket, within: timeout, logger: logger)
-        let local = LocalMachine(machine: machine, process: process, monitor: monitor, state: state, logger: logger)
+        let local = LocalMachine(
+            machine: machine, process: process, monitor: monitor, state: state, storageProbe: storageProbe, logger: logger)
         await local.watch()
         guard state != .unknown else { return local }
         await local.poller.replace(with: GuestInfo(startedAt: Date()))
@@ -98,6 +103,9 @@ package actor LocalMachine {
             current.machine.definition = definition.keepingPlaces(of: current.machine.definition)
         }
     }
+
+    /// Throws if a command that drains the disks would block QEMU. See ``StorageProbe``.
+    package func requireResponsiveDisks() async throws { try await storageProbe?.check(machine) }
 
     package func mayNeed(_ need: Need) -> Bool { needs.contains(need) }
     package func note(_ need: Need, isMet: Bool) { if isMet { needs.remove(need) } else { needs.insert(need) } }

@@ -9,6 +9,7 @@ import NodeHost
 import NodeStorage
 import QEMU
 import QMP
+import SharedDisks
 import VMProcess
 
 /// The machine's QEMU on this node: built, found again after a restart of the service, and ended.
@@ -69,7 +70,8 @@ extension VMController {
             let process = try await tools.launcher.start(launch) { try await LiveRestore.showOrigin(self, of: machine, to: $0) }
             started = process
             let local = try await LocalMachine.attach(
-                to: process, machine: machine, state: incoming || loadsMemory ? .incoming : .starting, logger: logger)
+                to: process, machine: machine, state: incoming || loadsMemory ? .incoming : .starting, storageProbe: storageProbe,
+                logger: logger)
             // As after a migration, the guest's clock is set when it resumes.
             if loadsMemory { await local.set(.starting) }
             local.noteFollowed(machine)
@@ -86,6 +88,13 @@ extension VMController {
         }
     }
 
+    private var storageProbe: StorageProbe {
+        StorageProbe { [storage] volume in
+            let disk = try await storage.knownDisk(volume)
+            _ = try await disk.read(byteOffset: 0, count: disk.blockByteCount)
+        }
+    }
+
     /// Connects to a QEMU process that an earlier node service started.
     ///
     /// A process that is being launched is skipped. Its monitor accepts one client, so connecting here would block the launch.
@@ -99,7 +108,8 @@ extension VMController {
         adoption = UUID()
         defer { adoption = nil }
         do {
-            let found = try await LocalMachine.attach(to: process, machine: stored.machine, state: .unknown, logger: logger)
+            let found = try await LocalMachine.attach(
+                to: process, machine: stored.machine, state: .unknown, storageProbe: storageProbe, logger: logger)
             // Somebody else was quicker.
             guard local == nil else { return await found.detach() }
             local = found

@@ -12,6 +12,7 @@ import NodeStorage
 import QEMU
 import Restic
 import VMDefinitions
+import VMMigration
 import VMProcess
 
 /// Backs up a VM incrementally to the repository of a backup plan.
@@ -85,7 +86,8 @@ enum RepositoryBackup {
                         variables = try await vm.storage.bytes(of: [extent]).read(at: 0, count: Int(extent.byteCount))
                     }
                     let count = try await repository.add(
-                        source.disks, after: last, bitmap: source.bitmap, definition: text, variables: variables, protection: protection,
+                        source.disks, after: last, changes: source.changes, bitmap: source.bitmap, definition: text, variables: variables,
+                        protection: protection,
                         of: definition, asOf: date, by: plan, at: place
                     ) { progress.advance(to: $0) }
                     vm.logger.info(
@@ -95,7 +97,12 @@ enum RepositoryBackup {
                 // If QEMU has ended since the backup began, the backup is canceled and no longer has the lock.
                 try Task.checkCancellation()
                 guard let local = vm.local, !definition.disks.isEmpty else {
-                    return try await exportStopped(vm, machine, at: place, add)
+                    let tracking = try await BackupTracking.begin(vm, for: plan, since: last?.bitmap)
+                    return try await exportStopped(vm, machine, at: place) { source in
+                        var source = source
+                        (source.changes, source.bitmap) = (tracking.saved, tracking.bitmap)
+                        return try await add(source)
+                    }
                 }
                 do {
                     return try await exportRunning(vm, local, for: plan, since: last?.bitmap, keepsAllBlocks: false, add)
@@ -126,7 +133,9 @@ enum RepositoryBackup {
     /// The disks of a VM at one instant.
     private struct Source: Sendable {
         var disks: [String: NBDReader] = [:]
-        /// The bitmap that records the writes after that instant; nil for a stopped VM.
+        /// The changes since the parent backup. A disk without an entry is read completely.
+        var changes: [String: [Range<UInt64>]] = [:]
+        /// See ``BackupTracking/bitmap``.
         var bitmap: String?
         /// See ``BackupRecord/unfrozen``.
         var unfrozen: String?
@@ -145,26 +154,25 @@ enum RepositoryBackup {
         return try await export(machine.definition.disks[...], [:])
     }
 
-    /// Exports the disks with the changes in `parentBitmap`. A disk without that bitmap is read completely.
+    /// Exports the disks with their changes since the backup that recorded `parentBitmap`.
     private static func exportRunning(
         _ vm: isolated some VMHandle, _ local: LocalMachine, for plan: BackupPlanName, since parentBitmap: String?, keepsAllBlocks: Bool,
         _ body: @escaping @Sendable (Source) async throws -> Made
     ) async throws -> Made {
-        let (disks, tracker, id) = (local.machine.definition.disks, ChangeTracker(local, for: .backup(plan)), UUID())
+        let (disks, id) = (local.machine.definition.disks, UUID())
         let snapshot = BackupSnapshot(of: local, on: vm, keepsAllBlocks: keepsAllBlocks)
-        let parents = try await tracker.recordingBitmaps(named: parentBitmap)
-        try await tracker.keep(only: Set(parents.map(\.point)))
-        // The new bitmap starts before the snapshot, and its parent stops after it, so no write is missed. All disks use the same name.
-        let bitmap = try await tracker.begin(id).values.first
-        let exported = Dictionary(uniqueKeysWithValues: parents.map { ($0.disk, $0.name) })
+        let tracking = try await BackupTracking.begin(vm, in: local, for: plan, since: parentBitmap)
+        let exported = tracking.exported
         return try await local.serving(snapshot.targets) { targets in
             try await local.endingExport(id) {
-                var source = Source(bitmap: bitmap)
+                var source = Source(bitmap: tracking.bitmap)
                 source.unfrozen = try await local.beginExport(id, bitmaps: exported, keepingOld: targets, freezes: true)
                 for disk in disks {
                     source.disks[disk.name] = try await NBDReader.open(
                         local.exportSocket, export: disk.name, user: local.process.user.userID, bitmap: exported[disk.name])
                 }
+                source.changes = try await tracking.changes(of: source.disks)
+                await vm.tools.departures.pausePoint.wait(at: "backup-exported")
                 return try await snapshot.reading(source.disks) { [source] in try await body(source) }
             }
         }
