@@ -1,8 +1,8 @@
 #!/bin/bash
 # link-delay.sh MILLISECONDS - delays both directions of the link between two lab sites. 0 removes the delay.
 #
-# Runs in the switch namespace of the first site. It uses wirefilter, because not every kernel has netem:
-#   bridge machine - tap near - wirefilter - vde_switch - tap far - bridge delay - link0
+# Runs in the switch namespace of the first site. It uses link-delay.c, because not every kernel has netem:
+#   bridge machine - tap near - link-delay - tap far - bridge delay - link0
 set -euo pipefail
 state=/run/link-delay
 
@@ -15,6 +15,7 @@ rm -rf $state
 [ "$1" != 0 ] || exit 0
 
 mkdir $state
+gcc -O2 -o $state/link-delay "$(dirname "$0")/link-delay.c"
 ip -batch - <<COMMANDS
 link add delay up type bridge mcast_snooping 0
 tuntap add near mode tap
@@ -22,16 +23,10 @@ tuntap add far mode tap
 link set near master machine txqueuelen 10000 up
 link set far master delay txqueuelen 10000 up
 COMMANDS
-# Both programs exit when their standard input ends.
-setsid --fork sh -s $state "$1" >$state/log 2>&1 <<'SCRIPT'
-echo $$ >"$1/group"
-sleep infinity | vde_switch --hub --tap far --sock "$1/hub" &
-until [ -S "$1/hub/ctl" ]; do sleep 0.05; done
-sleep infinity | wirefilter -v "$1/hub:tap://near" -d "$2"
-SCRIPT
+setsid --fork sh -c 'echo $$ >"$0/group"; exec "$0/link-delay" "$1"' $state "$1" >$state/log 2>&1 </dev/null
 for _ in {1..200}; do
   if [ "$(bridge link show | grep -cE ' (near|far):.*LOWER_UP.*forwarding')" = 2 ]; then exec ip link set link0 master delay; fi
   sleep 0.05
 done
-echo "wirefilter did not start within 10 s: $(cat $state/log)" >&2
+echo "link-delay did not start within 10 s: $(cat $state/log)" >&2
 exit 1

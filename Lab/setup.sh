@@ -16,7 +16,6 @@ packages=(
   corosync                                       # membership
   restic fuse3 rclone                            # backups of machines, and a server for them
   tgt iproute2 procps util-linux passwd socat                 # the lab's SAN, networks and namespaces
-  vde-switch vde-wirefilter                      # delay on the link between two lab sites
   fence-agents ipmitool openipmi                 # switching a node off at its management board, and a simulator of one
   curl python3-aiosmtpd                          # mail for events, and a server that takes it
   openssh-client                                 # into cloud images

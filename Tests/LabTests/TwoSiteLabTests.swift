@@ -46,6 +46,6 @@ struct TwoSiteLabTests {
         try await lab.dr.node("n1").powerOff()
         try await lab.dr.node("n1").powerOn()
         #expect(try await ping().count == 2)
-        #expect(lab.hq.switches.processes(named: "wirefilter").isEmpty)
+        #expect(lab.hq.switches.processes(named: "link-delay").isEmpty)
     }
 }

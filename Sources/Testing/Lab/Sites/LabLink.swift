@@ -3,7 +3,7 @@ import Foundation
 /// The link between the sites of a ``TwoSiteLab``.
 ///
 /// A veth pair, `link0`, connects the VM switches of the sites, which stretches the VM network. The switch namespace of each site also
-/// routes its cluster network over that pair. A cut detaches the end at `dr`, and a delay inserts wirefilter(1) at `hq`.
+/// routes its cluster network over that pair. A cut detaches the end at `dr`, and a delay inserts `Lab/link-delay.c` at `hq`.
 public struct LabLink: Sendable {
     /// The faults that are active on the link.
     public struct State: Hashable, Sendable, Codable, CustomStringConvertible {
@@ -52,9 +52,6 @@ public struct LabLink: Sendable {
     /// Delays each direction. Zero removes the delay. The frames that are in transit during the change are lost.
     public func delay(milliseconds: Int) async throws(LabError) {
         guard (0...5_000).contains(milliseconds) else { throw .invalid("The delay must be 0 to 5000 ms, not \(milliseconds) ms.") }
-        guard milliseconds == 0 || ["vde_switch", "wirefilter"].allSatisfy(LabBuilder.isInstalled) else {
-            throw .refused("A delay requires the packages vde-switch and vde-wirefilter. Install them and try again.")
-        }
         try await change { state throws(LabError) in
             try await hq.keeper(.switches).check([hq.tools.scripts + "/link-delay.sh", String(milliseconds)])
             state.delayMilliseconds = milliseconds
