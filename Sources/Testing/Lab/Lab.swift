@@ -118,6 +118,12 @@ public struct LabMember: Sendable {
         try await Command.run(try keeper.entering(words), seconds: seconds)
     }
 
+    /// Runs a program inside and returns its standard output. Throws if the program fails.
+    @discardableResult
+    public func check(_ words: [String], seconds: Int = 60) async throws(LabError) -> String {
+        try await keeper.check(words, seconds: seconds)
+    }
+
     /// Starts a program inside, to be ended later or to end by itself, at the latest after the time given.
     public func start(_ words: [String], seconds: Int = 600) throws(LabError) -> RunningCommand {
         RunningCommand(try keeper.entering(words), seconds: seconds)
