@@ -28,6 +28,12 @@ enum Benchmark: String, CaseIterable, Sendable {
     case replication
     case siteMove = "site-move-8G"
     case siteFailover = "site-failover"
+    case thinSiteFailover = "site-failover-thin"
+    case linkCuts = "replication-link-cuts"
+    case ageDuringBackup = "replication-during-backup"
+    case siteLatency = "replication-50ms"
+    case largeDisk = "thin-4T"
+    case largeData = "thin-4T-10G"
     case simulateRate = "simulate-rate"
     case whatIf = "what-if-8000-vms"
 
@@ -50,7 +56,8 @@ enum Benchmark: String, CaseIterable, Sendable {
         case .commit, .commitMany: .commit
         case .manyNodes, .manyVMs: .largeCluster
         case .failoverHeld, .failoverTaken: .failover
-        case .replication, .siteMove, .siteFailover: .sites
+        case .replication, .siteMove, .siteFailover, .thinSiteFailover, .linkCuts, .ageDuringBackup: .sites
+        case .siteLatency, .largeDisk, .largeData: .largeDisks
         case .simulateRate, .whatIf: .rules
         }
     }
@@ -58,7 +65,7 @@ enum Benchmark: String, CaseIterable, Sendable {
 
 /// Benchmarks that share labs. One stage after the other: a lab that is up takes some of the machine also when it is idle.
 enum Stage: CaseIterable, Sendable {
-    case machines, stream, commit, failover, sites, largeCluster, rules
+    case machines, stream, commit, failover, sites, largeDisks, largeCluster, rules
 }
 
 /// What a stage is given.
@@ -67,6 +74,9 @@ struct StageSettings: Sendable {
     var runs: Int
     /// Told in a few words what has been reached.
     var progress: @Sendable (String) -> Void
+
+    /// The repetitions of a measurement that takes many minutes.
+    var longRuns: Int { (runs + 4) / 5 }
 }
 
 extension Stage {
@@ -120,6 +130,8 @@ extension Stage {
             }
         case .sites:
             for benchmark in wanted { try await measure(benchmark) { try await SiteBench.rows(of: benchmark, settings) } }
+        case .largeDisks:
+            for benchmark in wanted { try await measure(benchmark) { try await LargeDiskBench(settings: settings).rows(of: benchmark) } }
         case .rules:
             let rate = try SimulateRate(settings.tools, runs: settings.runs, progress: settings.progress)
             for benchmark in wanted {

@@ -71,11 +71,20 @@ struct ServiceUsage: Sendable {
         }
     }
 
-    /// Of the node service (proc(5), VmRSS), in units of a million bytes.
-    func residentMegabytes() throws -> Double {
+    /// Sets the peak resident memory to the current value (proc(5), clear_refs).
+    func resetPeakMemory() throws {
+        for process in services() {
+            let file = try FileHandle(forWritingTo: URL(filePath: "/proc/\(process)/clear_refs"))
+            try file.write(contentsOf: Data("5".utf8))
+            try file.close()
+        }
+    }
+
+    /// The current or peak resident memory of the node service, in units of a million bytes.
+    func residentMegabytes(isPeak: Bool = false) throws -> Double {
         let processes = services()
         let sizes = processes.compactMap { process -> Double? in
-            text("/proc/\(process)/status")?.split(separator: "\n").first { $0.hasPrefix("VmRSS:") }
+            text("/proc/\(process)/status")?.split(separator: "\n").first { $0.hasPrefix(isPeak ? "VmHWM:" : "VmRSS:") }
                 .flatMap { Double($0.filter(\.isNumber)) }
         }
         guard let kibibytes = sizes.max() else { throw BenchError("apusd is not running on node \(node.name).") }

@@ -7,17 +7,33 @@ import NodeClient
 /// Measures replication, planned moves and failover between two clusters of one node each.
 struct SiteBench: Sendable {
     static let prefix = "bsite"
-    private let lab: TwoSiteLab
-    private let hq: ApusSide
-    private let settings: StageSettings
+    let lab: TwoSiteLab
+    let hq: ApusSide
+    let settings: StageSettings
 
     /// Runs a benchmark in a new lab, because each benchmark leaves VMs and link faults behind.
     static func rows(of benchmark: Benchmark, _ settings: StageSettings) async throws -> [Row] {
+        let lab = try await pairedSites(settings, isReplicaInMemory: benchmark == .replication)
+        let hq = ApusSide(lab: lab.hq, guest: try await lab.hq.guest(), command: settings.tools.command)
+        let bench = SiteBench(lab: lab, hq: hq, settings: settings)
+        switch benchmark {
+        case .replication: return try await bench.replication(benchmark.rawValue)
+        case .siteMove: return try await bench.move(benchmark.rawValue)
+        case .siteFailover: return try await bench.failover(benchmark.rawValue, keepsPoints: false)
+        case .thinSiteFailover: return try await bench.failover(benchmark.rawValue, keepsPoints: true)
+        case .linkCuts: return try await bench.linkCuts(benchmark.rawValue)
+        case .ageDuringBackup: return try await bench.ageDuringBackup(benchmark.rawValue)
+        default: throw BenchError("\(benchmark.rawValue) is not a benchmark of two sites.")
+        }
+    }
+
+    /// Replaces the previous lab with two paired sites. Each has the volume `csv1`, and LUN 3 is unused.
+    static func pairedSites(_ settings: StageSettings, isReplicaInMemory: Bool = false) async throws -> TwoSiteLab {
         for prefix in [prefix, VirshSide.prefix] { try await LabBuilder.down(prefix: prefix) }
-        var disks = [LabDisk.standard[0], LabDisk(product: "CSV", byteCount: 32 << 30)]
+        var disks = [LabDisk.standard[0]] + Array(repeating: LabDisk(product: "CSV", byteCount: 64 << 30), count: 2)
         let first = try LabDescription(prefix: prefix, nodeCount: 1, disks: disks)
         // Real sites share no disk. On one disk, each flush at dr stalls the guest at hq for up to 300 ms.
-        disks[1].isInMemory = benchmark == .replication
+        disks[1].isInMemory = isReplicaInMemory
         let second = try LabDescription(prefix: prefix, nodeCount: 1, disks: disks)
         let lab = try await TwoSiteLab.up(hq: first, dr: second, tools: settings.tools)
         for site in lab.sites {
@@ -26,14 +42,7 @@ struct SiteBench: Sendable {
             try await site.makeVolume()
         }
         try await lab.pair(quota: "30G")
-        let hq = ApusSide(lab: lab.hq, guest: try await lab.hq.guest(), command: settings.tools.command)
-        let bench = SiteBench(lab: lab, hq: hq, settings: settings)
-        switch benchmark {
-        case .replication: return try await bench.replication(benchmark.rawValue)
-        case .siteMove: return try await bench.move(benchmark.rawValue)
-        case .siteFailover: return try await bench.failover(benchmark.rawValue)
-        default: throw BenchError("\(benchmark.rawValue) is not a benchmark of two sites.")
-        }
+        return lab
     }
 
     /// The guest writes 5 MB/s of incompressible data to one disk, and measures the latency of small writes to another.
@@ -95,33 +104,44 @@ struct SiteBench: Sendable {
     }
 
     /// Measures from the start of `apus replica failover` until QEMU runs, while the first site does not respond.
-    private func failover(_ name: String) async throws -> [Row] {
+    ///
+    /// - Parameter keepsPoints: Uses a thin disk and the default failover, instead of a thick disk and `--commit`.
+    private func failover(_ name: String, keepsPoints: Bool) async throws -> [Row] {
         let shape = GuestShape(memoryMiB: 512, dirty: nil, diskWorkloads: ["apus.writes=/dev/vda"])
         let dr = NodeClient(socketPath: try lab.dr.node("n1").apiSocket)
         var seconds: [Double] = []
         for run in 1...settings.runs {
             let vm = try VMName("\(GuestShape.name)\(run)")
             try await lab.link.restore()
-            try await boot(vm.rawValue, shape, diskMiB: [256], mac: String(format: "52:54:00:77:02:%02x", run))
+            try await boot(vm.rawValue, shape, diskMiB: [256], isThin: keepsPoints, mac: String(format: "52:54:00:77:02:%02x", run))
             try await replicate(vm.rawValue)
+            // A failover with only one point keeps nothing.
+            if keepsPoints { try await lab.hq.apus(["replica", "sync", vm.rawValue]) }
             try await lab.link.cut()
             _ = try await hq.client("n1").stopMachine(vm, force: true)
             // An administrator does not react sooner.
             try await Task.sleep(for: .seconds(30))
             seconds.append(
                 try await timed {
-                    try await lab.dr.apus(["replica", "failover", vm.rawValue, "--yes", "--commit"])
+                    try await lab.dr.apus(["replica", "failover", vm.rawValue, "--yes"] + (keepsPoints ? [] : ["--commit"]))
                     try await poll("\(vm) runs at dr") { try await dr.machine(vm).state == .running }
                 })
             settings.progress("\(name) \(run)/\(settings.runs): \(shortNumber(seconds[run - 1])) s")
+            let isUncommitted = try await dr.call(Endpoints.replicas).contains { $0.name == vm && $0.uncommittedFailover != nil }
+            guard isUncommitted == keepsPoints else {
+                throw BenchError("The failover \(keepsPoints ? "deleted" : "kept") the recovery points.")
+            }
             _ = try await dr.stopMachine(vm, force: true)
         }
         return [try Row(name, unit: "s", ours: seconds, peer: "limit", peers: [5], goal: .medianAtMost(5))]
     }
 
-    /// Starts a VM at `hq` with thick disks full of random data, and waits until its guest writes.
+    /// Starts a VM at `hq` with disks full of random data, and waits until its guest writes.
     @discardableResult
-    private func boot(_ name: String, _ shape: GuestShape, diskMiB: [UInt64], mac: String = GuestShape.mac) async throws -> GuestConsole {
+    func boot(
+        _ name: String, _ shape: GuestShape, diskMiB: [UInt64], isThin: Bool = false, mac: String = GuestShape.mac,
+        readySign: String = "WRITES"
+    ) async throws -> GuestConsole {
         let client = try hq.client("n1").waiting(.seconds(1_800))
         var definition = try hq.definition(name, shape, mac: mac)
         definition.disks = diskMiB.enumerated().map { VMDisk(name: "disk\($0)", byteCount: $1 << 20) }
@@ -130,9 +150,10 @@ struct SiteBench: Sendable {
         for extent in definition.disks.flatMap({ machine.extents(of: $0.name) }) {
             try await fill(lab.hq, offset: extent.byteOffset, byteCount: extent.byteCount)
         }
+        if isThin { try await lab.hq.apus(["vm", "convert-disks", name, "thin"]) }
         _ = try await client.startMachine(definition.name)
         let console = GuestConsole(try lab.hq.node("n1").runtimeFolder + "/machines/\(name)/serial.log")
-        try await console.wait(for: "WRITES")
+        try await console.wait(for: readySign)
         return console
     }
 
@@ -145,8 +166,8 @@ struct SiteBench: Sendable {
         guard result.isSuccess else { throw BenchError("Cannot fill the guest's disk: \(result.errors)") }
     }
 
-    private func replicate(_ vm: String) async throws {
-        try await lab.hq.apus(["replica", "add", vm, "--to", "dr", "--every", "30s"])
+    func replicate(_ vm: String, every interval: String = "30s") async throws {
+        try await lab.hq.apus(["replica", "add", vm, "--to", "dr", "--every", interval])
         let seconds = try await timed { try await lab.hq.apus(["replica", "sync", vm], seconds: 3_600) }
         settings.progress("the first copy of \(vm) took \(shortNumber(seconds)) s")
     }

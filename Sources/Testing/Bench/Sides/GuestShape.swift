@@ -106,9 +106,9 @@ extension Side {
     }
 }
 
-/// Waits up to 30 s until a condition holds.
-func poll(_ description: String, until condition: () async throws -> Bool) async throws {
-    let deadline = ContinuousClock.now + .seconds(30)
+/// Waits until a condition holds.
+func poll(_ description: String, seconds: Int = 30, until condition: () async throws -> Bool) async throws {
+    let deadline = ContinuousClock.now + .seconds(seconds)
     while try await !condition() {
         guard ContinuousClock.now < deadline else { throw BenchError("Timed out waiting until \(description).") }
         try await Task.sleep(for: .milliseconds(100))
