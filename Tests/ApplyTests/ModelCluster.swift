@@ -51,7 +51,10 @@ struct ModelCluster {
         case .removeNetwork(let network): inventory.networks.removeAll { $0 == network }
         case .setBackupPlan(var plan, let old):
             if plan.timeZone.isEmpty { plan.timeZone = "Asia/Tokyo" }
-            inventory.backupPlans = inventory.backupPlans.filter { $0 != old } + [plan]
+            inventory.backupPlans = inventory.backupPlans.filter { $0.withoutS3Settings != old?.withoutS3Settings } + [plan]
+            for index in inventory.backupPlans.indices where inventory.backupPlans[index].repository == plan.repository {
+                if let s3 = plan.s3 { inventory.backupPlans[index].s3 = s3.normalized }
+            }
         case .removeBackupPlan(let plan): inventory.backupPlans.removeAll { $0 == plan }
         case .createVM(let definition, _, _): try create(definition)
         case .deleteVM(let definition): inventory.vms.removeAll { $0.machine.name == definition.name }

@@ -15,11 +15,33 @@ struct PlanTests {
         --- {name: other, memory: 1G}
         """
 
+    /// Not in `fields.yaml`, because the lab has no S3 server.
+    private static let s3Plan = bucketPlan("cloud", "s3: {region: north-1, bucketLookup: dns, proxy: 'http://proxy.example.org:3128'}")
+
+    private static func bucketPlan(_ name: String, _ fields: String) -> String {
+        "--- {kind: backup-plan, name: \(name), repository: 's3:https://s3.example.org/a', \(fields)}\n"
+    }
+
+    @Test("Plans share the S3 settings of their repository, and a document without settings keeps them")
+    func s3Settings() throws {
+        var cluster = try ModelCluster(Self.s3Plan + Self.bucketPlan("other", "keep: 3d"))
+        try cluster.apply(Self.bucketPlan("cloud", "keep: 9d"))
+        #expect(cluster.inventory.backupPlans.map(\.s3?.region) == ["north-1", "north-1"])
+        #expect(cluster.export.contains("s3: {region: north-1, bucketLookup: dns, proxy: "))
+        let reset = Self.bucketPlan("other", "s3: {}")
+        #expect(cluster.problems(Self.s3Plan + reset).joined().contains("different S3 settings"))
+        try cluster.apply(reset + Self.bucketPlan("cloud", "keep: 10d"))
+        #expect(cluster.inventory.backupPlans.allSatisfy { $0.s3 == nil })
+        #expect(try cluster.apply(reset) == [])
+        let problem = cluster.problems(Self.bucketPlan("cloud", "s3: {proxy: 'http://anna:secret@proxy'}")).joined()
+        #expect(problem.contains("must not contain credentials") && !problem.contains("secret"))
+    }
+
     @Test("Every field is idempotent and survives an export, and no output contains a secret")
     func everyField() throws {
         var cluster = try ModelCluster()
         let appendOnly = "{kind: backup-plan, name: safe, repository: 'rest:https://vault.example.org/a', appendOnly: true}"
-        for document in try ModelCluster.fieldDocuments() + [appendOnly] {
+        for document in try ModelCluster.fieldDocuments() + [appendOnly, Self.s3Plan] {
             let shown = try cluster.plan(document).steps.map { ApplyStep($0) }
             #expect(try cluster.apply(document) != [], "\(document)")
             #expect(try cluster.apply(document) == [], "\(document)")
@@ -35,7 +57,7 @@ struct PlanTests {
         ])
     func coverage(context: String) throws {
         let lists = try ModelCluster().problems("{\(context) x: 1}").compactMap { $0.firstMatch(of: /Valid fields: (.*)\./)?.1 }
-        let documents = try ModelCluster.fieldDocuments().joined()
+        let documents = try ModelCluster.fieldDocuments().joined() + Self.s3Plan
         #expect(!lists.isEmpty)
         for field in lists.flatMap({ $0.split(separator: ", ") }) { #expect(documents.contains("\(field): ")) }
     }

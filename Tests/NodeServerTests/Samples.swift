@@ -53,6 +53,7 @@ enum Samples {
     static let backupSelection = BackupSelection(machine: web, at: moment, id: "17bd3c92", machineID: id)
     static let repository = {
         var record = BackupRepository(id: "60bbb794", warnings: ["n2 cannot open it."])
+        record.s3 = S3Settings(region: "north-1", bucketLookup: .dns, proxy: "http://proxy.example.org:3128")
         let time = WallTime(milliseconds: 1_800_000_000_000)
         record.check = RepositoryCheck(at: time, part: 3, damaged: [DamagedBackup(id: "17bd3c92", machine: web, madeAt: time)])
         return RepositoryStatus(location: "/mnt/nas/apus", record: record, plans: [backupPlan.plan.name])

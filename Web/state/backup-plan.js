@@ -5,6 +5,7 @@ import { isOperatorName } from '../words/names.js'
 export const newPlanForm = {
   name: '', repository: '', user: '', password: '', key: '', machines: '', tag: '', time: '01:30', timeZone: '', interval: '',
   keep: { hours: '0', days: '7', weeks: '4', months: '12', years: '0' },
+  region: '', bucketLookup: 'auto', proxy: '', proxyUser: '', proxyPassword: '',
   isAppendOnly: false, isVerified: true, adopts: false, replacesRepository: false,
 }
 /** @typedef {typeof newPlanForm} PlanForm interval: in minutes, empty for one run a day; timeZone: empty for that of the node */
@@ -19,7 +20,7 @@ const maxRetentionCount = 1000
 export function planFormOf(plan) {
   const { name, repository, machines = [], tag = '', timeZone, intervalMinutes, keep: { hours = 0, days, weeks, months, years } } = plan
   return {
-    ...newPlanForm, name, repository, machines: machines.join(', '), tag, timeZone,
+    ...newPlanForm, ...plan.s3, name, repository, machines: machines.join(', '), tag, timeZone,
     time: startTimeOf(plan), interval: String(intervalMinutes ?? ''),
     keep: { hours: String(hours), days: String(days), weeks: String(weeks), months: String(months), years: String(years) },
     isAppendOnly: plan.isAppendOnly === true, isVerified: plan.isVerified !== false,
@@ -37,6 +38,26 @@ export const isOnServer = ({ repository }) => /^(rest|s3|sftp):/.test(repository
  * @param {PlanForm} form
  */
 export const takesLogin = ({ repository }) => /^(rest|s3):/.test(repository.trim())
+
+/** @param {PlanForm} form */
+export const usesS3 = ({ repository }) => repository.trim().startsWith('s3:')
+
+/** @param {PlanForm} form */
+export const usesProxy = form => usesS3(form) && form.proxy.trim() !== ''
+
+/**
+ * The S3 settings to send. Unchanged fields yield undefined, which keeps the stored settings that other plans may share.
+ * @param {PlanForm} form
+ * @param {BackupPlan} [original]
+ * @returns {BackupPlan['s3']}
+ */
+function changedS3Settings(form, original) {
+  const [region, proxy] = [form.region.trim() || undefined, form.proxy.trim() || undefined]
+  const bucketLookup = form.bucketLookup === 'dns' || form.bucketLookup === 'path' ? form.bucketLookup : undefined
+  const stored = original?.repository === form.repository.trim() ? original.s3 : undefined
+  const isChanged = region !== stored?.region || bucketLookup !== stored?.bucketLookup || proxy !== stored?.proxy
+  return usesS3(form) && isChanged ? { region, bucketLookup, proxy } : undefined
+}
 
 /**
  * Whether the plan deletes old backups. An append-only server applies its own retention.
@@ -62,7 +83,7 @@ const nameRule = 'Use lowercase letters, digits and hyphens.'
  * Validates the form. An empty name or repository has no message; `canSave` covers those.
  * @param {PlanForm} form
  * @param {string[]} otherPlans the names of the other plans, which saving under the same name would replace
- * @returns {Partial<Record<'name' | 'repository' | 'login' | 'machines' | 'tag' | 'time' | 'keep', string>>}
+ * @returns {Partial<Record<'name' | 'repository' | 'login' | 'proxy' | 'proxyLogin' | 'machines' | 'tag' | 'time' | 'keep', string>>}
  */
 export function planProblems(form, otherPlans) {
   const [repository, tag] = [form.repository.trim(), form.tag.trim()]
@@ -76,6 +97,8 @@ export function planProblems(form, otherPlans) {
     ...repository && !repository.startsWith('/') && !isOnServer(form)
       && { repository: 'Enter an absolute path, or an address that starts with rest:, s3: or sftp:.' },
     ...takesLogin(form) && !form.user.trim() !== !form.password && { login: 'Fill in both login fields, or leave both empty.' },
+    ...usesProxy(form) && !/^https?:\/\/[^\s/@]+\/?$/.test(form.proxy.trim()) && { proxy: 'Enter http://HOST:PORT, without credentials.' },
+    ...usesProxy(form) && !form.proxyUser.trim() !== !form.proxyPassword && { proxyLogin: 'Fill in both proxy login fields, or leave both empty.' },
     ...invalidMachine && { machines: `"${invalidMachine}" is not a valid VM name.` },
     ...tag && !isOperatorName(tag) && { tag: `Enter one tag. ${nameRule}` },
     ...minuteOf(form.time) === undefined && { time: 'Enter a time from 00:00 to 23:59.' },
@@ -98,7 +121,7 @@ export function planRequestOf(form, original) {
   const machines = machinesOf(form)
   return {
     plan: {
-      ...original, name: form.name, repository: form.repository.trim(),
+      ...original, name: form.name, repository: form.repository.trim(), s3: changedS3Settings(form, original),
       machines: machines.length ? machines : undefined, tag: form.tag.trim() || undefined,
       minute: Number(minuteOf(form.time)), timeZone: form.timeZone.trim(), intervalMinutes: Number(form.interval) || undefined,
       keep: {
@@ -109,6 +132,7 @@ export function planRequestOf(form, original) {
     },
     key: form.key || undefined,
     login: takesLogin(form) && form.password ? { user: form.user.trim(), password: form.password } : undefined,
+    proxyLogin: usesProxy(form) && form.proxyPassword ? { user: form.proxyUser.trim(), password: form.proxyPassword } : undefined,
     adopts: form.adopts || undefined, replacesRepository: form.replacesRepository || undefined,
   }
 }

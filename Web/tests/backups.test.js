@@ -37,6 +37,19 @@ test('The login and append-only mode are sent only to repositories that support 
   assert.deepEqual(request('/mnt/nas/apus'), sent(form))
 })
 
+test('S3 settings are sent only when they change, and only to an S3 repository', () => {
+  const s3 = { region: 'north-1', bucketLookup: 'dns', proxy: 'http://proxy.example.org:3128' }
+  const original = { ...plan, repository: 's3:https://s3.example.org/bucket', s3 }
+  const edited = change => sent({ ...planFormOf(original), ...change }, original)
+  assert.equal(edited({}).plan.s3, undefined)
+  assert.deepEqual(edited({ region: 'south-1' }).plan.s3, { ...s3, region: 'south-1' })
+  assert.deepEqual(edited({ region: '', bucketLookup: 'auto', proxy: '' }).plan.s3, {})
+  assert.deepEqual(edited({ repository: 's3:https://s3.example.org/other' }).plan.s3, s3)
+  assert.equal(edited({ repository: '/mnt/nas' }).plan.s3, undefined)
+  assert.deepEqual(edited({ proxyUser: 'anna', proxyPassword: 'secret' }).proxyLogin, { user: 'anna', password: 'secret' })
+  assert.deepEqual(Object.keys(planProblems({ ...planFormOf(original), proxy: 'http://a:b@proxy', proxyUser: 'a' }, [])), ['proxy', 'proxyLogin'])
+})
+
 test('The key and the overrides are sent when they are set', () => {
   assert.deepEqual(sent({ ...form, key: 'abcd', adopts: true, replacesRepository: true }),
     { ...sent(form), key: 'abcd', adopts: true, replacesRepository: true })

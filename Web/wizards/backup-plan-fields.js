@@ -1,6 +1,6 @@
 import { h, together, useState } from '../parts/element.js'
 import { CheckField, ChoiceField, TextField } from '../parts/fields.js'
-import { isOnServer, prunes, takesLogin } from '../state/backup-plan.js'
+import { isOnServer, prunes, takesLogin, usesProxy, usesS3 } from '../state/backup-plan.js'
 import { intervalText, retentionPeriods } from '../words/backups.js'
 
 /** @typedef {import('../state/backup-plan.js').PlanForm} PlanForm */
@@ -20,11 +20,12 @@ const secretAttributes = { type: 'password', autoComplete: 'new-password' }
  * @param {Props} props
  */
 export const PlanFields = props => together(
-  h(RepositoryFields, props), h(ScheduleFields, props), h(RetentionFields, props), h(OptionFields, props))
+  h(RepositoryFields, props), usesS3(props.form) && h(S3Fields, props),
+  h(ScheduleFields, props), h(RetentionFields, props), h(OptionFields, props))
 
 /** @param {Props} props */
 function RepositoryFields({ form, set, problems, isNew }) {
-  const isS3 = form.repository.trim().startsWith('s3:')
+  const isS3 = usesS3(form)
   return h('div.fields',
     isNew && h(TextField, {
       label: 'Name', hint: problems.name, value: form.name, set: name => set({ name }),
@@ -55,6 +56,28 @@ function RepositoryFields({ form, set, problems, isNew }) {
       value: form.tag, set: tag => set({ tag }), attributes: { 'aria-invalid': 'tag' in problems },
     }))
 }
+
+/** @param {Props} props */
+const S3Fields = ({ form, set, problems }) => together(
+  h('h3', 'S3 settings'),
+  h('p', 'These settings apply to all plans of the repository. If you change none of them, the repository keeps its stored settings.'),
+  h('div.fields',
+    h(TextField, { label: 'Region', hint: 'Leave empty to query the server.', value: form.region, set: region => set({ region }) }),
+    h(ChoiceField, {
+      label: 'Bucket lookup', value: form.bucketLookup, set: bucketLookup => set({ bucketLookup }),
+      options: [['auto', 'Automatic'], ['dns', 'Virtual-hosted style (DNS)'], ['path', 'Path style']],
+    }),
+    h(TextField, {
+      label: 'Proxy', hint: problems.proxy ?? 'Leave empty for a direct connection.', value: form.proxy, set: proxy => set({ proxy }),
+      attributes: { placeholder: 'http://proxy.example.org:3128', 'aria-invalid': 'proxy' in problems },
+    }),
+    usesProxy(form) && together(
+      h(TextField, { label: 'Proxy user', value: form.proxyUser, set: proxyUser => set({ proxyUser }), attributes: { autoComplete: 'off' } }),
+      h(TextField, {
+        label: 'Proxy password', value: form.proxyPassword, set: proxyPassword => set({ proxyPassword }),
+        hint: problems.proxyLogin ?? 'Leave both fields empty to use the stored login of this proxy, if it has one.',
+        attributes: { ...secretAttributes, 'aria-invalid': 'proxyLogin' in problems },
+      }))))
 
 /** @param {Props} props */
 function ScheduleFields({ form, set, problems }) {

@@ -98,13 +98,17 @@ extension DefinitionReader {
     }
 
     private mutating func backupPlan(_ root: Node, _ lineOffset: Int) -> Desired<BackupPlanName, BackupPlan>? {
-        let allowed = ["kind", "name", "state", "repository", "vms", "tag", "at", "every", "timeZone", "keep", "appendOnly", "verify"]
+        let allowed = [
+            "kind", "name", "state", "repository", "vms", "tag", "at", "every", "timeZone", "keep", "appendOnly", "verify", "s3",
+        ]
         guard let fields = fields(of: root, path: "", allowed: allowed), let name: BackupPlanName = requiredName(fields) else { return nil }
         if isAbsent(fields) { return Desired(name: name, value: nil, source: source(lineOffset)) }
         var plan = BackupPlan(name: name, repository: text(fields, "repository") ?? "")
         // The checks need a valid time zone. The actual one is read last.
         plan.timeZone = "UTC"
         check(plan.mistake, "repository")
+        plan.s3 = fields["s3"].flatMap { s3Settings($0) }
+        check(plan.mistake, "s3")
         plan.machines = fields["vms"].map { node in (words(node, path: "vms") ?? []).compactMap { parsedName($0, "vms") } }
         check(plan.mistake, "vms")
         let interval = value(fields, "every", "an interval such as 30min, 1h or 1d") { Quantity.duration($0, in: .minutes) }
@@ -117,6 +121,12 @@ extension DefinitionReader {
         plan.isVerified = flag(fields, "verify") == false ? false : nil
         plan.timeZone = value(fields, "timeZone", "a name such as Europe/Berlin") { TimeZone(identifier: $0) == nil ? nil : $0 } ?? ""
         return Desired(name: name, value: plan, source: source(lineOffset))
+    }
+
+    private mutating func s3Settings(_ node: Node) -> S3Settings? {
+        guard let fields = fields(of: node, path: "s3", allowed: ["region", "bucketLookup", "proxy"]) else { return nil }
+        let lookup = value(fields, "bucketLookup", "auto, dns or path") { S3Settings.BucketLookup(rawValue: $0.lowercased()) }
+        return S3Settings(region: text(fields, "region"), bucketLookup: lookup, proxy: text(fields, "proxy")).normalized ?? S3Settings()
     }
 
     // MARK: Values

@@ -53,6 +53,12 @@ struct ManifestField: Hashable {
         yaml = text.map(VMDefinitionFile.plain)
     }
 
+    init(_ key: String, mapping: [ManifestField]?) {
+        self.key = key
+        let entries = mapping?.compactMap { field in field.yaml.map { "\(field.key): \($0)" } }
+        yaml = entries.map { "{\($0.joined(separator: ", "))}" }
+    }
+
     init(_ key: String, list: [String]?) {
         self.key = key
         yaml = list.map { "[\($0.map(VMDefinitionFile.plain).joined(separator: ", "))]" }
@@ -77,6 +83,12 @@ extension ClusterNetwork {
     }
 }
 
+extension S3Settings {
+    var fields: [ManifestField] {
+        [ManifestField("region", region), ManifestField("bucketLookup", bucketLookup?.rawValue), ManifestField("proxy", proxy)]
+    }
+}
+
 extension BackupPlan {
     var fields: [ManifestField] {
         let interval = intervalMinutes.map { $0.isMultiple(of: 60) ? "\($0 / 60)h" : "\($0)min" } ?? "1d"
@@ -85,6 +97,7 @@ extension BackupPlan {
             ManifestField("tag", tag?.rawValue), ManifestField("at", time), ManifestField("every", interval),
             ManifestField("timeZone", timeZone.isEmpty ? nil : timeZone), ManifestField("keep", keep.description),
             ManifestField("appendOnly", "\(isAppendOnly == true)"), ManifestField("verify", "\(isVerified != false)"),
+            ManifestField("s3", mapping: s3?.fields),
         ]
     }
 }

@@ -26,18 +26,26 @@ public struct ResticError: Error, Hashable, CustomStringConvertible {
         self.kind = kind
     }
 
-    init(_ status: Int32, output: String, errors: String, location: String) {
-        let lines = errors.split(whereSeparator: \.isNewline).map(String.init).filter { !$0.allSatisfy(\.isWhitespace) }
-        let words =
-            lines.first { $0.hasPrefix("Fatal: ") }.map { String($0.dropFirst(7)) } ?? lines.last
-            ?? "no error message (exit code \(status))"
+    /// Classifies a failure.
+    ///
+    /// - Parameter status: The exit code; nil if restic was stopped because it could not open the repository.
+    init(_ status: Int32?, output: String, errors: String, location: String, proxy: String? = nil) {
+        let diagnostics = ResticDiagnostics(errors)
+        let lines = diagnostics.lines
+        let cause = status == nil ? diagnostics.lastRetryCause : diagnostics.fatalError
+        let words = cause ?? lines.last ?? "no error message (exit code \(status ?? 1))"
+        let isOpening = status == nil || errors.contains("Is there a repository at the following location")
         let backend = RepositoryLocation(location).kind
         let badLogins = ["401 Unauthorized", "(401)", "Access Key Id you provided", "request signature we calculated"]
         if status == 127 {
             self.init("restic is not installed. Install it on every node: apt install restic fuse3")
-        } else if badLogins.contains(where: { errors.contains($0) }) {
+        } else if let proxy, let message = Self.proxyFailure(words, proxy: proxy) {
+            self.init(message)
+        } else if backend == .s3, Self.addressingErrors.contains(where: { words.contains($0) }) {
+            self.init("The server \(location) rejected the request. Check --region and --bucket-lookup. Cause: \(words)")
+        } else if badLogins.contains(where: { errors.contains($0) }) || isOpening && words.contains("Access Denied") {
             self.init("The server \(location) rejected the login. Set the login with --user and --password-file.")
-        } else if errors.contains("403 Forbidden") || errors.contains("(403)") {
+        } else if errors.contains("403 Forbidden") || errors.contains("(403)") || words.contains("Access Denied") {
             self.init(
                 "The server \(location) denied access. If it does not permit deletions, change the plan with --append-only. "
                     + "Otherwise, check the permissions of the login.")
@@ -47,7 +55,7 @@ public struct ResticError: Error, Hashable, CustomStringConvertible {
                 " " + $0.dropFirst(16).trimmingCharacters(in: .whitespacesAndNewlines)
             }
             self.init("The SSH connection to \(location) failed.\(reason ?? "") Check the server, and the node's SSH key and known hosts.")
-        } else if errors.contains("Is there a repository at the following location") {
+        } else if isOpening {
             let text =
                 backend == .directory
                 ? "There is no restic repository in \(location) on this node. If it is a share, mount it there."
@@ -57,10 +65,24 @@ public struct ResticError: Error, Hashable, CustomStringConvertible {
             self.init("The repository in \(location) uses a different key. Specify its key with --key-file.", .wrongKey)
         } else if errors.contains("already locked") {
             self.init("The repository in \(location) is locked by another process: \(words)")
+        } else if words.contains("no space left on device") || words.contains("disk quota exceeded") {
+            self.init("restic ran out of space for the repository \(location): \(words). Free space on that file system.")
         } else {
             self.init("restic failed for the repository \(location): \(words)")
         }
         self.errors = errors
         if status == 3 { incompleteBackup = try? ResticSnapshot.id(inSummary: output) }
+    }
+
+    /// Responses to a wrong region or bucket lookup. restic 0.14 reports only the HTTP status.
+    private static let addressingErrors = ["400 Bad Request", "301 Moved Permanently", "authorization header is malformed"]
+
+    private static func proxyFailure(_ cause: String, proxy: String) -> String? {
+        let remedy = "Set the proxy login with --proxy-user and --proxy-password-file."
+        if cause.contains("proxyconnect") { return "The proxy \(proxy) is not reachable. Check the proxy and --proxy. Cause: \(cause)" }
+        if cause.contains("Proxy Authentication Required") { return "The proxy \(proxy) requires a valid login. \(remedy)" }
+        // Some proxies respond to a wrong password with 401 instead of 407.
+        guard cause.contains("Unauthorized") else { return nil }
+        return "The proxy \(proxy) or the server rejected the login. \(remedy) Set the server login with --user and --password-file."
     }
 }

@@ -11,6 +11,8 @@ struct ResticProgram: Sendable {
     let location: String
     let key: Secret
     let login: BackupLogin?
+    var s3: S3Settings?
+    var proxyLogin: BackupLogin?
     let cache: String
     /// The OpenSSH client configuration for an SFTP location; nil for root's.
     var sshConfiguration: String?
@@ -24,12 +26,15 @@ struct ResticProgram: Sendable {
 
     /// How long it may do nothing for a backup: a server that does not answer keeps it from that.
     private static let silence = Duration.seconds(900)
+    /// How long after its start restic is monitored for failed attempts to open the repository.
+    private static let openingPeriod = Duration.seconds(120)
 
     /// With the login in it, which restic before 0.16 takes nowhere else.
-    private var address: String {
-        guard let login, RepositoryLocation(location).kind == .rest else { return location }
-        return location.replacing(
-            "://", with: "://\(Self.escaped(login.user)):\(Self.escaped(login.password.exposed))@", maxReplacements: 1)
+    private var address: String { RepositoryLocation(location).kind == .rest ? Self.url(location, with: login) : location }
+
+    private static func url(_ url: String, with login: BackupLogin?) -> String {
+        guard let login else { return url }
+        return url.replacing("://", with: "://\(escaped(login.user)):\(escaped(login.password.exposed))@", maxReplacements: 1)
     }
     private static func escaped(_ text: String) -> String {
         text.utf8.map { byte in
@@ -38,8 +43,12 @@ struct ResticProgram: Sendable {
         }.joined()
     }
 
-    /// Makes `ssh` fail instead of prompting, and notice a dead server.
+    /// The S3 settings, or options that make `ssh` fail instead of prompting and notice a dead server.
     private var backendOptions: [String] {
+        if let s3 {
+            let options = [s3.region.map { "s3.region=\($0)" }, s3.bucketLookup.map { "s3.bucket-lookup=\($0.rawValue)" }]
+            return options.compactMap(\.self).flatMap { ["-o", $0] }
+        }
         guard let (login, port) = RepositoryLocation(location).sshDestination else { return [] }
         let options = (sshConfiguration.map { ["-F", $0] } ?? []) + (port.map { ["-p", $0] } ?? [])
         let words = ["ssh", "-o", "BatchMode=yes", "-o", "ServerAliveInterval=30"] + options + [login, "-s", "sftp"]
@@ -81,8 +90,7 @@ struct ResticProgram: Sendable {
                     (last, since) = (count(), .now)
                     await report(last)
                 }
-                throw ResticError(
-                    "restic made no progress for \(Self.silence.components.seconds / 60) minutes. Check the server that hosts \(location).")
+                throw try timeout("made no progress for \(Self.silence.components.seconds / 60) minutes", errors: process.errors)
             }
             defer { group.cancelAll() }
             while let ended = try await group.next() { if let output = ended { return output } }
@@ -97,7 +105,8 @@ struct ResticProgram: Sendable {
         for attempt in 1... {
             let (status, output, errors) = try await runOnce(arguments, in: place, limit, process)
             if status == 0 { return output }
-            let error = ResticError(status, output: String(decoding: output, as: UTF8.self), errors: errors, location: location)
+            let error = ResticError(
+                status, output: String(decoding: output, as: UTF8.self), errors: errors, location: location, proxy: s3?.proxy)
             guard errors.contains("already locked"), attempt < Self.lockTries else { throw error }
             if try await removeStaleLocks() { continue }
             // What is removed was chosen a moment ago, and somebody may need it by the time that the repository is free.
@@ -107,7 +116,8 @@ struct ResticProgram: Sendable {
         preconditionFailure("the last attempt returns or throws")
     }
 
-    private typealias Ended = (status: Int32, output: Data, errors: String)
+    /// The status is nil if restic was stopped because it could not open the repository.
+    private typealias Ended = (status: Int32?, output: Data, errors: String)
 
     private func runOnce(_ arguments: [String], in place: String, _ limit: Duration?, _ process: ProcessProgress?) async throws -> Ended {
         var environment = [
@@ -117,6 +127,10 @@ struct ResticProgram: Sendable {
         ]
         if let login, RepositoryLocation(location).kind == .s3 {
             (environment["AWS_ACCESS_KEY_ID"], environment["AWS_SECRET_ACCESS_KEY"]) = (login.user, login.password.exposed)
+        }
+        if let proxy = s3?.proxy {
+            // Unlike the arguments, the environment is not visible to other users.
+            for name in ["HTTP_PROXY", "HTTPS_PROXY"] { environment[name] = Self.url(proxy, with: proxyLogin) }
         }
         // What takes hours leaves guests ten times as much of the processor, and is not starved by them; what somebody waits for is quick.
         let isLong = ["backup", "prune", "check"].contains(arguments.first)
@@ -130,19 +144,34 @@ struct ResticProgram: Sendable {
         let task = Task<Result<Ended, any Error>, Never> {
             await Result { () async throws in
                 let ended = try await child.run(output: .shared(output.descriptor.rawValue), errors: .shared(errors.descriptor.rawValue)) {
-                    process?.watch($0)
+                    process?.watch($0, errors: errors)
                 }
-                // Some of its errors have the address as it got it.
-                let words = String(decoding: try errors.data(), as: UTF8.self).replacing(/:\/\/[^\s\/]*@/, with: "://")
-                return (ended.exitCode, try output.data(), words)
+                let (data, text) = (try output.data(), try errors.redactedText())
+                return (ended.exitCode, data, text)
             }
         }
-        if let result = await task.value(until: limit.map { .now + $0 }) { return try result.get() }
+        defer { task.cancel() }
+        let deadline = limit.map { ContinuousClock.now + $0 }
+        let openingDeadline = ContinuousClock.now + min(limit ?? Self.openingPeriod, Self.openingPeriod)
+        var openingErrors: String?
+        while openingErrors == nil, !Task.isCancelled, ContinuousClock.now < openingDeadline {
+            if let result = await task.value(until: .now + .seconds(1)) { return try result.get() }
+            let text = try errors.redactedText(limit: 16 << 10)
+            if ResticDiagnostics(text).cannotOpenRepository { openingErrors = text }
+        }
+        if openingErrors == nil, let result = await task.value(until: deadline) { return try result.get() }
         let isCancelled = Task.isCancelled
         task.cancel()
         _ = await Task { await task.value(until: .now + Self.farewell) }.value
         if isCancelled { throw CancellationError() }
-        throw ResticError("restic timed out after \(limit?.components.seconds ?? 0) s. Check the server that hosts \(location).")
+        if let openingErrors { return (nil, Data(), openingErrors) }
+        throw try timeout("timed out after \(limit?.components.seconds ?? 0) s", errors: errors)
+    }
+
+    /// restic 0.18 can retry a request for longer than the timeouts, so the error includes the cause of the last retry.
+    private func timeout(_ summary: String, errors: ProgramOutput?) throws -> ResticError {
+        let cause = ResticDiagnostics(try errors?.redactedText() ?? "").lastRetryCause.map { " Last error: \($0)" } ?? ""
+        return ResticError("restic \(summary). Check the server that hosts \(location).\(cause)")
     }
 }
 
@@ -158,8 +187,12 @@ private final class ProgramOutput: Sendable {
     }
     deinit { try? descriptor.close() }
 
-    func data() throws -> Data {
-        var bytes = [UInt8](repeating: 0, count: Int(try descriptor.seek(offset: 0, from: .end)))
+    func redactedText(limit: Int = .max) throws -> String {
+        ResticDiagnostics.redacted(String(decoding: try data(limit: limit), as: UTF8.self))
+    }
+
+    func data(limit: Int = .max) throws -> Data {
+        var bytes = [UInt8](repeating: 0, count: min(limit, Int(try descriptor.seek(offset: 0, from: .end))))
         let count = try bytes.withUnsafeMutableBytes { try descriptor.read(fromAbsoluteOffset: 0, into: $0) }
         return Data(bytes.prefix(count))
     }
@@ -168,8 +201,14 @@ private final class ProgramOutput: Sendable {
 /// How much a running process has read from files and sockets.
 final class ProcessProgress: Sendable {
     private let processID = Mutex<pid_t?>(nil)
+    private let standardError = Mutex<ProgramOutput?>(nil)
 
-    func watch(_ id: pid_t) { processID.withLock { $0 = id } }
+    fileprivate var errors: ProgramOutput? { standardError.withLock { $0 } }
+
+    fileprivate func watch(_ id: pid_t, errors: ProgramOutput) {
+        processID.withLock { $0 = id }
+        standardError.withLock { $0 = errors }
+    }
 
     /// In MiB, so that the renewal of a lock does not count as progress. 0 while no process runs.
     var readMiB: Int {

@@ -19,18 +19,22 @@ public struct ResticRepository: Sendable {
     ///   - location: A path or an address.
     ///   - key: The encryption key.
     ///   - login: The user and password at a REST server, or the access key and secret key of an S3 bucket.
+    ///   - s3: The connection settings of an S3 bucket.
+    ///   - proxyLogin: The login at the proxy of those settings.
     ///   - cache: A local directory for restic's cache. It may be lost.
     ///   - cluster: The owner of new snapshots.
     ///   - sshConfiguration: The OpenSSH client configuration for an SFTP location; nil for root's.
     ///   - isHostOff: Whether the host with a name is known to be off, so that its locks can be removed.
     public init(
-        location: String, key: Secret, login: BackupLogin? = nil, cache: String, cluster: UUID? = nil, sshConfiguration: String? = nil,
+        location: String, key: Secret, login: BackupLogin? = nil, s3: S3Settings? = nil, proxyLogin: BackupLogin? = nil,
+        cache: String, cluster: UUID? = nil, sshConfiguration: String? = nil,
         isHostOff: @escaping @Sendable (String) async -> Bool = { _ in false }
     ) {
         self.location = location
         self.cluster = cluster
         restic = ResticProgram(
-            location: location, key: key, login: login, cache: cache, sshConfiguration: sshConfiguration, isHostOff: isHostOff)
+            location: location, key: key, login: login, s3: s3, proxyLogin: proxyLogin, cache: cache, sshConfiguration: sshConfiguration,
+            isHostOff: isHostOff)
     }
 
     /// Creates the repository.

@@ -9,6 +9,15 @@ import NodeStorage
 import Restic
 import VMRuntime
 
+extension SetBackupPlanRequest {
+    fileprivate var access: RepositoryAccess {
+        var access = RepositoryAccess(location: plan.repository, key: key, login: login)
+        access.s3 = plan.s3
+        access.proxyLogin = proxyLogin
+        return access
+    }
+}
+
 /// Plans by which machines are backed up. ``BackupCoordinator`` carries them out.
 extension BackupService {
     public func backupPlans() async throws(APIError) -> [BackupPlanStatus] {
@@ -23,9 +32,7 @@ extension BackupService {
         let preconditions = SettingsKey.backupPlan(name: record.plan.name).expecting(revision)
         // An outdated request must not create or replace a repository.
         do { try state.dryRun([], if: preconditions) } catch { throw self.error(.refused, "\(error)") }
-        try await attach(
-            RepositoryAccess(location: location, key: request.key, login: request.login), mayCreate: true,
-            replaces: request.replacesRepository == true)
+        try await attach(request.access, mayCreate: true, replaces: request.replacesRepository == true)
         if request.adopts == true {
             do { record.adopt(try await catalog.repository(at: location).contents().prunable(by: record.plan.name)) } catch {
                 throw translate(error, while: "Listing the backups to adopt")
@@ -42,7 +49,7 @@ extension BackupService {
         var record = try proposedRecord(request, in: state)
         let (plan, nothing) = (record.plan, BackupPlanPreview(deleted: [], foreignCount: 0))
         guard request.key != nil || state.backups != nil, let cluster = state.identity?.id, let clock = plan.clock else { return nothing }
-        let repository = try await catalog.repository(at: plan.repository, key: request.key, login: request.login)
+        let repository = try await catalog.repository(for: request.access)
         let contents: ResticRepository.Contents
         do { contents = try await repository.contents() } catch {
             if (error as? ResticError)?.kind == .noRepository { return nothing }
@@ -79,7 +86,7 @@ extension BackupService {
         }
         let change = BackupChange.setPlan(plan: plan, adoptedOwners: request.adopts == true ? [] : nil)
         if let obstacle = state.obstacle(to: .changeBackups(change: change)) { throw error(.refused, obstacle) }
-        var record = BackupPlanRecord(plan: plan, since: WallTime(Date()))
+        var record = BackupPlanRecord(plan: plan.withoutS3Settings, since: WallTime(Date()))
         if state.hasLevel(ClusterState.repositoryLevel) {
             let isSameRepository = former?.plan.repository == plan.repository && request.replacesRepository != true
             record.adoptedOwners = isSameRepository ? former?.adoptedOwners : []
@@ -158,7 +165,7 @@ extension ClusterState {
         let (plan, time) = (record.plan, WallTime(now))
         let isUnderWay = record.run.map { $0.endedAt == nil } ?? false
         var status = BackupPlanStatus(
-            plan: plan, nextAt: isUnderWay ? nil : plan.clock.map { plan.nextDue(after: time, $0).date },
+            plan: addingS3Settings(to: plan), nextAt: isUnderWay ? nil : plan.clock.map { plan.nextDue(after: time, $0).date },
             run: record.run.map {
                 .init(
                     beganAt: $0.beganAt.date, endedAt: $0.endedAt?.date, doneCount: $0.doneCount, leftCount: $0.left.count,

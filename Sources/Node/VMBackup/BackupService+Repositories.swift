@@ -46,7 +46,7 @@ extension BackupService {
     }
 
     public func probeRepository(_ access: RepositoryAccess) async throws(APIError) -> RepositoryProbe {
-        let repository = try await catalog.repository(at: access.location, key: access.key, login: access.login)
+        let repository = try await catalog.repository(for: access)
         let isLocal = MountTable.isLocal(access.location)
         do { return RepositoryProbe(id: try await repository.open(), problem: nil, hasOtherKey: false, isLocal: isLocal) } catch {
             return RepositoryProbe(id: nil, problem: "\(error)", hasOtherKey: (error as? ResticError)?.kind == .wrongKey, isLocal: isLocal)
@@ -64,7 +64,7 @@ extension BackupService {
 
     // MARK: Attaching
 
-    /// Opens or creates a repository and records it. A key or a login is stored only after it has opened the repository.
+    /// Opens or creates a repository and records it. Credentials and settings are stored only after they have opened it.
     ///
     /// - Parameters:
     ///   - access: The location and its credentials.
@@ -76,6 +76,7 @@ extension BackupService {
         guard access.login == nil || [.rest, .s3].contains(RepositoryLocation(location).kind) else {
             throw error(.invalid, "A login applies only to a REST or S3 server. SFTP uses the SSH keys of the nodes.")
         }
+        _ = try catalog.proposedRecord(for: access, in: state)
         let hasRecords = state.hasLevel(ClusterState.repositoryLevel)
         if !hasRecords, let key = access.key, let own = state.backups?.key, key != own {
             throw error(.refused, "The cluster can use a second backup key once all nodes are updated.")
@@ -87,13 +88,13 @@ extension BackupService {
         let id: String
         do {
             do {
-                id = try await catalog.repository(at: location, key: access.key, login: access.login).open()
+                id = try await catalog.repository(for: access).open()
             } catch let missing as ResticError where missing.kind == .noRepository && mayCreate {
                 try refuseSecondRepository(at: location, isKnown: !replaces && state.backups?.locations.contains(location) == true, others)
                 // The key is stored before anything is encrypted with it.
                 try await ensureClusterKey(access.key)
                 if !hasKey { access.key = try await memberView().state.backups?.key(of: location) }
-                let id = try await catalog.repository(at: location, key: access.key, login: access.login).create()
+                let id = try await catalog.repository(for: access).create()
                 return try await record(id, access, hasRecords ? await probeOtherNodes(access) : nil)
             }
         } catch { throw translate(error, while: "Opening the repository") }
@@ -131,8 +132,10 @@ extension BackupService {
             warnings.append(
                 "The repository is on a local file system of \(local.joined(separator: ", ")). It is lost if that node is lost.")
         }
-        let key = try await memberView().state.backups?.key == access.key ? nil : access.key
-        let repository = BackupRepository(id: id, key: key, warnings: warnings)
+        let state = try await memberView().state
+        let proposed = try catalog.proposedRecord(for: access, in: state)
+        var repository = BackupRepository(id: id, key: state.backups?.key == access.key ? nil : access.key, warnings: warnings)
+        repository.updateConnection(s3: proposed.s3, proxyLogin: proposed.proxyLogin)
         try await change(.changeBackups(change: .setRepository(location: location, repository: repository, login: access.login)))
     }
 

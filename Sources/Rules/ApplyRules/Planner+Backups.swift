@@ -41,6 +41,7 @@ extension Planner {
 
     private mutating func changedPlans() -> [PlanChange] {
         var changes: [PlanChange] = []
+        let s3 = declaredS3Settings()
         for desired in manifest.backupPlans {
             guard var backup = desired.value else { continue }
             let old = inventory.backupPlans.first { $0.name == desired.name }
@@ -54,9 +55,24 @@ extension Planner {
             for name in backup.machines ?? [] where definitions[name] == nil && old?.machines?.contains(name) != true {
                 reject(desired.source, "vms", "There is no VM \(name). Add it to the files, or remove it from the list.")
             }
-            if backup != old { changes.append(PlanChange(new: backup, old: old, source: desired.source)) }
+            backup.s3 = s3[backup.repository] ?? inventory.backupPlans.first { $0.repository == backup.repository }?.s3
+            var result = backup
+            result.s3 = backup.s3?.normalized
+            if result != old { changes.append(PlanChange(new: backup, old: old, source: desired.source)) }
         }
         return changes
+    }
+
+    /// The S3 settings in the files, by location. The plans of a repository share its settings, so their documents must agree.
+    private mutating func declaredS3Settings() -> [String: S3Settings] {
+        var settings: [String: S3Settings] = [:]
+        for desired in manifest.backupPlans {
+            guard let location = desired.value?.repository, let s3 = desired.value?.s3 else { continue }
+            if let other = settings.updateValue(s3, forKey: location), other != s3 {
+                reject(desired.source, "s3", "Another plan has different S3 settings for \(location). Use the same settings in both plans.")
+            }
+        }
+        return settings
     }
 
     /// Renaming a VM updates the plans that list it.

@@ -8,6 +8,8 @@ public struct SetBackupPlanRequest: Hashable, Sendable, Codable {
     public var key: Secret?
     /// For a server. Without it the one stays that was given for this repository before.
     public var login: BackupLogin?
+    /// The login at the proxy of an S3 repository; nil for the stored one.
+    public var proxyLogin: BackupLogin?
     /// True lets the plan prune the backups that other clusters made under its name.
     public var adopts: Bool?
     /// True accepts a new or different repository at a location that the cluster knows.
@@ -117,7 +119,7 @@ public struct BackupPlanStatus: Hashable, Sendable, Codable {
         }
     }
     public init(plan: BackupPlan, nextAt: Date?, run: Run?, machines: [Machine]) {
-        revision = Revision(of: plan)
+        revision = Revision(of: plan.withoutS3Settings)
         self.plan = plan
         self.nextAt = nextAt
         self.run = run

@@ -19,6 +19,8 @@ public struct RepositoryStatus: Hashable, Sendable, Codable {
     public var findings: String?
     /// The backups that cannot be restored, newest first.
     public var damaged: [Damaged]
+    /// The connection settings of an S3 repository; nil for the defaults.
+    public var s3: S3Settings?
 
     /// A backup that cannot be restored.
     public struct Damaged: Hashable, Sendable, Codable {
@@ -35,6 +37,7 @@ public struct RepositoryStatus: Hashable, Sendable, Codable {
         self.location = location
         self.plans = plans
         id = record?.id
+        s3 = record?.s3
         warnings = record?.warnings ?? []
         checkedAt = record?.check?.at.date
         checkedPart = record?.check?.part
@@ -51,6 +54,10 @@ public struct RepositoryAccess: Hashable, Sendable, Codable {
     public var key: Secret?
     /// The login at a REST or S3 server; nil for the stored one.
     public var login: BackupLogin?
+    /// Replaces the connection settings of an S3 repository; nil for the stored ones.
+    public var s3: S3Settings?
+    /// The login at the proxy of an S3 repository; nil for the stored one.
+    public var proxyLogin: BackupLogin?
 
     /// Creates the request.
     public init(location: String, key: Secret? = nil, login: BackupLogin? = nil) {

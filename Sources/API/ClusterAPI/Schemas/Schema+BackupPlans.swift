@@ -8,6 +8,7 @@ extension BackupPlan: Described {
             "intervalMinutes": "Minutes between runs: at least 15, and a divisor of a day. Absent for one run a day.",
             "isAppendOnly": "True if the server does not allow nodes to delete data. The nodes then do not prune old backups.",
             "isVerified": "If false, the backups are not verified by a weekly test boot.",
+            "s3": "Settings of an S3 repository, shared by all its plans. In a request, omit it to keep them, or send {} to reset them.",
             "machines": "VMs to back up. Absent for all VMs.",
             "tag": "Back up only the VMs with this tag.",
             "minute": "Daily start time, in minutes after midnight.",
@@ -24,12 +25,23 @@ extension SetBackupPlanRequest: Described {
     public static var notes: [String: Note] {
         [
             "key": "Key of the repository, if the cluster does not have it.", "login": "Credentials for a REST or S3 server.",
+            "proxyLogin": "Credentials for the proxy of an S3 repository. If absent, the stored ones are kept unless the proxy changes.",
             "adopts": "If true, the plan can prune backups that other clusters created under its name.",
             "replacesRepository": "If true, accept a new or different repository at a known location.",
         ]
     }
 }
 extension BackupLogin: Described {}
+extension S3Settings: Described {
+    public static var notes: [String: Note] {
+        [
+            "region": "Region of the bucket. Absent to query the server.",
+            "bucketLookup": "dns for virtual-hosted-style requests, or path for path-style requests. Absent for auto.",
+            "proxy": "URL of an HTTP proxy, without credentials. Absent for a direct connection.",
+        ]
+    }
+}
+extension S3Settings.BucketLookup: Described {}
 extension BackupOrigin: Described {
     public static var notes: [String: Note] { ["id": "ID of the restic snapshot."] }
 }
@@ -149,7 +161,14 @@ extension RepositoryStatus: Described {
 extension RepositoryStatus.Damaged: Described {
     public static var notes: [String: Note] { ["machine": "Absent for a backup of the configuration."] }
 }
-extension RepositoryAccess: Described {}
+extension RepositoryAccess: Described {
+    public static var notes: [String: Note] {
+        [
+            "s3": "Settings of an S3 repository. Omit it to keep them, or send {} to reset them.",
+            "proxyLogin": "Credentials for the proxy of an S3 repository. If absent, the stored ones are kept unless the proxy changes.",
+        ]
+    }
+}
 extension RepositoryProbe: Described {}
 extension RemoveRepositoryRequest: Described {}
 extension CheckRepositoryRequest: Described {

@@ -19,7 +19,7 @@ extension ApplyPlan.Action {
         switch self {
         case .setNetwork(_, let old): return Revision(of: old)
         case .setPolicy(_, _, let old): return isUpdated(old.startAfter) ? nil : Revision(of: old)
-        case .setBackupPlan(_, let old): return isUpdated(old?.machines) ? nil : Revision(of: old)
+        case .setBackupPlan(_, let old): return isUpdated(old?.machines) ? nil : Revision(of: old?.withoutS3Settings)
         default: return nil
         }
     }

@@ -79,25 +79,41 @@ package struct BackupCatalog: NodeComponent {
                 + "right share is mounted. To change to this repository, run `apus backup add` with --new-repository.")
     }
 
-    /// - Parameters:
-    ///   - location: A path or an address.
-    ///   - key: In place of the one that the cluster has for it.
-    ///   - login: The same.
-    package func repository(
-        at location: String, key: Secret? = nil, login: BackupLogin? = nil
-    ) async throws(APIError) -> ResticRepository {
+    /// The record of a repository with the connection settings of a request. Rejects settings that the cluster cannot store.
+    package func proposedRecord(for access: RepositoryAccess, in state: ClusterState?) throws(APIError) -> BackupRepository {
+        if let problem = access.s3?.validationError(for: access.location) { throw error(.invalid, problem) }
+        var record = state?.backups?.repositories?[access.location] ?? BackupRepository(id: nil)
+        record.updateConnection(s3: access.s3, proxyLogin: access.proxyLogin)
+        guard record.proxyLogin == nil || record.s3?.proxy != nil else {
+            throw error(.invalid, "A proxy login needs an S3 repository with a proxy. Specify the proxy with --proxy.")
+        }
+        guard record.s3 == nil || state?.hasLevel(ClusterState.recoveryLevel) == true else {
+            throw error(.refused, "The cluster can store a region, bucket lookup or proxy once all nodes are updated.")
+        }
+        return record
+    }
+
+    /// The repository at a location, with the stored credentials and settings.
+    package func repository(at location: String) async throws(APIError) -> ResticRepository {
+        try await repository(for: RepositoryAccess(location: location))
+    }
+
+    /// The repository of a request. Credentials and settings that the request omits are the stored ones.
+    package func repository(for access: RepositoryAccess) async throws(APIError) -> ResticRepository {
         let state = try await loadedState()
-        guard let key = key ?? state?.backups?.key(of: location) else {
+        let location = access.location
+        let record = try proposedRecord(for: access, in: state)
+        guard let key = access.key ?? state?.backups?.key(of: location) else {
             throw error(.notFound, "The cluster has no key for \(location). Add it: apus backup repository add \(location) --key-file -")
         }
-        let login = login ?? state?.backups?.logins?[location]
+        let login = access.login ?? state?.backups?.logins?[location]
         guard login != nil || RepositoryLocation(location).kind != .s3 else {
             throw error(
                 .invalid, "An S3 repository needs a login. Specify the access key with --user and the secret key with --password-file.")
         }
         let ssh = "/etc/apus/ssh_config"
         return ResticRepository(
-            location: location, key: key, login: login,
+            location: location, key: key, login: login, s3: record.s3, proxyLogin: record.proxyLogin,
             cache: configuration.directories.state + "/restic", cluster: state?.identity?.id,
             sshConfiguration: FileManager.default.fileExists(atPath: ssh) ? ssh : nil
         ) { [registry] host in

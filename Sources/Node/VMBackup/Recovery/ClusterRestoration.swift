@@ -202,12 +202,18 @@ package struct ClusterRestoration: Sendable {
         var (restored, missing): ([String], [String]) = ([], [])
         for plan in plans where known?.plans[plan.name] == nil {
             guard known?.locations.contains(plan.repository) == true else {
+                let login = RepositoryLocation(plan.repository).kind == .s3 ? ["--user ACCESS-KEY --password-file FILE"] : []
+                let arguments = ([plan.repository] + login + (plan.s3?.commandOptions ?? [])).joined(separator: " ")
                 missing.append(
                     "The backup plan \(plan.name) is not restored, and its VMs are not backed up. Run `apus backup repository add "
-                        + "\(plan.repository) --key-file -`, then repeat the restore.")
+                        + "\(arguments) --key-file -`, then repeat the restore.")
                 continue
             }
-            try await order(.changeBackups(change: .setPlan(plan: plan, adoptedOwners: []))) { $0.backups?.plans[plan.name]?.plan == plan }
+            // The repository keeps the settings that opened it from this cluster, which can be behind another proxy.
+            let plan = plan.withoutS3Settings
+            try await order(.changeBackups(change: .setPlan(plan: plan, adoptedOwners: []))) {
+                $0.backups?.plans[plan.name]?.plan == plan
+            }
             restored.append(
                 "The backup plan \(plan.name) is restored. It prunes the backups of the original cluster only after you run: "
                     + "apus backup add \(plan.name) --adopt"

@@ -27,6 +27,7 @@ struct AddPlan: RemoteCommand {
               apus backup add shop --to /mnt/nas/apus --tag shop --every 1h --keep 48h,7d
               apus backup add safe --to rest:https://vault.example.org/apus --user apus --password-file - --append-only
               apus backup add cloud web1 web2 --to s3:https://s3.example.org/backups/apus --user ACCESS-KEY --password-file -
+              apus backup add cloud --region eu-central-1 --bucket-lookup dns --proxy http://proxy.example.org:3128
               apus backup add offsite --to sftp:backup@vault.example.org:/srv/apus
             """)
     @Argument(help: "The name of the plan.", transform: BackupPlanName.parse) var name: BackupPlanName
@@ -81,9 +82,11 @@ struct AddPlan: RemoteCommand {
     func run(asking client: NodeClient) async throws {
         let plans = try await client.call(Endpoints.backupPlans)
         let current = plans.first { $0.plan.name == name }
-        let plan = try plan(changing: current?.plan)
-        let access = try credentials.access(to: plan.repository)
+        var plan = try plan(changing: current?.plan)
+        let access = try await credentials.access(to: plan.repository, client: client)
+        plan.s3 = access.s3
         var request = SetBackupPlanRequest(plan: plan, key: access.key, login: access.login)
+        request.proxyLogin = access.proxyLogin
         (request.adopts, request.replacesRepository) = (adopt ? true : nil, newRepository ? true : nil)
         let preview = try await client.call(Endpoints.previewBackupPlan, body: request)
         if let former = current?.plan, (former.machines, former.tag) != (plan.machines, plan.tag) {

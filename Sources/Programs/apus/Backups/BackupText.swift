@@ -65,18 +65,21 @@ enum BackupText {
     static func repository(_ status: RepositoryStatus) -> String {
         let plans = status.plans.isEmpty ? "none" : status.plans.map(\.rawValue).joined(separator: ", ")
         let facts = Table.list(
-            [("Repository", status.location), ("ID", status.id.map { String($0.prefix(8)) }), ("Plans", plans)] + health(status))
+            [("Repository", status.location), ("ID", status.id.map { String($0.prefix(8)) }), ("Plans", plans)] + repositoryDetails(status))
         let rows: [[String?]] = status.damaged.map {
             [Units.time($0.date), $0.machine?.rawValue ?? "(configuration)", String($0.id.prefix(8))]
         }
         return rows.isEmpty ? facts : facts + "\n\n" + Table.text(["DAMAGED BACKUP", "VM", "ID"], rows)
     }
 
-    private static func health(_ status: RepositoryStatus) -> [(String, String?)] {
+    private static func repositoryDetails(_ status: RepositoryStatus) -> [(String, String?)] {
         let data = status.checkedPart.map { "part \($0) of \(RepositoryCheck.partCount) of the data" } ?? "all data"
         let check = status.checkedAt.map {
             "\(Units.time($0)), " + (status.findings.map { "failed. \($0)" } ?? "passed (structure and \(data))")
         }
-        return [("Last check", check ?? "never")] + status.warnings.map { ("Warning", $0) }
+        let s3: [(String, String?)] = [
+            ("Region", status.s3?.region), ("Bucket lookup", status.s3?.bucketLookup?.rawValue), ("Proxy", status.s3?.proxy),
+        ]
+        return s3.filter { $0.1 != nil } + [("Last check", check ?? "never")] + status.warnings.map { ("Warning", $0) }
     }
 }

@@ -25,14 +25,17 @@ struct RepositoryCredentials: ParsableArguments {
         help: ArgumentHelp("Read the password or the S3 secret key from this file; - for standard input.", valueName: "path"),
         completion: .file())
     var passwordFile: String?
+    @OptionGroup var s3: S3Options
 
     func validate() throws {
         guard (user == nil) == (passwordFile == nil) else { throw ValidationError("--user and --password-file must be used together.") }
     }
 
-    func access(to location: String) throws -> RepositoryAccess {
+    func access(to location: String, client: NodeClient) async throws -> RepositoryAccess {
         let login = try passwordFile.map { BackupLogin(user: user ?? "", password: try PasswordFile.read($0)) }
-        return RepositoryAccess(location: location, key: try keyFile.map { try PasswordFile.read($0) }, login: login)
+        var access = RepositoryAccess(location: location, key: try keyFile.map { try PasswordFile.read($0) }, login: login)
+        try await s3.apply(to: &access, client: client)
+        return access
     }
 }
 
@@ -63,7 +66,8 @@ struct AddRepository: RemoteCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        let status = try await client.call(Endpoints.addRepository, body: credentials.access(to: connection.repositoryLocation(location)))
+        let access = try await credentials.access(to: connection.repositoryLocation(location), client: client)
+        let status = try await client.call(Endpoints.addRepository, body: access)
         for warning in status.warnings { Console.progress("Warning: \(warning)\n") }
         try show(status) {
             """

@@ -33,6 +33,9 @@ public struct BackupPlan: Hashable, Sendable, Codable {
     public var isVerified: Bool?
     /// The time between runs in minutes, counted from ``minute``. It divides a day. nil for one run a day.
     public var intervalMinutes: Int?
+    /// The settings of the repository, in the API and in files. In a request, nil keeps them.
+    /// Always nil in the log, which stores them once for all plans in ``BackupRepository/s3``.
+    public var s3: S3Settings?
 
     public init(
         name: BackupPlanName, repository: String, machines: [VMName]? = nil, tag: MachineTag? = nil, minute: Int, timeZone: String,
@@ -59,7 +62,7 @@ public struct BackupPlan: Hashable, Sendable, Codable {
 
     /// What cannot be meant; nil when all is well.
     public var mistake: String? {
-        if let mistake = RepositoryLocation(repository).mistake { return mistake }
+        if let mistake = RepositoryLocation(repository).mistake ?? s3?.validationError(for: repository) { return mistake }
         if let intervalMinutes, intervalMinutes < Self.shortestIntervalMinutes || !Self.minutesOfDay.isMultiple(of: intervalMinutes) {
             return "The interval must be at least \(Self.shortestIntervalMinutes) minutes and divide a day, such as 30min, 1h or 6h."
         }

@@ -10,6 +10,10 @@ public struct BackupRepository: Hashable, Sendable, Codable {
     public var warnings: [String]
     /// The result of the last integrity check.
     public var check: RepositoryCheck?
+    /// The connection settings of an S3 repository; nil for the defaults. From level 19 on.
+    public var s3: S3Settings?
+    /// The login at ``S3Settings/proxy``; nil for none.
+    public var proxyLogin: BackupLogin?
 
     /// Creates the record of a repository that has not been checked.
     public init(id: String?, key: Secret? = nil, warnings: [String] = []) {

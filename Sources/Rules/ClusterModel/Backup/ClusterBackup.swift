@@ -57,7 +57,9 @@ public struct ClusterBackup: Hashable, Sendable, Codable {
         rehearsals = state.rehearsals?.records.map(\.schedule)
         sites = state.sites.flatMap { $0.peers.isEmpty ? nil : $0.peers.values.sorted { $0.name < $1.name } }
         networks = state.machineNetworks.flatMap { $0.isEmpty ? nil : $0.values.sorted { $0.name < $1.name } }
-        backupPlans = state.backups.flatMap { $0.plans.isEmpty ? nil : $0.plans.values.map(\.plan).sorted { $0.name < $1.name } }
+        backupPlans = state.backups.flatMap {
+            $0.plans.isEmpty ? nil : $0.plans.values.map { state.addingS3Settings(to: $0.plan) }.sorted { $0.name < $1.name }
+        }
         users = (state.users ?? [:]).values.sorted { $0.name < $1.name }
     }
 }

@@ -109,6 +109,7 @@ public enum BackupChange: Hashable, Sendable, Codable {
         switch self {
         case .setPlan(let plan, _, nil): plan.level
         case .recordCheck(_, let check) where check.fallbacks != nil: ClusterState.protectionLevel
+        case .setRepository(_, let repository, _) where repository.s3 != nil: ClusterState.recoveryLevel
         case .setPlan, .setRepository, .removeRepository, .recordCheck: ClusterState.repositoryLevel
         case .setKey, .removePlan, .beginRun, .recordBackup, .recordConfiguration, .recordVerification, .endRestore, .endRun: 8
         }
