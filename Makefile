@@ -9,7 +9,7 @@ RELEASE = -c release --static-swift-stdlib
 # Where SwiftPM builds.
 BUILD = $(or $(SWIFTPM_BUILD_DIR),.build)
 
-.PHONY: help setup build build-tests check format lint test test-all test-hosts storm operation-storm site-storm site-soak simulate demo lab lab-down bench package repository docs
+.PHONY: help setup build build-tests check format lint test test-all test-backups test-hosts storm operation-storm site-storm site-soak simulate demo lab lab-down bench package repository docs
 
 help:
 	@echo "make setup    install missing Debian packages and create the system user (root)"
@@ -18,6 +18,7 @@ help:
 	@echo "make format   format the Swift sources"
 	@echo "make test     lint, build and run the standard tests, as CI does (root); ONLY=Migration selects tests, SLOWEST=30 lists the slowest"
 	@echo "make test-all run make test, plus the tests in Tests/extended.txt and every case of the fault matrices"
+	@echo "make test-backups run the backup tests with the restic of Debian 13 and an S3 server; ONLY=Restic selects tests"
 	@echo "make test-hosts test the packages of make package on emulated Debian hosts"
 	@echo "make storm    inject node, link and array faults while guests write to disk; MINUTES=20 sets the duration, SEED=1 the fault sequence"
 	@echo "make operation-storm run random commands concurrently, with faults, and verify all disks and copies; MINUTES=100, SEED=1"
@@ -60,7 +61,15 @@ test: $(if $(ONLY),,lint) build-tests
 
 test-all:
 	@Lab/setup.sh files
+	@Lab/setup.sh s3
 	@ALL=1 $(MAKE) test
+
+BACKUP_TESTS = Restic $(addprefix ClusterTests.,BackupMonthTests BackupTaskTests DisasterRecoveryTests \
+  ChangeTests/plans ChangeTests/runsAtOnce ChangeTests/runGoesOn ChangeTests/discardDuringBackup)
+test-backups: build-tests
+	@Lab/setup.sh files
+	@Lab/setup.sh s3
+	SWIFT=$(SWIFT) ALL=1 Lab/with-restic.sh trixie Lab/test.sh $(or $(ONLY),$(BACKUP_TESTS))
 
 test-hosts: setup
 	Lab/repository.sh

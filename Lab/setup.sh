@@ -1,7 +1,8 @@
 #!/bin/bash
-# setup.sh [bench|browser|files|package|node] - installs the Debian packages that building, testing and the lab need, and the system user that QEMU runs as.
+# setup.sh [bench|browser|files|s3|package|node] - installs the Debian packages that building, testing and the lab need, and the system user that QEMU runs as.
 # With `bench` also what the benchmarks compare with, with `browser` what the tests of the console need, with `files` what reads files in backups. With `package` only what builds the
 # programs and Debian packages of them, with `node` only what a node of the lab runs. Quick when there is nothing to do; safe to run again.
+# `s3` adds the servers of the S3 test: Tinyproxy, and MinIO from conda-forge, which needs micromamba.
 # Needs root, and a network when a package is missing.
 set -euo pipefail
 
@@ -34,6 +35,7 @@ case ${1:-} in
   bench) packages+=(libvirt-daemon-system libvirt-clients etcd-server etcd-client) ;;
   browser) packages+=(chromium chromium-driver python3-pip nodejs node-typescript oathtool) ;;
   files) packages+=(guestfish libguestfs-xfs linux-image-amd64) ;;
+  s3) packages+=(tinyproxy-bin) ;;
   package) packages=("${building[@]}" build-essential debhelper lintian python3 apt-utils gnupg) ;;
   node)
     packages=(
@@ -41,11 +43,18 @@ case ${1:-} in
       sg3-utils socat swtpm swtpm-tools udev
     )
     ;;
-  *) echo "make setup: \"$1\" is not known; the words are bench, browser, files, package and node" >&2; exit 64 ;;
+  *) echo "make setup: \"$1\" is not known; the words are bench, browser, files, s3, package and node" >&2; exit 64 ;;
 esac
 # These two are for systems in which nothing runs.
 case ${1:-} in package | node) runs=0 ;; *) runs=1 ;; esac
 die() { echo "make setup: $*" >&2; exit 1; }
+
+minio=/var/cache/apus-lab/minio
+if [ "${1:-}" = s3 ] && [ ! -x $minio/bin/minio ]; then
+  command -v micromamba >/dev/null || die "the S3 test needs MinIO; install micromamba, or copy the minio program to $minio/bin/minio"
+  timeout 600 micromamba create --yes --quiet --prefix $minio --override-channels --channel conda-forge minio-server ||
+    die "cannot install MinIO from conda-forge in $minio; check the network, and run this as root"
+fi
 
 missing=()
 for p in "${packages[@]}"; do

@@ -6,10 +6,7 @@ import Testing
 
 /// Goal: the whole life of a repository works on real SFTP and S3 servers.
 extension RepositoryTests {
-    private static let minio = (ProcessInfo.processInfo.environment["PATH"] ?? "").split(separator: ":").map { $0 + "/minio" }
-        .first { FileManager.default.isExecutableFile(atPath: String($0)) }.map { String($0) }
-
-    private func exercise(_ stage: Stage, rejection: String, create: () async throws -> Void) async throws {
+    func exercise(_ stage: Stage, rejection: String, create: () async throws -> Void) async throws {
         let missing = await #expect(throws: ResticError.self) { try await stage.repository.open() }
         #expect(missing?.kind == .noRepository, "\(missing.debugDescription)")
         try await create()
@@ -59,32 +56,6 @@ extension RepositoryTests {
                 // rclone ends a session without an exit status, which fails `restic init` only.
                 _ = try await shell("RESTIC_PASSWORD=oak restic -r \(folder)/served/apus init", local)
             }
-        }
-    }
-
-    @Test(
-        "an S3 server does the same, and a wrong secret key is explained",
-        .enabled(if: minio != nil, "The S3 test needs minio on the PATH."))
-    func s3() async throws {
-        try await withStage { local in
-            let (port, folder, program) = (Int.random(in: 20_000..<30_000), local.folder, try #require(Self.minio))
-            let settings = [
-                "MINIO_ROOT_USER=apus", "MINIO_ROOT_PASSWORD=fir-tree", "MINIO_BROWSER=off", "MINIO_UPDATE=off", "HOME=" + folder,
-            ]
-            let words = settings + [program, "server", "--address", "127.0.0.1:\(port)", folder + "/served"]
-            let server = Task { try await Subprocess.run(.name("env"), arguments: Arguments(words), output: .discarded) }
-            defer { server.cancel() }
-            _ = try await shell(
-                "for try in $(seq 150); do curl -sf 127.0.0.1:\(port)/minio/health/cluster && exit; sleep 0.2; done; exit 1", local)
-            func repository(_ secret: String) -> ResticRepository {
-                ResticRepository(
-                    location: "s3:http://127.0.0.1:\(port)/backups/apus", key: Secret("oak"),
-                    login: BackupLogin(user: "apus", password: Secret(secret)), cache: folder + "/cache")
-            }
-            try await exercise(
-                Stage(folder: folder, repository: repository("fir-tree"), stranger: repository("guessed-it")),
-                rejection: "rejected the login"
-            ) { try await repository("fir-tree").create() }
         }
     }
 }
