@@ -91,7 +91,7 @@ public final class NBDReader: Sendable {
 
     private func requireUnreleased(_ range: Range<UInt64>) throws(NBDReaderError) {
         let isReleased = releases.withLock { releases in
-            // A binary search, because `isDisjoint(with:)` visits every range.
+            // A binary search, because a large disk has many ranges.
             var candidates = releases.ranges.ranges[...]
             while !candidates.isEmpty {
                 let middle = candidates.startIndex + candidates.count / 2

@@ -117,6 +117,14 @@ struct ResticProgram: Sendable {
     }
 
     /// The status is nil if restic was stopped because it could not open the repository.
+    /// Disables the cache if its file system has less than 2 GiB free. The cache grows with the repository, and restic has no limit for it.
+    private var cacheOptions: [String] {
+        var usage = statvfs()
+        let parent = URL(filePath: cache).deletingLastPathComponent().path
+        guard statvfs(cache, &usage) == 0 || statvfs(parent, &usage) == 0 else { return [] }
+        return UInt64(usage.f_bavail) * UInt64(usage.f_frsize) < 2 << 30 ? ["--no-cache"] : []
+    }
+
     private typealias Ended = (status: Int32?, output: Data, errors: String)
 
     private func runOnce(_ arguments: [String], in place: String, _ limit: Duration?, _ process: ProcessProgress?) async throws -> Ended {
@@ -135,8 +143,9 @@ struct ResticProgram: Sendable {
         // What takes hours leaves guests ten times as much of the processor, and is not starved by them; what somebody waits for is quick.
         let isLong = ["backup", "prune", "check"].contains(arguments.first)
         let weight = ["-n", isLong ? "10" : "0", "ionice", "-c", "2", "-n", isLong ? "7" : "4"]
+        let options = backendOptions + cacheOptions
         // Programs inherit that this thread takes no signals.
-        let words = weight + ["env", "--default-signal=INT", "--chdir=" + place, "restic"] + backendOptions + arguments
+        let words = weight + ["env", "--default-signal=INT", "--chdir=" + place, "restic"] + options + arguments
         // Into files: when it is ended it still says so, and would die of a pipe that nobody reads before it has tidied up.
         let (output, errors) = (try ProgramOutput(), try ProgramOutput())
         // On SIGINT, restic removes its lock and its mounts.
