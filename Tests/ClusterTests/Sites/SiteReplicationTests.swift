@@ -164,7 +164,10 @@ struct SiteReplicationTests {
         _ = try await backup
         try await hq.waitForSpoolLease(false)
         try await hq.apus("backup restore web1 --as copy --stopped")
-        let journal = try await SiteJournal.read(VMName(unchecked: "copy"), at: hq)
+        // Reading a journal needs the original state directory, which the small file system hides at `hq`.
+        try await hq.apus("replica add copy --to dr --every 1h")
+        try await hq.apus("replica sync copy")
+        let journal = try await SiteJournal.read(VMName(unchecked: "copy"), at: guest.sites.dr)
         #expect(journal.good && journal.last >= before && journal.last <= after, "\(journal)")
     }
 
