@@ -54,6 +54,20 @@ struct RealQEMUTests {
         }
     }
 
+    @Test("Ordinary commands wait for a blocking command, and urgent ones time out")
+    func blockingCommand() async throws {
+        try await RealQEMU.run(["-machine", "none"]) { qemu in
+            kill(qemu.processID, SIGSTOP)
+            async let blocking: Void = qemu.client.executeBlocking(.queryMigrate, within: .seconds(60))
+            async let status = qemu.client.execute(.queryStatus)
+            let error = try await failure { () async throws(QMPError) in try await qemu.client.execute(.stop, within: .seconds(6)) }
+            kill(qemu.processID, SIGCONT)
+            #expect(error.isSilence)
+            try await blocking
+            _ = try await status
+        }
+    }
+
     @Test("A killed QEMU: whatever waits fails at once")
     func killedProcess() async throws {
         try await RealQEMU.run(["-machine", "none"]) { qemu in
