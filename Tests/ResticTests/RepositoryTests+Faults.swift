@@ -65,7 +65,7 @@ extension RepositoryTests {
             await #expect(throws: (any Error).self) { try await add(disk, to: stage, at: Self.night + 1) }
             // A service that dies cannot write this note.
             _ = try await shell(
-                #"restic forget $(restic snapshots --json | tr '{' '\n' | grep voids= | grep -o '"id":"[0-9a-f]*' | cut -c7-)"#, stage)
+                #"restic forget $(restic snapshots --json | sed 's/},{/\n/g' | grep voids= | grep -o '"id":"[0-9a-f]*' | cut -c7-)"#, stage)
             var verdicts: [Bool] = []
             for backup in try await stage.repository.backups() { verdicts.append(try await stage.repository.isComplete(backup)) }
             #expect(verdicts == [true, false])

@@ -26,9 +26,11 @@ struct ResticDiagnostics {
     /// The error that restic exited with.
     var fatalError: String? { lines.first { $0.hasPrefix("Fatal: ") }?.replacing("Fatal: ", with: "") }
 
-    /// The cause of the last request that restic retried.
-    var lastRetryCause: String? {
-        lines.reversed().lazy.compactMap { $0.firstMatch(of: #/returned error, retrying after \S+: (.+)/#).map { String($0.1) } }.first
+    /// The cause of the last request that failed.
+    var lastRequestError: String? {
+        lines.reversed().lazy.compactMap {
+            $0.firstMatch(of: #/\) (?:returned error, retrying after \S+|failed): (.+)/#).map { String($0.1) }
+        }.first
     }
 
     /// Whether three attempts to open the repository have failed.

@@ -32,7 +32,7 @@ public struct ResticError: Error, Hashable, CustomStringConvertible {
     init(_ status: Int32?, output: String, errors: String, location: String, proxy: String? = nil) {
         let diagnostics = ResticDiagnostics(errors)
         let lines = diagnostics.lines
-        let cause = status == nil ? diagnostics.lastRetryCause : diagnostics.fatalError
+        let cause = status == nil || status == 0 ? diagnostics.lastRequestError : diagnostics.fatalError
         let words = cause ?? lines.last ?? "no error message (exit code \(status ?? 1))"
         let isOpening = status == nil || errors.contains("Is there a repository at the following location")
         let backend = RepositoryLocation(location).kind

@@ -104,7 +104,8 @@ struct ResticProgram: Sendable {
     ) async throws -> Data {
         for attempt in 1... {
             let (status, output, errors) = try await runOnce(arguments, in: place, limit, process)
-            if status == 0 { return output }
+            // restic 0.18.0 exits with 0 when `forget` cannot delete a snapshot.
+            if status == 0, !errors.contains("unable to remove snapshot/") { return output }
             let error = ResticError(
                 status, output: String(decoding: output, as: UTF8.self), errors: errors, location: location, proxy: s3?.proxy)
             guard errors.contains("already locked"), attempt < Self.lockTries else { throw error }
@@ -179,7 +180,7 @@ struct ResticProgram: Sendable {
 
     /// restic 0.18 can retry a request for longer than the timeouts, so the error includes the cause of the last retry.
     private func timeout(_ summary: String, errors: ProgramOutput?) throws -> ResticError {
-        let cause = ResticDiagnostics(try errors?.redactedText() ?? "").lastRetryCause.map { " Last error: \($0)" } ?? ""
+        let cause = ResticDiagnostics(try errors?.redactedText() ?? "").lastRequestError.map { " Last error: \($0)" } ?? ""
         return ResticError("restic \(summary). Check the server that hosts \(location).\(cause)")
     }
 }
