@@ -1,4 +1,5 @@
 import Foundation
+import Processes
 
 /// Runs `body` with a directory that is on a disk, and that all members of a lab can access.
 func withTemporaryDirectory<Value>(_ body: (String) async throws -> Value) async throws -> Value {
