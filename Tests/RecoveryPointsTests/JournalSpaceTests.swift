@@ -89,6 +89,34 @@ import Testing
             }
         }
     }
+
+    @Test func largeDiskIsListedAndRevertedByItsData() async throws {
+        let size = RecoveryPointStore.blockByteCount
+        let (disk, pinned) = (SparseDisk(capacity: 2), UUID())
+        let replica = try await Replica(blockSize: size, blockCount: 1)
+        let store = replica.store
+        let (middle, last) = (disk.byteCount / 2 + UInt64(size), disk.byteCount - UInt64(size))
+        try await disk.write(filled(size, 1), at: last)
+        try await store.setDisks(["root": disk])
+        try await store.adopt(id: pinned, capturedAt: replica.now, metadata: Data(), isPinned: true, now: replica.now)
+        try await store.preservePinnedPoints()
+
+        try await store.beginCycle(now: replica.now)
+        try await store.write(filled(size, 2), to: "root", at: middle)
+        let found = try await store.dataRanges(of: "root", in: 0..<disk.byteCount)
+        let expected: [Range<UInt64>] = [middle..<middle + UInt64(size), last..<disk.byteCount]
+        #expect(found.ranges == expected && found.end == disk.byteCount)
+        try await store.zero("root", in: last..<disk.byteCount)
+        let newest = try await replica.commit()
+        for (point, start) in [(pinned, last), (newest, middle)] {
+            let runs = try await store.withPoint(point) { disks in await [disks["root"]?.run(at: 512), disks["root"]?.run(at: start)] }
+            #expect(runs == [ImageRun(isZero: true, end: start), ImageRun(isZero: false, end: start + UInt64(size))])
+        }
+
+        try await store.revert(to: pinned)
+        #expect(try await disk.read(at: middle, count: size).isAllZero)
+        #expect(try await Data(disk.read(at: last, count: size)) == Data(filled(size, 1)))
+    }
 }
 
 /// A thin disk of 4 TiB on a volume with space for a few blocks.

@@ -65,6 +65,15 @@ struct Replica {
         try await store.withPoint(point) { disks in
             var content: [String: Data] = [:]
             for (name, disk) in disks { content[name] = Data(try await disk.read(at: 0, count: Int(disk.byteCount))) }
+            // A reader that skips the reported holes must get the same content.
+            for (name, disk) in disks {
+                var offset: UInt64 = 0
+                while offset < disk.byteCount {
+                    let run = await disk.run(at: offset)
+                    if run.isZero { content[name]?.resetBytes(in: Int(offset)..<Int(run.end)) }
+                    offset = run.end
+                }
+            }
             return content
         }
     }

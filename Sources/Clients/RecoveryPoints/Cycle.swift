@@ -61,6 +61,24 @@ final class Cycle {
         return try await BlockHashes.of(range, blockSize: blockSize) { try await journal.reader.read($0, through: chain) { disk } }
     }
 
+    func dataRanges(of name: String, in range: Range<UInt64>) async throws -> (ranges: [Range<UInt64>], end: UInt64) {
+        let (disk, numbers) = try locate(name, offset: range.lowerBound, count: range.upperBound - range.lowerBound)
+        if recent[name, default: [:]].keys.contains(where: numbers.contains) { try await saveProgress() }
+        let allocation = BlockAllocation(journal: journal.reader, chain: [history.catalog.staged[name] ?? BlockMap()], disk: disk)
+        func offset(_ number: Int) -> UInt64 { min(UInt64(number * blockSize), range.upperBound) }
+        var (ranges, next, dataBytes) = ([Range<UInt64>](), numbers.lowerBound, 0)
+        // The limits bound the size of the result, and the metadata that one call reads.
+        while next < numbers.upperBound, ranges.count < 16_384, dataBytes < 16 << 30 {
+            let run = try await allocation.firstRun(in: next..<numbers.upperBound)
+            if !run.isZero {
+                ranges.append(offset(next)..<offset(run.end))
+                dataBytes += (run.end - next) * blockSize
+            }
+            next = run.end
+        }
+        return (ranges, offset(next))
+    }
+
     /// Makes the staged blocks durable, so that a later cycle can resume.
     func saveProgress() async throws {
         guard !recent.isEmpty else { return }

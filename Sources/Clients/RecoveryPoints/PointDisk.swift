@@ -20,9 +20,21 @@ struct PointDisk: ImageBytes {
         let (start, size) = (Int(offset), shared.blockSize)
         var bytes: [UInt8] = []
         for batch in (start / size..<(start + count + size - 1) / size).batches {
-            for (_, block) in try await blocks(batch).sorted(by: { $0.key < $1.key }) { bytes += block }
+            let blocks = try await consistently { try await self.blocks(batch, in: $0) }
+            for (_, block) in blocks.sorted(by: { $0.key < $1.key }) { bytes += block }
         }
         return Array(bytes[(start % size)...].prefix(count))
+    }
+
+    func run(at offset: UInt64) async -> ImageRun {
+        let (size, unknown) = (shared.blockSize, ImageRun(isZero: false, end: byteCount))
+        guard offset < byteCount else { return unknown }
+        // After an error the range counts as data. The read that follows reports the error.
+        let run = try? await consistently { snapshot in
+            try await shared.allocation(of: name, byteCount: byteCount, through: chain(in: snapshot), in: snapshot.journal)
+                .firstRun(in: Int(offset) / size..<(Int(byteCount) + size - 1) / size)
+        }
+        return run.map { ImageRun(isZero: $0.isZero, end: min(UInt64($0.end * size), byteCount)) } ?? unknown
     }
 
     func write(_ bytes: [UInt8], at offset: UInt64) async throws { throw Self.readOnly }
@@ -31,19 +43,22 @@ struct PointDisk: ImageBytes {
 
     private static let readOnly = RecoveryPointError.invalidRequest("a recovery point is read-only")
 
-    private func blocks(_ numbers: [Int]) async throws -> [Int: [UInt8]] {
+    private func consistently<Value: Sendable>(_ read: @Sendable (SharedState.Snapshot) async throws -> Value) async throws -> Value {
         for _ in 0..<3 {
             let snapshot = shared.snapshot
-            let result = await Result(of: { try await blocks(numbers, in: snapshot) })
+            let result = await Result(of: { try await read(snapshot) })
             if shared.snapshot.checkpoint.sequence == snapshot.checkpoint.sequence { return try result.get() }
         }
         // Frequent checkpoints must not starve the reader.
-        return try await writerGate.run { try await blocks(numbers, in: shared.snapshot) }
+        return try await writerGate.run { try await read(shared.snapshot) }
     }
 
     private func blocks(_ numbers: [Int], in snapshot: SharedState.Snapshot) async throws -> [Int: [UInt8]] {
+        try await snapshot.journal.read(numbers, through: chain(in: snapshot)) { try shared.disk(name, atLeast: byteCount) }
+    }
+
+    private func chain(in snapshot: SharedState.Snapshot) throws -> [BlockMap] {
         let catalog = snapshot.checkpoint.catalog
-        let chain = catalog.chain(from: try catalog.index(of: point), disk: name)
-        return try await snapshot.journal.read(numbers, through: chain) { try shared.disk(name, atLeast: byteCount) }
+        return catalog.chain(from: try catalog.index(of: point), disk: name)
     }
 }

@@ -26,7 +26,7 @@ final class PointHistory {
         let sizes = catalog.entries[index].point.diskByteCounts
         for (name, size) in sizes.sorted(by: { $0.key < $1.key }) where pending == .revert || catalog.staged[name] != nil {
             let disk = try shared.disk(name, atLeast: size)
-            try await read(catalog.chain(from: index, disk: name), of: name, byteCount: size, into: disk.write)
+            try await read(catalog.chain(from: index, disk: name), of: name, byteCount: size, for: disk, into: disk.write)
             if pending == .revert { try await disk.clear(from: size) }
             try await disk.bytes.synchronize()
         }
@@ -63,8 +63,9 @@ final class PointHistory {
     /// Verifies the blocks that a commit or revert will write, and allocates them on a thin disk. After its checkpoint, the operation
     /// cannot be undone, so damage and lack of space must be detected first.
     func prepareWrites(_ chain: [BlockMap], to name: String, byteCount: UInt64) async throws {
-        var reservation = BlockReservation(on: try shared.disk(name, atLeast: byteCount))
-        try await read(chain, of: name, byteCount: byteCount) { try await reservation?.add($0) }
+        let disk = try shared.disk(name, atLeast: byteCount)
+        var reservation = BlockReservation(on: disk)
+        try await read(chain, of: name, byteCount: byteCount, for: disk) { try await reservation?.add($0) }
         try await reservation?.finish()
     }
 
@@ -142,28 +143,18 @@ final class PointHistory {
         try await forEachPage(of: [changes], byteCount: size) { try await copy($1, inPage: $0, of: name, at: index, includingZeros: true) }
     }
 
-    /// Copies the next 64 MiB of a point's disk into its own map. Returns whether the map is complete.
+    /// Copies up to 64 MiB more of a point's disk into its own map. Returns whether the map is complete.
     func continueFullCopy(of name: String, at index: Int) async throws -> Bool {
         let map = catalog.entries[index].maps[name] ?? BlockMap()
         guard let size = catalog.entries[index].point.diskByteCounts[name], !map.isComplete else { return true }
         let (start, count, perPage) = (map.copiedBlockCount ?? 0, blockCount(size), journal.reader.blocksPerPage)
-        let pageEnd = min((start / perPage + 1) * perPage, count)
-        let isEmpty = try await isZero(start..<pageEnd, of: name, after: index)
-        let end = isEmpty ? pageEnd : min(start + perPage / 8, pageEnd)
-        if !isEmpty { try await copy(Array(start..<end), inPage: start / perPage, of: name, at: index, includingZeros: false) }
+        let chain = catalog.chain(from: index + 1, disk: name)
+        let allocation = try shared.allocation(of: name, byteCount: size, through: chain, in: journal.reader)
+        let (numbers, end) = try await allocation.nextBlocks(in: start..<count, limit: perPage / 8)
+        if !numbers.isEmpty { try await copy(numbers, inPage: start / perPage, of: name, at: index, includingZeros: false) }
         catalog.entries[index].maps[name, default: map].copiedBlockCount = end < count ? end : nil
         catalog.entries[index].maps[name]?.isComplete = end == count
         return end == count
-    }
-
-    /// Whether the later entries and the disk are known to have no data for some blocks of one page.
-    private func isZero(_ numbers: Range<Int>, of name: String, after index: Int) async throws -> Bool {
-        try Task.checkCancellation()
-        let chain = catalog.chain(from: index + 1, disk: name)
-        guard chain.allSatisfy({ $0.pages[numbers.lowerBound / journal.reader.blocksPerPage] == .absent }) else { return false }
-        if chain.last?.isComplete == true { return true }
-        let run = try await shared.disk(name, atLeast: 0).bytes.run(at: UInt64(numbers.lowerBound * shared.blockSize))
-        return run.isZero && run.end >= numbers.upperBound * shared.blockSize
     }
 
     private func copy(_ numbers: [Int], inPage page: Int, of name: String, at index: Int, includingZeros: Bool) async throws {
@@ -179,21 +170,34 @@ final class PointHistory {
         catalog.entries[index].maps[name] = try await journal.updating(map, with: copies)
     }
 
-    /// Reads and verifies all blocks that the maps contain.
-    func read(_ chain: [BlockMap], of name: String, byteCount: UInt64, into consume: ([Int: [UInt8]]) async throws -> Void) async throws {
-        try await forEachPage(of: chain, byteCount: byteCount) { _, numbers in
+    /// Reads and verifies the blocks that the maps replace on a target, in ascending order.
+    ///
+    /// A complete map replaces all blocks, so it skips those that are zero in the maps and on the target.
+    func read(
+        _ chain: [BlockMap], of name: String, byteCount: UInt64, for target: BlockDevice,
+        into consume: ([Int: [UInt8]]) async throws -> Void
+    ) async throws {
+        func read(_ numbers: [Int]) async throws {
             for batch in numbers.batches {
                 try Task.checkCancellation()
                 try await consume(journal.reader.read(batch, through: chain) { try shared.disk(name, atLeast: byteCount) })
             }
+        }
+        guard chain.last?.isComplete == true else { return try await forEachPage(of: chain, byteCount: byteCount) { try await read($1) } }
+        let allocation = BlockAllocation(journal: journal.reader, chain: chain, disk: target)
+        var remaining = 0..<blockCount(byteCount)
+        while !remaining.isEmpty {
+            let (numbers, end) = try await allocation.nextBlocks(in: remaining, limit: journal.reader.blocksPerPage)
+            try await read(numbers)
+            remaining = end..<remaining.upperBound
         }
     }
 
     /// Lists the blocks that any of the maps contains, one page at a time.
     private func forEachPage(of maps: [BlockMap], byteCount: UInt64, _ body: (Int, [Int]) async throws -> Void) async throws {
         let (count, perPage) = (blockCount(byteCount), journal.reader.blocksPerPage)
-        for page in 0..<(count + perPage - 1) / perPage {
-            var numbers = maps.contains(where: \.isComplete) ? Set(page * perPage..<(page + 1) * perPage) : []
+        for page in Set(maps.flatMap(\.pageNumbers)).sorted() where page * perPage < count {
+            var numbers: Set<Int> = []
             for map in maps where map.pages[page] != .absent {
                 numbers.formUnion(try await journal.reader.blockNumbers(in: map, page: page))
             }

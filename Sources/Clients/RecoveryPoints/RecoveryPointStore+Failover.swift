@@ -44,7 +44,9 @@ extension RecoveryPointStore {
                     throw RecoveryPointError.missingDisk(name, byteCount: size)
                 }
                 let target = BlockDevice(bytes: bytes, blockSize: self.shared.blockSize)
-                try await history.read(catalog.chain(from: index, disk: name), of: name, byteCount: size) { try await target.write($0) }
+                try await history.read(catalog.chain(from: index, disk: name), of: name, byteCount: size, for: target) {
+                    try await target.write($0)
+                }
                 try await target.clear(from: size)
                 try await bytes.synchronize()
             }

@@ -102,6 +102,12 @@ public final class RecoveryPointStore: Sendable {
         try await inCycle { try await $0.hashes(of: disk, in: range) }
     }
 
+    /// Lists the parts of a byte range that can contain data, including the writes of the cycle. All other bytes before `end` are zero.
+    /// If the range has much data, `end` is before its end.
+    public func dataRanges(of disk: String, in range: Range<UInt64>) async throws -> (ranges: [Range<UInt64>], end: UInt64) {
+        try await inCycle { try await $0.dataRanges(of: disk, in: range) }
+    }
+
     /// Writes entire blocks. Only the last block of a disk may be short. A later write replaces an earlier one.
     public func write(_ bytes: [UInt8], to disk: String, at offset: UInt64) async throws {
         try await inCycle { try await $0.write(bytes, to: disk, at: offset) }

@@ -38,6 +38,11 @@ final class SharedState: Sendable {
 
     func setDisks(_ disks: [String: any ImageBytes]) { state.withLock { $0.snapshot.disks = disks } }
 
+    /// Describes the content that a chain of maps and its disk provide.
+    func allocation(of name: String, byteCount: UInt64, through chain: [BlockMap], in journal: JournalReader) throws -> BlockAllocation {
+        BlockAllocation(journal: journal, chain: chain, disk: chain.last?.isComplete == true ? nil : try disk(name, atLeast: byteCount))
+    }
+
     func disk(_ name: String, atLeast byteCount: UInt64) throws -> BlockDevice {
         guard let disk = snapshot.disks[name], disk.byteCount >= byteCount else {
             throw RecoveryPointError.missingDisk(name, byteCount: byteCount)
