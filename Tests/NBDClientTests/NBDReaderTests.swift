@@ -5,13 +5,13 @@ import Testing
 
 /// The reader against `qemu-nbd`.
 @Suite("NBD reader") struct NBDReaderTests {
-    /// A sparse 3 GiB disk with the dirty bitmap `dirty`. Its first 64 KiB were written before the bitmap was added.
+    /// A sparse 4 TiB disk with the dirty bitmap `dirty`. Its first 64 KiB were written before the bitmap was added.
     private struct Export {
         let socket: String
         let server: pid_t
     }
 
-    private static let farOffset: UInt64 = 2 << 30
+    private static let farOffset: UInt64 = 3 << 40
 
     private func withExport(_ body: (Export) throws -> Void) async throws {
         let directory = NSTemporaryDirectory() + "apus-nbd-\(UUID().uuidString.prefix(8))"
@@ -19,7 +19,7 @@ import Testing
         defer { try? FileManager.default.removeItem(atPath: directory) }
         let script = """
             cd \(directory)
-            qemu-img create -q -f qcow2 disk 3G
+            qemu-img create -q -f qcow2 disk 4T
             qemu-io -c 'write -P 1 0 64k' disk
             qemu-img bitmap --add disk dirty
             qemu-io -c 'write -P 2 128k 64k' -c 'write -P 3 \(Self.farOffset) 128k' disk
@@ -43,7 +43,7 @@ import Testing
     func readsAndLists() async throws {
         try await withExport { export in
             let reader = try NBDReader(path: export.socket, export: "root", user: getuid(), bitmap: "dirty")
-            #expect(reader.byteCount == 3 << 30)
+            #expect(reader.byteCount == 4 << 40)
             let bytes = try read(reader, at: 65_534, count: 65_541)
             #expect(bytes == [1, 1] + [UInt8](repeating: 0, count: 65_536) + [2, 2, 2])
             try #require(reader.knowsChanges)

@@ -110,7 +110,7 @@ private struct GuestBytes: ImageBytes {
 
     func run(at offset: UInt64) async -> ImageRun {
         // After an error the range counts as data. The read that follows reports the error.
-        guard offset < byteCount, let extent = try? await client.firstExtent(at: offset, count: min(byteCount - offset, 1 << 30)),
+        guard offset < byteCount, let extent = try? await client.firstExtent(at: offset, count: byteCount - offset),
             extent.length > 0
         else { return ImageRun(isZero: false, end: byteCount) }
         return ImageRun(isZero: extent.isZero, end: offset + extent.length)

@@ -8,6 +8,8 @@ public actor NBDDisk {
 
     private let executor = ThreadExecutor(label: "nbd-disk")
     private var connection: Connection?
+    /// The end of the last query, if its entire range was zero.
+    private var holeEnd: UInt64?
 
     /// The thread on which libnbd blocks.
     public nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
@@ -52,8 +54,10 @@ public actor NBDDisk {
         }
     }
 
-    /// Returns the first extent of a range of less than 4 GiB, and whether the server knows that it contains only zeros.
+    /// Returns the first extent of a range, or a part of it, and whether the server knows that it contains only zeros.
     public func firstExtent(at offset: UInt64, count: UInt64) throws -> (length: UInt64, isZero: Bool) {
+        // A long query is cheap in a hole, but reads many tables in allocated space.
+        let count = min(count, offset == holeEnd ? Connection.largestQuery : 1 << 30)
         var extent: [UInt32] = [0, 0]
         try extent.withUnsafeMutableBytes { result in
             var receiver = nbd_extent_callback()
@@ -65,7 +69,9 @@ public actor NBDDisk {
             }
             try complete { nbd_aio_block_status($0, count, offset, receiver, nbd_completion_callback(), UInt32(LIBNBD_CMD_FLAG_REQ_ONE)) }
         }
-        return (min(UInt64(extent[0]), count), extent[1] & UInt32(LIBNBD_STATE_ZERO) != 0)
+        let (length, isZero) = (min(UInt64(extent[0]), count), extent[1] & UInt32(LIBNBD_STATE_ZERO) != 0)
+        holeEnd = isZero && length == count ? offset + length : nil
+        return (length, isZero)
     }
 
     /// Makes all completed writes durable.

@@ -118,16 +118,26 @@ public final class NBDReader: Sendable {
 
     private func ranges(in range: Range<UInt64>, context: String, flag: UInt32) throws(NBDReaderError) -> [Range<UInt64>] {
         try connection.withLock { (connection) throws(NBDReaderError) in
-            var (offset, found): (UInt64, [Range<UInt64>]) = (range.lowerBound, [])
-            while offset < range.upperBound {
-                let start = offset
-                for extent in try connection.extents(of: context, at: offset, count: min(range.upperBound - offset, 1 << 30)) {
-                    let end = min(offset + UInt64(extent.length), range.upperBound)
-                    if extent.flags & flag != 0, offset < end { found.append(offset..<end) }
-                    offset = end
-                }
-                guard offset > start else { throw NBDReaderError("the NBD server of the disk reported no block status") }
+            var found: [Range<UInt64>] = []
+            var pending = stride(from: range.lowerBound, to: range.upperBound, by: Int(Connection.largestQuery)).map {
+                $0..<min($0 + Connection.largestQuery, range.upperBound)
             }
+            while !pending.isEmpty {
+                // A large disk needs thousands of queries, so several share a round trip.
+                let parts = Array(pending.suffix(8))
+                pending.removeLast(parts.count)
+                for (part, extents) in zip(parts, try connection.extents(of: context, in: parts)) {
+                    var offset = part.lowerBound
+                    for extent in extents {
+                        let end = min(offset + UInt64(extent.length), part.upperBound)
+                        if extent.flags & flag != 0, offset < end { found.append(offset..<end) }
+                        offset = end
+                    }
+                    guard offset > part.lowerBound else { throw NBDReaderError("the NBD server of the disk reported no block status") }
+                    if offset < part.upperBound { pending.append(offset..<part.upperBound) }
+                }
+            }
+            found.sort { $0.lowerBound < $1.lowerBound }
             return found
         }
     }
@@ -137,10 +147,14 @@ public final class NBDReader: Sendable {
 ///
 /// ``NBDReader`` and ``NBDDisk`` serialize access to it.
 final class Connection: @unchecked Sendable {
+    /// The range of one block status query. Its length field has 32 bits.
+    static let largestQuery: UInt64 = 4_092 << 20
+
     /// nil after a timeout.
     private var handle: OpaquePointer?
     private let timeoutSeconds: Int
-    private var receivedExtents: [String: [(length: UInt32, flags: UInt32)]] = [:]
+    /// By context and offset.
+    private var receivedExtents: [String: [UInt64: [(length: UInt32, flags: UInt32)]]] = [:]
 
     init(timeoutSeconds: Int) throws(NBDReaderError) {
         self.timeoutSeconds = timeoutSeconds
@@ -190,19 +204,23 @@ final class Connection: @unchecked Sendable {
         }
     }
 
-    func extents(of context: String, at offset: UInt64, count: UInt64) throws(NBDReaderError) -> [(length: UInt32, flags: UInt32)] {
+    /// Returns the first extents of each range. A failure ends the connection.
+    func extents(of context: String, in ranges: [Range<UInt64>]) throws(NBDReaderError) -> [[(length: UInt32, flags: UInt32)]] {
         var receiver = nbd_extent_callback()
         receiver.user_data = Unmanaged.passUnretained(self).toOpaque()
-        receiver.callback = { connection, context, _, entries, entryCount, _ in
+        receiver.callback = { connection, context, offset, entries, entryCount, _ in
             guard let connection, let context, let entries else { return -1 }
             // Each extent is a length and a word of flags.
-            Unmanaged<Connection>.fromOpaque(connection).takeUnretainedValue().receivedExtents[String(cString: context)] =
+            Unmanaged<Connection>.fromOpaque(connection).takeUnretainedValue().receivedExtents[String(cString: context), default: [:]][
+                offset] =
                 (0..<entryCount / 2).map { (entries[2 * $0], entries[2 * $0 + 1]) }
             return 0
         }
         receivedExtents = [:]
-        try complete { nbd_aio_block_status($0, count, offset, receiver, nbd_completion_callback(), 0) }
-        return receivedExtents[context] ?? []
+        try complete(count: ranges.count) {
+            nbd_aio_block_status($0, UInt64(ranges[$1].count), ranges[$1].lowerBound, receiver, nbd_completion_callback(), 0)
+        }
+        return ranges.map { receivedExtents[context]?[$0.lowerBound] ?? [] }
     }
 
     private func poll() throws(NBDReaderError) {
