@@ -19,6 +19,11 @@ final class SiteConnection: Sendable {
     /// How long a peer that is alive may refuse to read.
     private static let sendTimeout = Duration.seconds(600)
 
+    /// Linux doubles this value. Its default of 4 MiB allows at most 84 MB/s at a round-trip time of 50 ms.
+    private static let sendBufferBytes: CInt = 32 << 20
+    /// The rest of the send buffer holds only data in transit, so a slow link builds no long queue.
+    private static let maxUnsentBytes: CInt = 512 << 10
+
     private let channel: any Channel
     private let handler: NIOLoopBound<FrameHandler>
     private let presented = PresentedChain()
@@ -72,8 +77,12 @@ final class SiteConnection: Sendable {
         channel.remoteAddress?.ipAddress.flatMap { SiteAddress(String($0.trimmingPrefix("::ffff:"))) }
     }
 
-    /// Lifts the size limit that applies to unauthenticated peers.
+    /// Lifts the size limits that apply to unauthenticated peers.
     func markAuthenticated(as site: SiteName) {
+        // Without CAP_NET_ADMIN, the second option fails, and the connection works with the default buffer.
+        channel.setOption(.tcpOption(.init(rawValue: TCP_NOTSENT_LOWAT)), value: Self.maxUnsentBytes).whenSuccess { [channel] in
+            _ = channel.setOption(.socketOption(.init(rawValue: SO_SNDBUFFORCE)), value: Self.sendBufferBytes)
+        }
         channel.eventLoop.execute { [handler] in
             handler.value.maxPayloadBytes = SiteChannel.maxMessageBytes
             handler.value.peer = "site \(site)"
