@@ -382,7 +382,8 @@ let package = Package(
             "NodeServiceTests",
             [
                 "ClusterAPI", "ClusterAdmin", "ClusterModel", "ClusterRules", "DataPath", "Membership", "NodeContext", "NodeHost",
-                "NodeIdentity", "NodeMonitoring", "NodeStorage", "NodeUsers", "SeededRandom", "VMBackup", "VMProcess", "VMReplication",
+                "NodeIdentity", "NodeMonitoring", "NodeStorage", "NodeUsers", "RecoveryPoints", "SeededRandom", "VMBackup", "VMProcess",
+                "VMReplication",
                 "VMRuntime", logging,
             ]),
         tests(

@@ -66,6 +66,9 @@ struct ReplicationSenderRuleTests {
         plan = CapturePlan(localBytes: 20 << 30, resumedBytes: 100 << 30)
         let resumed = plan.next(dirtyBytes: 100 << 30)
         #expect(resumed == .spool(isPaced: true))
+        plan = CapturePlan(localBytes: 20 << 30, resumedBytes: 5 << 20)
+        let backlog = [plan.next(dirtyBytes: 100 << 30), plan.next(dirtyBytes: 300 << 30)]
+        #expect(backlog == [.send, .spool(isPaced: true)])
     }
 
     @Test("Spools leave half of the free system disk and the reserve of a volume", arguments: UInt64(0)..<50)

@@ -19,7 +19,8 @@ struct ReplicaOffer: Sendable, Codable {
     var isFirstCopy: Bool?
 }
 
-/// A message from the sender after its offer was accepted. Only `hashes`, `checkpoint` and `commit` have a reply.
+/// A message from the sender after its offer was accepted. Only `dataRanges`, `hashes`, `checkpoint` and `commit` have a
+/// reply. The receiver processes the requests in order.
 enum ReplicaRequest: Sendable, Codable {
     /// The maximum size of one write before compression.
     static let writeLimit = 1 << 20
@@ -28,12 +29,16 @@ enum ReplicaRequest: Sendable, Codable {
 
     /// Starts a cycle that keeps the blocks of an interrupted one.
     case resume
+    /// Asks which parts of a range can contain data. Only for a receiver that reports a revision.
+    case dataRanges(disk: String, range: Range<UInt64>)
     case hashes(disk: String, range: Range<UInt64>)
     /// A binary message with a ``BlockPayload`` follows.
     case write(disk: String, offset: UInt64, count: Int)
     case zero(disk: String, range: Range<UInt64>)
     /// Makes the blocks of the cycle durable. Only for a receiver of level 19 or higher.
     case checkpoint(progress: CycleCheckpoint)
+    /// A checkpoint that the receiver stores only if the upload is interrupted. Only for a receiver that reports a revision.
+    case mark(progress: CycleCheckpoint)
     case commit(id: UUID, capturedAt: WallTime, isApplicationConsistent: Bool? = nil)
     case finish
 }
@@ -46,8 +51,11 @@ enum ReplicaReply: Sendable, Codable {
     case redirect(node: NodeName)
     /// The replica accepts changes against this point. Without a point, the sender must compare hashes.
     ///
-    /// From level 19 on, the receiver adds its protocol level, and the checkpoint of an interrupted cycle.
-    case ready(base: UUID?, level: Int? = nil, checkpoint: CycleCheckpoint? = nil)
+    /// From level 19 on, the receiver adds its protocol level, and the checkpoint of an interrupted cycle. Revision 1 adds the
+    /// requests `dataRanges` and `mark`.
+    case ready(base: UUID?, level: Int? = nil, checkpoint: CycleCheckpoint? = nil, revision: Int? = nil)
+    /// All other requested bytes before `end` are zero.
+    case dataRanges(ranges: [Range<UInt64>], end: UInt64)
     /// A ``BlockPayload`` with the concatenated hashes.
     case hashes(payload: Data)
     /// The point or checkpoint is durable.

@@ -21,6 +21,8 @@ final class ReplicaReceiver: SitePart {
     private let channel: SiteChannel
     /// Whether the receiver is processing a request, so that the sender may be waiting.
     private let isWorking = Mutex(true)
+    /// The sender's last mark in the current cycle, unless a checkpoint has replaced it.
+    private let mark = Mutex<CycleCheckpoint?>(nil)
 
     init(runtime: SiteRuntime, maker: MachineMaker, channel: SiteChannel) {
         (self.runtime, self.maker, self.channel) = (runtime, maker, channel)
@@ -79,7 +81,8 @@ final class ReplicaReceiver: SitePart {
         let checkpoint = try store.resumeToken.map { try JSONDecoder().decode(CycleCheckpoint.self, from: $0) }
         var hasCheckpoint = checkpoint != nil
         try await channel.send(
-            ReplicaReply.ready(base: hasShrunk ? nil : store.basePoint?.id, level: ClusterState.recoveryLevel, checkpoint: checkpoint))
+            ReplicaReply.ready(
+                base: hasShrunk ? nil : store.basePoint?.id, level: ClusterState.recoveryLevel, checkpoint: checkpoint, revision: 1))
         var isInCycle = false
         while true {
             isWorking.withLock { $0 = false }
@@ -98,6 +101,7 @@ final class ReplicaReceiver: SitePart {
                 try await perform(request, on: store)
                 continue
             }
+            mark.withLock { $0 = nil }
             try ReplicaAdmission.check(await disks.entry(), from: channel.site.id, generation: offer.generation)
             // A time in the future would hide the lag.
             let time = min(max(capturedAt.date, Date(timeIntervalSince1970: 0)), Date())
@@ -113,6 +117,9 @@ final class ReplicaReceiver: SitePart {
     /// The store validates disk names, ranges and alignment.
     private func perform(_ request: ReplicaRequest, on store: RecoveryPointStore) async throws {
         switch request {
+        case .dataRanges(let disk, let range):
+            let found = try await store.dataRanges(of: disk, in: range)
+            try await channel.send(ReplicaReply.dataRanges(ranges: found.ranges, end: found.end))
         case .hashes(let disk, let range) where range.upperBound - range.lowerBound <= ReplicaRequest.hashLimit:
             let hashes = try await store.hashes(of: disk, in: range).reduce(into: [UInt8]()) { $0 += $1 }
             try await channel.send(ReplicaReply.hashes(payload: Data(BlockPayload.encode(hashes))))
@@ -120,7 +127,9 @@ final class ReplicaReceiver: SitePart {
             let payload = try await channel.receiveBytes(within: Self.idleTimeout)
             try await store.write(BlockPayload.decode(payload, count: count), to: disk, at: offset)
         case .zero(let disk, let range): try await store.zero(disk, in: range)
+        case .mark(let progress): mark.withLock { $0 = progress }
         case .checkpoint(let progress):
+            mark.withLock { $0 = nil }
             try await store.saveCycle(resumeToken: JSONEncoder().encode(progress))
             try await channel.send(ReplicaReply.committed)
         case .hashes, .write: throw error(.invalid, "A replication request has an invalid size.")
@@ -130,7 +139,14 @@ final class ReplicaReceiver: SitePart {
 
     /// Keeps the blocks of an interrupted cycle for the next upload.
     private func saveProgress(in store: RecoveryPointStore) async {
-        do { try await toItsEnd { try await store.suspendCycle() } } catch {
+        let progress = mark.withLock { $0.take() }
+        do {
+            try await toItsEnd {
+                // After an error, the store has dropped the cycle and its unsaved blocks, and rejects the mark.
+                if let progress { try await store.saveCycle(resumeToken: JSONEncoder().encode(progress)) }
+                try await store.suspendCycle()
+            }
+        } catch {
             logger.info("failed to save an interrupted replication cycle", metadata: ["reason": "\(error)"])
         }
     }

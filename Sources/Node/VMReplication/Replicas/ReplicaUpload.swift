@@ -11,11 +11,31 @@ import Synchronization
 
 /// The sending end of the replication service: a connection to the node that stores the replica of one VM.
 ///
-/// Writes do not wait for a reply. An upload can carry several cycles, and cannot be used after an error.
-final class ReplicaUpload: Sendable {
+/// Requests do not wait for the replies to earlier ones (decision 0078). An upload can carry several cycles, and cannot be used
+/// after an error.
+final class ReplicaUpload: ComparedReplica {
+    /// Waits for the reply to a request. Call it at most once.
+    typealias Pending<Value> = @Sendable () async throws -> Value
+
+    /// Consecutive blocks that are ready to be sent in one message.
+    struct Write: Sendable {
+        var range: Range<UInt64>
+        /// A ``BlockPayload``; nil for zeros.
+        var payload: [UInt8]?
+    }
+
+    private struct ExpectedReply {
+        /// The checkpoint that the reply confirms.
+        let checkpoint: CycleCheckpoint?
+        let result = Inbox<Result<ReplicaReply, any Error>>()
+    }
+
     private struct State {
         var basePoint: UUID?
         var level: Int?
+        var revision = 0
+        /// Why no more replies can be received.
+        var failure: (any Error)?
         var checkpoint: CycleCheckpoint?
         var sentBytes: UInt64 = 0
         /// When the bandwidth limit allows the next write.
@@ -27,6 +47,8 @@ final class ReplicaUpload: Sendable {
     private let state = Mutex(State())
     /// Keeps the messages of concurrent calls together.
     private let gate = SerialGate()
+    /// In the order of the requests.
+    private let expectedReplies = Inbox<ExpectedReply>()
 
     private init(_ channel: SiteChannel, bytesPerSecond: UInt64?) { (self.channel, self.bytesPerSecond) = (channel, bytesPerSecond) }
 
@@ -49,14 +71,17 @@ final class ReplicaUpload: Sendable {
             ) { channel in
                 try channel.requireSupport(for: offer.definition)
                 let upload = ReplicaUpload(channel, bytesPerSecond: replication.settings.bytesPerSecond)
-                switch try await upload.call(offer) {
+                try await channel.send(offer)
+                switch try await upload.nextReply() {
                 case .redirect(let next):
                     owner = next
                     return nil
-                case .ready(let base, let level, let checkpoint):
-                    upload.state.withLock { ($0.basePoint, $0.level, $0.checkpoint) = (base, level, checkpoint) }
+                case .ready(let base, let level, let checkpoint, let revision):
+                    upload.state.withLock {
+                        ($0.basePoint, $0.level, $0.checkpoint, $0.revision) = (base, level, checkpoint, revision ?? 0)
+                    }
                     if offer.isFirstCopy == true { try await upload.beginFirstCopy(of: offer.definition, environment) }
-                    let value = try await body(upload)
+                    let value = try await upload.receivingReplies(during: body)
                     // All commits are durable, and a promotion may have closed the channel already.
                     try? await channel.send(ReplicaRequest.finish)
                     return .some(value)
@@ -89,39 +114,40 @@ final class ReplicaUpload: Sendable {
     /// Starts a cycle in which the receiver keeps the blocks of an interrupted one.
     func keepReceivedBlocks() async throws { try await send(.resume) }
 
-    /// Waits until the writes of this cycle are durable with a checkpoint. It does nothing if the receiver is older.
+    /// Asks the receiver to make the writes of this cycle durable with a checkpoint. It does nothing if the receiver is older.
     func save(_ checkpoint: CycleCheckpoint) async throws {
-        guard isCurrentVersion else { return }
-        guard case .committed = try await call(ReplicaRequest.checkpoint(progress: checkpoint)) else { throw unexpectedReply }
-        state.withLock { $0.checkpoint = checkpoint }
+        if isCurrentVersion { _ = try await request(.checkpoint(progress: checkpoint), confirming: checkpoint) }
     }
 
-    /// The hash of each block in a byte range of the replica.
-    func hashes(of disk: String, in range: Range<UInt64>) async throws -> [BlockHash] {
+    /// Sends a checkpoint that the receiver stores if the connection ends. It does nothing if the receiver is older.
+    func mark(_ checkpoint: CycleCheckpoint) async throws {
+        if state.withLock({ $0.revision >= 1 }) { try await send(.mark(progress: checkpoint)) }
+    }
+
+    func dataRanges(of disk: String, in range: Range<UInt64>) async throws -> (ranges: [Range<UInt64>], end: UInt64) {
+        guard state.withLock({ $0.revision >= 1 }) else { return ([range], range.upperBound) }
+        guard case .dataRanges(let ranges, let end) = try await request(.dataRanges(disk: disk, range: range))(), end > range.lowerBound,
+            end == range.upperBound || end < range.upperBound && end.isMultiple(of: UInt64(RecoveryPointStore.blockByteCount))
+        else { throw unexpectedReply }
+        return (ranges, end)
+    }
+
+    func requestHashes(of disk: String, in range: Range<UInt64>) async throws -> Pending<[BlockHash]> {
         let (block, hashSize) = (RecoveryPointStore.blockByteCount, 32)
-        var hashes: [BlockHash] = []
-        for start in stride(from: range.lowerBound, to: range.upperBound, by: Int(ReplicaRequest.hashLimit)) {
-            let part = start..<min(start + ReplicaRequest.hashLimit, range.upperBound)
-            guard case .hashes(let payload) = try await call(ReplicaRequest.hashes(disk: disk, range: part)) else { throw unexpectedReply }
-            let bytes = try BlockPayload.decode(Array(payload), count: (part.count + block - 1) / block * hashSize)
-            hashes += stride(from: 0, to: bytes.count, by: hashSize).map { Array(bytes[$0..<$0 + hashSize]) }
+        let reply = try await request(.hashes(disk: disk, range: range))
+        return {
+            guard case .hashes(let payload) = try await reply() else { throw self.unexpectedReply }
+            let bytes = try BlockPayload.decode(Array(payload), count: (range.count + block - 1) / block * hashSize)
+            return stride(from: 0, to: bytes.count, by: hashSize).map { Array(bytes[$0..<$0 + hashSize]) }
         }
-        return hashes
     }
 
     /// Sends entire blocks. A later write of a block replaces an earlier one.
-    func write(_ bytes: [UInt8], to disk: String, at offset: UInt64) async throws {
-        for run in Self.runs(in: bytes) {
-            let start = offset + UInt64(run.range.lowerBound)
-            if run.isZero {
-                try await zero(disk, in: start..<start + UInt64(run.range.count))
-                continue
-            }
-            let payload = BlockPayload.encode(Array(bytes[run.range]))
-            try await throttle(payload.count)
-            try await send(.write(disk: disk, offset: start, count: run.range.count), payload: payload)
-            state.withLock { $0.sentBytes += UInt64(payload.count) }
-        }
+    func send(_ write: Write, to disk: String) async throws {
+        guard let payload = write.payload else { return try await zero(disk, in: write.range) }
+        try await throttle(payload.count)
+        try await send(.write(disk: disk, offset: write.range.lowerBound, count: write.range.count), payload: payload)
+        state.withLock { $0.sentBytes += UInt64(payload.count) }
     }
 
     /// Fills entire blocks with zeros.
@@ -130,8 +156,26 @@ final class ReplicaUpload: Sendable {
     /// Turns the writes since the last commit into a recovery point, and waits until it is durable.
     func commit(id: UUID, capturedAt: Date, isApplicationConsistent: Bool = false) async throws {
         let request = ReplicaRequest.commit(id: id, capturedAt: WallTime(capturedAt), isApplicationConsistent: isApplicationConsistent)
-        guard case .committed = try await call(request) else { throw unexpectedReply }
+        guard case .committed = try await self.request(request)() else { throw unexpectedReply }
         state.withLock { ($0.basePoint, $0.checkpoint) = (id, nil) }
+    }
+
+    /// Compresses entire blocks.
+    static func writes(of bytes: [UInt8], at offset: UInt64) -> [Write] {
+        runs(in: bytes).map { run in
+            Write(
+                range: offset + UInt64(run.range.lowerBound)..<offset + UInt64(run.range.upperBound),
+                payload: run.isZero ? nil : BlockPayload.encode(Array(bytes[run.range])))
+        }
+    }
+
+    /// Compresses the blocks that do not have the given hashes.
+    static func writes(of bytes: [UInt8], at offset: UInt64, differingFrom hashes: [BlockHash]) -> [Write] {
+        let size = RecoveryPointStore.blockByteCount
+        return BlockHashes.differences(of: bytes, from: hashes).ranges.flatMap { blocks in
+            let range = blocks.lowerBound * size..<min(blocks.upperBound * size, bytes.count)
+            return writes(of: Array(bytes[range]), at: offset + UInt64(range.lowerBound))
+        }
     }
 
     /// Splits data into runs of zero blocks and of other blocks that each fit into one message.
@@ -159,24 +203,60 @@ final class ReplicaUpload: Sendable {
         try await Task.sleep(until: due, clock: .continuous)
     }
 
-    private func send(_ request: ReplicaRequest, payload: [UInt8]? = nil) async throws {
+    private func send(_ request: ReplicaRequest, payload: [UInt8]? = nil, expecting reply: ExpectedReply? = nil) async throws {
         try await gate.run { () async throws in
+            if let failure = state.withLock({ $0.failure }) { throw failure }
             try await channel.send(request)
             if let payload { try await channel.send(bytes: payload) }
+            if let reply { expectedReplies.put(reply) }
         }
     }
 
-    private func call(_ request: some Encodable & Sendable) async throws -> ReplicaReply {
-        try await gate.run { () async throws in
-            try await channel.send(request)
-            // Zeroing or updating a disk of many terabytes takes hours.
-            let end = ContinuousClock.now + .seconds(24 * 3_600)
-            while ContinuousClock.now < end {
-                let reply = try await channel.receive(ReplicaReply.self, within: .seconds(60))
-                guard case .working = reply else { return reply }
-            }
-            throw APIError(.timeout, "Site \(channel.site.name) did not complete a request within 24 hours. Check its storage.")
+    private func request(_ request: ReplicaRequest, confirming checkpoint: CycleCheckpoint? = nil) async throws -> Pending<ReplicaReply> {
+        let reply = ExpectedReply(checkpoint: checkpoint)
+        try await send(request, expecting: reply)
+        return {
+            for await result in reply.result { return try result.get() }
+            throw CancellationError()
         }
+    }
+
+    private nonisolated(nonsending) func receivingReplies<Value: Sendable>(
+        during body: nonisolated(nonsending) (ReplicaUpload) async throws -> Value
+    ) async throws -> Value {
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            group.addTask { await self.receiveReplies() }
+            defer { group.cancelAll() }
+            return try await body(self)
+        }
+    }
+
+    /// Reads replies even if nothing waits for them. Otherwise, both sites could block while they send.
+    private func receiveReplies() async {
+        for await expected in expectedReplies {
+            do {
+                if let failure = state.withLock({ $0.failure }) { throw failure }
+                let reply = try await nextReply()
+                if let checkpoint = expected.checkpoint {
+                    guard case .committed = reply else { throw unexpectedReply }
+                    state.withLock { $0.checkpoint = checkpoint }
+                }
+                expected.result.put(.success(reply))
+            } catch {
+                state.withLock { $0.failure = error }
+                expected.result.put(.failure(error))
+            }
+        }
+    }
+
+    private func nextReply() async throws -> ReplicaReply {
+        // Zeroing or updating a disk of many terabytes takes hours.
+        let end = ContinuousClock.now + .seconds(24 * 3_600)
+        while ContinuousClock.now < end {
+            let reply = try await channel.receive(ReplicaReply.self, within: .seconds(60))
+            guard case .working = reply else { return reply }
+        }
+        throw APIError(.timeout, "Site \(channel.site.name) did not complete a request within 24 hours. Check its storage.")
     }
 
     private var unexpectedReply: APIError {

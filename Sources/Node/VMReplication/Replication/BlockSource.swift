@@ -84,6 +84,7 @@ struct StoredDisk: BlockSource {
             if run.isZero { zeros.append(offset..<min(run.end, range.upperBound)) }
             offset = run.end
         }
+        try await validate()
         return zeros
     }
 }

@@ -8,11 +8,8 @@ import VMRuntime
 actor BlockTransfer {
     private static let blockBytes = RecoveryPointStore.blockByteCount
     private static let chunkBytes = 1 << 20
-    /// The range whose hashes one request fetches.
-    private static let windowBytes = 64 << 20
-    /// The work that an interruption loses.
+    /// The work that a failure of the receiving node loses.
     private static let checkpointInterval = Duration.seconds(10)
-    private static let zeroHashes = Array(repeating: BlockHashes.zero, count: chunkBytes / blockBytes)
 
     private let upload: ReplicaUpload
     private let meter: ReplicationMeter
@@ -82,11 +79,8 @@ actor BlockTransfer {
         meter.begin(
             upload.basePoint == nil ? "copying disks" : needsComparison ? "comparing disks" : "sending changes", totalBytes: pendingBytes)
         for (name, disk) in disks {
-            while let window = unverified.first(of: name, limit: Self.windowBytes) { try await compare(window, of: name, disk) }
-            try await readChanges(of: name, from: disk) { bytes, offset in
-                try await self.saveProgressIfDue()
-                try await self.write(bytes, to: name, at: offset)
-            }
+            for range in unverified[name] { try await compare(range, of: name, disk) }
+            try await send(changed, of: name, reading: disk.read) { changed.remove(upTo: $0, of: name) }
         }
     }
 
@@ -107,7 +101,8 @@ actor BlockTransfer {
     func send(firmware bytes: [UInt8]?) async throws {
         guard let bytes else { return }
         let name = VirtualMachine.firmwareVariablesName
-        try await write(bytes, to: name, at: 0, unlessIn: upload.hashes(of: name, in: 0..<UInt64(bytes.count)))
+        let hashes = try await upload.requestHashes(of: name, in: 0..<UInt64(bytes.count))()
+        try await send(ReplicaUpload.writes(of: bytes, at: 0, differingFrom: hashes), to: name)
     }
 
     /// Sends the spooled blocks, and completes the recovery point.
@@ -116,11 +111,12 @@ actor BlockTransfer {
         meter.begin("sending changes", totalBytes: spooled.byteCount)
         beginPass(cycle.point)
         for name in diskNames {
-            while let chunk = spooled.first(of: name, limit: Self.chunkBytes) {
-                try await saveProgressIfDue()
-                try await write(buffer.read(name, at: chunk.lowerBound, count: chunk.count), to: name, at: chunk.lowerBound)
-                spooled.remove(upTo: chunk.upperBound, of: name)
-                meter.advance(by: chunk.count)
+            try await send(spooled, of: name) { [buffer] ranges in
+                var content: [[UInt8]] = []
+                for range in ranges { content.append(try await buffer.read(name, at: range.lowerBound, count: range.count)) }
+                return content
+            } didSend: {
+                spooled.remove(upTo: $0, of: name)
             }
         }
         // The kernel discards the pages of a closed file instead of writing them.
@@ -137,11 +133,10 @@ actor BlockTransfer {
         return true
     }
 
-    private func saveProgressIfDue() async throws {
-        guard beginContactIfDue(), var checkpoint = pass else { return }
+    private func reportProgress() async throws {
+        guard var checkpoint = pass else { return }
         for name in diskNames { checkpoint.offsets[name] = firstUnsentOffset(of: name) }
-        try await upload.save(checkpoint)
-        lastContact = .now
+        if beginContactIfDue() { try await upload.save(checkpoint) } else { try await upload.mark(checkpoint) }
     }
 
     /// Reads in batches, because scattered blocks would otherwise each wait for a round trip to the storage.
@@ -157,33 +152,47 @@ actor BlockTransfer {
         }
     }
 
-    private func compare(_ window: Range<UInt64>, of name: String, _ disk: any BlockSource) async throws {
-        var remote = try await upload.hashes(of: name, in: window)[...]
-        let zeros = RangeSet(try await disk.zeroRanges(in: window)).ranges
-        for start in stride(from: window.lowerBound, to: window.upperBound, by: Self.chunkBytes) {
-            let chunk = start..<min(start + UInt64(Self.chunkBytes), window.upperBound)
-            let hashes = Array(remote.prefix(Self.zeroHashes.count))
-            remote = remote.dropFirst(hashes.count)
-            if !(zeros.contains { chunk.clamped(to: $0) == chunk } && hashes == Self.zeroHashes) {
-                try await write(disk.read([chunk])[0], to: name, at: start, unlessIn: hashes)
-            }
-            unverified.remove(upTo: chunk.upperBound, of: name)
-            try await saveProgressIfDue()
-            meter.advance(by: chunk.count)
+    private func compare(_ range: Range<UInt64>, of name: String, _ disk: any BlockSource) async throws {
+        let comparison = DiskComparison(range, of: name, disk, with: upload)
+        try await TransferBatch.run {
+            try await comparison.next()
+        } send: { writes, end in
+            try await send(writes, to: name)
+            markVerified(range.lowerBound..<end, of: name)
+            try await reportProgress()
+        }
+        markVerified(range, of: name)
+    }
+
+    private func markVerified(_ range: Range<UInt64>, of name: String) {
+        meter.advance(by: unverified.first(of: name, limit: range.count)?.clamped(to: range).count ?? 0)
+        unverified.remove(upTo: range.upperBound, of: name)
+    }
+
+    /// Sends ranges without a comparison.
+    private func send(
+        _ ranges: DiskRanges, of name: String, reading read: @escaping @Sendable ([Range<UInt64>]) async throws -> [[UInt8]],
+        didSend: (_ end: UInt64) -> Void
+    ) async throws {
+        var unread = ranges
+        try await TransferBatch.run {
+            let batch = unread.prefix(of: name, limit: Self.chunkBytes)
+            guard let end = batch.last?.upperBound else { return nil }
+            unread.remove(upTo: end, of: name)
+            return TransferBatch(end: end) { zip(batch, try await read(batch)).flatMap { ReplicaUpload.writes(of: $1, at: $0.lowerBound) } }
+        } send: { writes, end in
+            try await send(writes, to: name)
+            didSend(end)
+            meter.advance(by: writes.reduce(0) { $0 + $1.range.count })
+            try await reportProgress()
         }
     }
 
-    /// Writes the blocks whose hashes differ from those of the replica.
-    private func write(_ bytes: [UInt8], to name: String, at offset: UInt64, unlessIn remote: [BlockHash]) async throws {
-        for blocks in BlockHashes.differences(of: bytes, from: remote).ranges {
-            let range = blocks.lowerBound * Self.blockBytes..<min(blocks.upperBound * Self.blockBytes, bytes.count)
-            try await write(Array(bytes[range]), to: name, at: offset + UInt64(range.lowerBound))
+    private func send(_ writes: [ReplicaUpload.Write], to name: String) async throws {
+        for write in writes {
+            try await upload.send(write, to: name)
+            count(changedBytes: write.range.count)
         }
-    }
-
-    private func write(_ bytes: [UInt8], to name: String, at offset: UInt64) async throws {
-        try await upload.write(bytes, to: name, at: offset)
-        count(changedBytes: bytes.count)
     }
 
     private func count(changedBytes: Int) {

@@ -32,9 +32,11 @@ public struct CapturePlan: Hashable, Sendable {
     /// Returns the next pass. `send` never follows another kind, because the spool is sent last and would overwrite newer blocks.
     public mutating func next(dirtyBytes: UInt64) -> Pass {
         let isShrinking = dirtyBytes < lastBytes - lastBytes / 4
+        // The backlog of a long outage can be much larger than the pass that the outage interrupted.
+        let isBacklog = last == nil && dirtyBytes / 2 > lastBytes
         let pass: Pass =
             switch last {
-            case nil, .send: dirtyBytes > spoolBytes && isShrinking ? .send : .spool(isPaced: true)
+            case nil, .send: dirtyBytes > spoolBytes && (isShrinking || isBacklog) ? .send : .spool(isPaced: true)
             case .spool(let isPaced) where dirtyBytes > Self.snapshotBytes && (isShrinking || isPaced):
                 .spool(isPaced: isPaced && isShrinking)
             case .spool, .snapshot: .snapshot
