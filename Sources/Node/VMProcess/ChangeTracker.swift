@@ -151,7 +151,7 @@ package struct ChangeTracker: Sendable {
     @discardableResult
     package func keep(only points: Set<UUID>) async throws -> [Bitmap] {
         // QEMU cannot remove a bitmap that is exported.
-        try await local.clearAwayCopies()
+        try await local.revokeExports(of: consumer)
         var kept: [Bitmap] = []
         for bitmap in try await bitmaps() {
             if points.contains(bitmap.point), bitmap.isRecording, nodes[bitmap.disk] == bitmap.node {

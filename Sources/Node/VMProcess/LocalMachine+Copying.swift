@@ -21,6 +21,8 @@ import QMP
 /// `blockdev-backup` has a filter of its own, which fails the guest's write instead; here it stands above the view, where nobody writes.
 ///
 /// For a program that reads the disk in an order of its own there is no job: QEMU shows the view at a socket.
+///
+/// A replication pass puts a second set of these nodes above the first (decision 0076).
 extension LocalMachine {
     /// How many seconds the guest waits at most, once for each copy. More than 4 would be less: QEMU 7.2 keeps them as nanoseconds in 32 bits
     /// (block/copy-before-write.c, `cbw_timeout_ns`), so that 5 are 0.7.
@@ -29,12 +31,19 @@ extension LocalMachine {
     private static let maximumZeroBytes: Int64 = 1 << 20
 
     /// The nodes of QEMU's block layer that a copy of a disk consists of.
-    private struct DiskCopy: Hashable, Sendable {
+    struct DiskCopy: Hashable, Sendable {
         static let prefix = "copy-"
+        static let passPrefix = "pass-"
         /// The disk, and the device that shows it to the guest.
         var disk: String
+        /// Whether the nodes belong to a replication pass.
+        var isPass = false
+        /// Whether the nodes of a backup or clone are below these.
+        var isStacked = false
+        /// The node that the device uses without this copy.
+        var base: String { isStacked ? Self(disk: disk).limiter : disk }
         /// Where it is copied to, and the job.
-        var target: String { Self.prefix + disk }
+        var target: String { (isPass ? Self.passPrefix : Self.prefix) + disk }
         /// Must be above `top`: once the filter has a parent, it blocks other writers to the disk.
         var limiter: String { target + "-limiter" }
         /// Stands between device and disk only because it can be put onto something else, for several disks at one moment.
@@ -55,7 +64,7 @@ extension LocalMachine {
         }
         var filterOptions: [String: QMPValue] {
             [
-                "driver": "copy-before-write", "node-name": .string(filter), "file": .string(disk), "target": .string(target),
+                "driver": "copy-before-write", "node-name": .string(filter), "file": .string(base), "target": .string(target),
                 "on-cbw-error": "break-snapshot", "cbw-timeout": .integer(LocalMachine.patience), "discard": "unmap",
             ]
         }
@@ -73,10 +82,8 @@ extension LocalMachine {
     ///   - progress: From 0 to 1.
     package func copyDisks(to targets: [String: DiskAttachment], thin: Set<String> = [], progress: @Sendable (Double) -> Void) async throws
     {
-        try await clearAwayCopies()
-        note(.endOfCopies, isMet: false)
         do {
-            let copies = try await copyGate.run { () async throws in
+            let copies = try await beginCopy(exportID: nil) { () async throws in
                 let copies = try await self.prepareCopies(in: targets, thin: thin)
                 try await self.keepDisks(copies)
                 if !copies.isEmpty { try await self.monitor.execute(.backUp(copies.map { ($0.view, $0.target) })) }
@@ -107,46 +114,54 @@ extension LocalMachine {
     package func beginExport(
         _ id: UUID, bitmaps: [String: String], keepingOld targets: [String: DiskAttachment] = [:], freezes: Bool = false
     ) async throws -> String? {
-        try await prepareExport(id, keepingOld: targets)
-        return try await completeExport(id, bitmaps: bitmaps, keepingOld: targets, freezes: freezes)
+        try await beginCopy(exportID: id) { () async throws -> String? in
+            try await self.monitor.execute(.nbdServerStart(path: self.exportSocket))
+            let copies = try await self.prepareCopies(in: targets, thin: [])
+            return try await self.exportDisks(through: copies, isPass: false, bitmaps: bitmaps, freezes: freezes)
+        }
     }
 
-    /// The first half of ``beginExport(_:bitmaps:keepingOld:freezes:)``. The caller must exclude other operations on the VM.
-    package func prepareExport(_ id: UUID, keepingOld targets: [String: DiskAttachment]) async throws {
-        try await clearAwayCopies()
+    /// Removes earlier copies and the replication pass, and runs the setup of a backup or clone.
+    private nonisolated func beginCopy<Value: Sendable>(
+        exportID id: UUID?, _ setUp: @escaping @Sendable () async throws -> Value
+    ) async throws -> Value {
+        try await setupGate.run { () async throws -> Value in
+            // A canceled copy has lost the operation lock, and must not remove its successor.
+            try Task.checkCancellation()
+            try await self.clearAwayCopies()
+            return try await self.copyGate.run { () async throws -> Value in try await self.activateCopy(exportID: id, setUp) }
+        }
+    }
+
+    private func activateCopy<Value: Sendable>(exportID id: UUID?, _ setUp: @Sendable () async throws -> Value) async throws -> Value {
         note(.endOfCopies, isMet: false)
         exportID = id
-        try await copyGate.run { () async throws in
-            try await self.monitor.execute(.nbdServerStart(path: self.exportSocket))
-            _ = try await self.prepareCopies(in: targets, thin: [])
-        }
+        let value = try await setUp()
+        isCopyActive = true
+        return value
     }
 
-    /// The second half. It needs no operation lock: it fails if the export was revoked, and a revocation waits for the thaw.
-    package func completeExport(
-        _ id: UUID, bitmaps: [String: String], keepingOld targets: [String: DiskAttachment], freezes: Bool
-    ) async throws -> String? {
-        try await copyGate.run { () async throws -> String? in
-            guard await self.exportID == id else { throw CopyFailure(reason: "another operation canceled the copy") }
-            let copies = ChangeTracker(self).nodes.filter { targets[$0.key] != nil }.values.sorted().map { DiskCopy(disk: $0) }
-            var unfrozen: String?
-            if freezes { unfrozen = try await self.frozen { try await self.keepDisks(copies) } } else { try await self.keepDisks(copies) }
-            let definition = self.machine.definition
-            for (disk, port) in zip(definition.disks, definition.diskPorts) {
-                let copy = DiskCopy(disk: MachineDevice.diskID(port))
-                let bitmap = bitmaps[disk.name]
-                if let bitmap { try await self.monitor.execute(.bitmapDisable(bitmap, of: copy.disk)) }
-                try await self.monitor.execute(
-                    .blockExportAdd(
-                        id: copy.view, nodeName: targets[disk.name] == nil ? copy.disk : copy.view, name: disk.name,
-                        writable: targets[disk.name] != nil,
-                        bitmap: bitmap.map { (copy.disk, $0) }))
-            }
-            return unfrozen
+    /// Activates the snapshot of `copies`, and exports all disks. The caller must be inside ``copyGate``.
+    ///
+    /// - Returns: The reason if a requested freeze did not succeed.
+    func exportDisks(through copies: [DiskCopy], isPass: Bool, bitmaps: [String: String], freezes: Bool) async throws -> String? {
+        var unfrozen: String?
+        if freezes { unfrozen = try await frozen { try await self.keepDisks(copies) } } else { try await keepDisks(copies) }
+        let definition = machine.definition
+        for (disk, port) in zip(definition.disks, definition.diskPorts) {
+            let copy = DiskCopy(disk: MachineDevice.diskID(port), isPass: isPass)
+            let hasView = copies.contains { $0.disk == copy.disk }
+            let bitmap = bitmaps[disk.name]
+            if let bitmap { try await monitor.execute(.bitmapDisable(bitmap, of: copy.disk)) }
+            try await monitor.execute(
+                .blockExportAdd(
+                    id: copy.view, nodeName: hasView ? copy.view : copy.disk, name: isPass ? Self.passExportName(disk.name) : disk.name,
+                    writable: hasView && !isPass, bitmap: bitmap.map { (copy.disk, $0) }))
         }
+        return unfrozen
     }
 
-    /// Runs `body`, which begins and reads the export `id`. Then it ends the export, also after an error or a cancellation.
+    /// Runs `body`, which begins and reads the export or pass `id`. Then it ends the export, also after an error or a cancellation.
     package nonisolated(nonsending) func endingExport<Value>(
         _ id: UUID, after body: nonisolated(nonsending) () async throws -> Value
     ) async throws -> Value {
@@ -160,34 +175,47 @@ extension LocalMachine {
     /// Ends an export, unless it was revoked. It needs no operation lock, because it never touches a later copy.
     private func endExport(_ id: UUID) async throws {
         try await toItsEnd { () async throws in
-            try await self.copyGate.run { () async throws in if await self.exportID == id { try await self.removeCopies() } }
+            try await self.copyGate.run { () async throws in
+                if await self.passID == id { try await self.removePass() }
+                if await self.exportID == id { try await self.removeCopies() }
+            }
         }
     }
 
     /// A service that died in the middle of a backup or a replication cycle may have left the guest frozen.
     package func thawAfterCopy() async throws {
         let nodes = try await monitor.execute(.queryNamedBlockNodes).compactMap(\.nodeName)
-        guard nodes.contains(where: { $0.hasPrefix(DiskCopy.prefix) }) else { return }
+        guard nodes.contains(where: { $0.hasPrefix(DiskCopy.prefix) || $0.hasPrefix(DiskCopy.passPrefix) }) else { return }
         nextThaw = .now
         try await retryThaw()
     }
 
-    private func prepareCopies(in targets: [String: DiskAttachment], thin: Set<String>) async throws -> [DiskCopy] {
+    func prepareCopies(in targets: [String: DiskAttachment], thin: Set<String>, isPass: Bool = false) async throws -> [DiskCopy] {
+        guard !targets.isEmpty else { return [] }
+        let nodes = try await blockNodeNames()
         let definition = machine.definition
         var copies: [DiskCopy] = []
         for (disk, port) in zip(definition.disks, definition.diskPorts) {
             guard let target = targets[disk.name] else { continue }
-            let copy = DiskCopy(disk: MachineDevice.diskID(port))
+            let copy = Self.diskCopy(of: MachineDevice.diskID(port), isPass: isPass, among: nodes)
             copies.append(copy)
             for options in target.copyNodeOptions(node: copy.target, byteCount: disk.byteCount, isThin: thin.contains(disk.name)) {
                 try await monitor.execute(.blockdevAdd(Self.members(options)))
             }
-            try await monitor.execute(.blockdevAdd(copy.topOptions(on: copy.disk)))
+            try await monitor.execute(.blockdevAdd(copy.topOptions(on: copy.base)))
             try await monitor.execute(.blockdevAdd(copy.limiterOptions))
             try await monitor.execute(.setDrive(ofDevice: Self.path(of: copy.disk), to: copy.limiter))
             try await monitor.execute(.blockdevAdd(copy.filterOptions))
         }
         return copies
+    }
+
+    private static func diskCopy(of disk: String, isPass: Bool, among nodes: Set<String>) -> DiskCopy {
+        DiskCopy(disk: disk, isPass: isPass, isStacked: isPass && nodes.contains(DiskCopy(disk: disk).limiter))
+    }
+
+    private func blockNodeNames() async throws -> Set<String> {
+        Set(try await monitor.execute(.queryNamedBlockNodes).compactMap(\.nodeName))
     }
 
     /// Has QEMU keep disks as they are at one moment.
@@ -220,30 +248,41 @@ extension LocalMachine {
 
     /// Ends copies that go on, and removes what they consist of: also those of a service that died, and of an earlier version. Safe to repeat.
     package func clearAwayCopies() async throws {
-        guard mayNeed(.endOfCopies) else { return }
+        guard mayNeed(.endOfCopies) || mayNeed(.endOfPass) else { return }
         // In a task of its own: the monitor does nothing for one that is cancelled, and a cancelled copy has to be cleared away, too.
         try await Task { try await copyGate.run { () async throws in try await self.removeCopies() } }.value
     }
 
     /// Repeats a cleanup that has failed. Until it succeeds, QEMU has the targets open, so their space cannot be reused.
     package func retryCleanup() async throws {
-        guard isCleanupPending else { return }
+        guard isCleanupPending || isPassCleanupPending else { return }
         // A new copy can begin while this waits for the gate.
-        try await copyGate.run { () async throws in if await self.isCleanupPending { try await self.removeCopies() } }
+        try await copyGate.run { () async throws in
+            if await self.isCleanupPending { try await self.removeCopies() }
+            if await self.isPassCleanupPending { try await self.removePass() }
+        }
     }
 
-    private func removeCopies() async throws {
-        guard mayNeed(.endOfCopies) else { return }
-        isCleanupPending = true
+    /// Removes the replication pass, and then the backup or clone below it. The caller must be inside ``copyGate``.
+    func removeCopies() async throws {
+        guard mayNeed(.endOfCopies) else { return try await removePass() }
+        (isCleanupPending, isCopyActive) = (true, false)
         exportID = nil
         try await endJobs()
-        let nodes = Set(try await monitor.execute(.queryNamedBlockNodes).compactMap(\.nodeName))
-        let copies = Set(
-            nodes.filter { $0.hasPrefix(DiskCopy.prefix) }.compactMap {
-                $0.dropFirst(DiskCopy.prefix.count).split(separator: "-").first.map { DiskCopy(disk: String($0)) }
-            })
+        try await removePass()
+        try await removeNodes(isPass: false)
+        note(.endOfCopies, isMet: true)
+        isCleanupPending = false
+    }
+
+    /// Removes one set of nodes. It also stops the NBD server, unless a backup uses it.
+    func removeNodes(isPass: Bool) async throws {
+        let nodes = try await blockNodeNames()
+        let prefix = isPass ? DiskCopy.passPrefix : DiskCopy.prefix
+        let disks = nodes.filter { $0.hasPrefix(prefix) }.compactMap { $0.dropFirst(prefix.count).split(separator: "-").first }
+        let copies = Set(disks).map { Self.diskCopy(of: String($0), isPass: isPass, among: nodes) }
         let views = copies.map(\.view).filter(nodes.contains)
-        if !views.isEmpty || access(exportSocket, F_OK) == 0 {
+        if exportID == nil, !views.isEmpty || access(exportSocket, F_OK) == 0 {
             // Whoever reads them there has them open. Where nobody does there is no server, and QEMU refuses.
             do throws(QMPError) { try await monitor.execute(.nbdServerStop) } catch { guard error.isRefusal else { throw error } }
             unlink(exportSocket)
@@ -251,7 +290,7 @@ extension LocalMachine {
         for view in views { try await monitor.execute(.blockdevDel(nodeName: view)) }
         // The filter lets nobody else write to the disk as long as somebody uses it.
         let tops = copies.filter { nodes.contains($0.top) }
-        if !tops.isEmpty { try await monitor.execute(.blockdevReopen(all: tops.map { $0.topOptions(on: $0.disk) })) }
+        if !tops.isEmpty { try await monitor.execute(.blockdevReopen(all: tops.map { $0.topOptions(on: $0.base) })) }
         for copy in tops {
             do throws(QMPError) {
                 let device = Self.path(of: copy.disk)
@@ -259,7 +298,7 @@ extension LocalMachine {
                 let drive = try await monitor.execute(.drive(ofDevice: device))
                 // Earlier versions have no limiter and attach the device to `top`.
                 if drive == copy.limiter || drive == copy.top {
-                    try await monitor.execute(.setDrive(ofDevice: device, to: copy.disk))
+                    try await monitor.execute(.setDrive(ofDevice: device, to: copy.base))
                 }
             } catch {
                 // The guest has let go of the device.
@@ -272,8 +311,6 @@ extension LocalMachine {
             if nodes.contains(copy.filter) { try await monitor.execute(.blockdevDel(nodeName: copy.filter)) }
             try await removeBackends(of: copy.target)
         }
-        note(.endOfCopies, isMet: true)
-        isCleanupPending = false
     }
 
     private func endJobs() async throws {

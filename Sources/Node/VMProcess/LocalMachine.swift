@@ -33,7 +33,15 @@ package actor LocalMachine {
     package nonisolated let poller: GuestPoller
     /// Copies are begun and cleared away by one at a time.
     package let copyGate = SerialGate()
-    /// Identifies the current export. ``clearAwayCopies()`` revokes it.
+    /// Serializes the setup of replication passes with that of backups and clones. Enter it before ``copyGate``.
+    package let setupGate = SerialGate()
+    /// Whether a backup or clone is completely set up, and its cleanup has not begun.
+    var isCopyActive = false
+    /// Identifies the current replication pass. ``clearAwayCopies()`` revokes it.
+    package internal(set) var passID: UUID?
+    /// Whether the last cleanup of a replication pass has not completed.
+    var isPassCleanupPending = false
+    /// Identifies the export of a backup. ``clearAwayCopies()`` revokes it.
     package internal(set) var exportID: UUID?
     /// Whether the last cleanup of disk copies has not completed.
     var isCleanupPending = false
@@ -48,6 +56,8 @@ package actor LocalMachine {
         case settledTPM
         /// That copies of its disks end, and what is left of them in QEMU goes.
         case endOfCopies
+        /// QEMU may have exports or block nodes of a replication pass.
+        case endOfPass
         /// Its multiqueue taps may still steer all frames to one queue after a migration.
         case steeringByFlow
     }

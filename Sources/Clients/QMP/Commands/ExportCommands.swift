@@ -14,6 +14,23 @@ extension QMPCommands {
         }
     }
     public struct NBDServerStop: QMPCommand { public static let name = "nbd-server-stop" }
+    public struct QueryBlockExports: QMPCommand {
+        public typealias Reply = [Export]
+        public static let name = "query-block-exports"
+        public struct Export: Hashable, Sendable, Decodable {
+            public var id: String
+            public var isShuttingDown: Bool
+            enum CodingKeys: String, CodingKey {
+                case id
+                case isShuttingDown = "shutting-down"
+            }
+        }
+    }
+    public struct BlockExportDel: QMPCommand {
+        public static let name = "block-export-del"
+        public var id: String
+        public var mode = "hard"
+    }
     public struct BlockExportAdd: QMPCommand {
         public static let name = "block-export-add"
         public var type = "nbd"
@@ -55,4 +72,9 @@ extension QMPCommand where Self == QMPCommands.BlockExportAdd {
     ) -> Self {
         Self(id: id, nodeName: nodeName, name: name, writable: writable, bitmaps: bitmap.map { [.init(node: $0.node, name: $0.name)] })
     }
+}
+extension QMPCommand where Self == QMPCommands.QueryBlockExports { public static var queryBlockExports: Self { Self() } }
+extension QMPCommand where Self == QMPCommands.BlockExportDel {
+    /// Disconnects the clients of an export. QEMU removes the export when their requests have completed.
+    public static func blockExportDel(id: String) -> Self { Self(id: id) }
 }

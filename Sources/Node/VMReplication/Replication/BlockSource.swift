@@ -31,7 +31,8 @@ struct ExportedDisk: BlockSource {
         calls = FileCalls(about: "Disk \(disk)")
         open = { bitmap in
             try NBDReader(
-                path: local.exportSocket, export: disk, user: local.process.user.userID, bitmap: bitmap, reportsZeros: bitmap == nil)
+                path: local.exportSocket, export: LocalMachine.passExportName(disk), user: local.process.user.userID, bitmap: bitmap,
+                reportsZeros: bitmap == nil)
         }
         reader = try await calls.run { [open] in try open(nil) }
     }

@@ -50,6 +50,8 @@ actor LiveCapture {
             let knowsChanges = try await whenIdle { try await self.begin(from: base) }
             if !knowsChanges || resumed != nil { try await transfer.keepReceivedBlocks() }
             cycle = try await isGuestStopped ? captureStoppedGuest() : captureRunningGuest()
+        } catch is LocalMachine.PassRevoked {
+            throw CycleInterruption.operation
         } catch {
             throw await local.process.hasEnded(within: .milliseconds(200)) ? CycleInterruption.operation : error
         }
@@ -161,7 +163,7 @@ actor LiveCapture {
         while !isComplete {
             isComplete = try await withExport { id in
                 let disks = try await whenIdle {
-                    try await self.local.beginExport(id, bitmaps: [:])
+                    try await self.local.beginPass(id, bitmaps: [:])
                     return try await self.openDisks(of: id, adding: [:])
                 }
                 try await transfer.send(from: disks)
@@ -174,7 +176,7 @@ actor LiveCapture {
         let (bitmaps, point) = (try await rotateBitmaps(to: id), UUID())
         // The next pass stops the current bitmap, so checkpoints need their own.
         if resumed == nil { try await tracker.begin(point) }
-        try await local.beginExport(id, bitmaps: bitmaps)
+        try await local.beginPass(id, bitmaps: bitmaps)
         let disks = try await openDisks(of: id, adding: bitmaps)
         if let resumed { await transfer.resumePass(resumed) } else { await transfer.beginPass(point) }
         return disks
@@ -184,7 +186,7 @@ actor LiveCapture {
         _ = try await withExport { id in
             let disks = try await whenIdle {
                 let bitmaps = try await self.rotateBitmaps(to: id)
-                try await self.local.beginExport(id, bitmaps: bitmaps)
+                try await self.local.beginPass(id, bitmaps: bitmaps)
                 return try await self.openDisks(of: id, adding: bitmaps, isPaced: isPaced)
             }
             try await transfer.spool(from: disks)
@@ -226,20 +228,20 @@ actor LiveCapture {
         guard let willFreeze, freezeProblem == nil else {
             return try await whenIdle {
                 let bitmaps = try await self.rotateBitmaps(to: id)
-                try await self.local.beginExport(id, bitmaps: bitmaps, keepingOld: targets)
+                try await self.local.beginPass(id, bitmaps: bitmaps, keepingOld: targets)
                 return try await self.openDisks(of: id, adding: bitmaps)
             }
         }
-        let bitmaps = try await whenIdle {
+        let (bitmaps, pass) = try await whenIdle {
             let bitmaps = try await self.rotateBitmaps(to: id)
-            try await self.local.prepareExport(id, keepingOld: targets)
-            return bitmaps
+            let pass = try await self.local.preparePass(id, keepingOld: targets)
+            return (bitmaps, pass)
         }
         freezes += 1
         await willFreeze()
         // The guest can flush for a minute, and its thin disks grow only while the operation lock is free.
-        do { freezeProblem = try await local.completeExport(id, bitmaps: bitmaps, keepingOld: targets, freezes: true) } catch {
-            throw await local.exportID == id ? error : CycleInterruption.operation
+        do { freezeProblem = try await local.completePass(pass, bitmaps: bitmaps, freezes: true) } catch {
+            throw await local.passID == id ? error : CycleInterruption.operation
         }
         return try await openDisks(of: id, adding: bitmaps)
     }
@@ -253,7 +255,7 @@ actor LiveCapture {
         let id = UUID()
         return try await local.endingExport(id) { () async throws -> Bool in
             do { try await body(id) } catch let error as NBDReaderError {
-                guard await local.exportID != id else { throw error }
+                guard await local.passID != id else { throw error }
                 return false
             }
             return true
@@ -286,11 +288,10 @@ actor LiveCapture {
             }
         } catch let error as NBDReaderError {
             // No later pass could copy the blocks of these bitmaps, so the cycle must end.
-            guard await local.exportID == id else { throw CycleInterruption.operation }
+            guard await local.passID == id else { throw CycleInterruption.operation }
             throw APIError(.failed, "Failed to read the changed blocks of \(machine.name): \(error). Replication is retried automatically.")
         }
-        // After a revocation, the socket can belong to the export of a backup.
-        guard await local.exportID == id else { throw CycleInterruption.operation }
+        guard await local.passID == id else { throw CycleInterruption.operation }
         return disks
     }
 }

@@ -18,26 +18,35 @@ struct ReplicatedVM: Sendable {
 
     init(_ controller: any SiteHandle, takesLock: Bool) { (self.controller, self.takesLock) = (controller, takesLock) }
 
-    /// Runs `body` when no operation works on the VM.
+    /// Runs `body` when no operation works on the VM, or beside a bulk copy.
     func whenIdle<Value: Sendable>(within limit: Duration = .seconds(60), _ body: @Sendable () async throws -> Value) async throws -> Value
     {
         guard takesLock else { return try await body() }
-        return try await Self.whenIdle(controller, until: .now + limit, body)
-    }
-
-    private static func whenIdle<Value: Sendable>(
-        _ vm: isolated some SiteHandle, until deadline: ContinuousClock.Instant, _ body: @Sendable () async throws -> Value
-    ) async throws -> Value {
-        while true {
-            guard vm.isOwned, !vm.isMigrating, ContinuousClock.now < deadline else { throw CycleInterruption.operation }
-            var result: Result<Value, any Error>?
-            await vm.ifFree(for: .replicate) {
-                result =
-                    await vm.yielding { await Result { () async throws in try await body() } } ?? .failure(CycleInterruption.operation)
+        let deadline = ContinuousClock.now + limit
+        repeat {
+            let result: Result<Value, any Error>?
+            if let local = await controller.local {
+                // Wait for the freeze of a backup without the lock, so that thin disks can grow while the guest flushes.
+                result = await local.setupGate.run { await Self.ifIdle(controller, body) }
+            } else {
+                result = await Self.ifIdle(controller, body)
             }
             if let result { return try result.get() }
             try await Task.sleep(for: .milliseconds(20))
+        } while ContinuousClock.now < deadline
+        throw CycleInterruption.operation
+    }
+
+    /// Returns nil if the lock is not available.
+    private static func ifIdle<Value: Sendable>(
+        _ vm: isolated some SiteHandle, _ body: @Sendable () async throws -> Value
+    ) async -> Result<Value, any Error>? {
+        guard vm.isOwned, !vm.isMigrating else { return .failure(CycleInterruption.operation) }
+        var result: Result<Value, any Error>?
+        await vm.ifFree(for: .replicate) {
+            result = await vm.yielding { await Result { () async throws in try await body() } } ?? .failure(CycleInterruption.operation)
         }
+        return result
     }
 
     /// Reads the ownership record. A node that has lost the VM may have read disks that the new owner was writing.
@@ -57,7 +66,10 @@ struct ReplicatedVM: Sendable {
         if let folder = await controller.local?.process.folder, access(MachineTPM.arrivedState(in: folder), F_OK) == 0 {
             throw CycleInterruption.operation
         }
-        return try await controller.storage.bytes(of: [extent]).read(at: 0, count: Int(extent.byteCount))
+        let content = try await controller.storage.bytes(of: [extent]).read(at: 0, count: Int(extent.byteCount))
+        // A disk move may have freed the extent during the read.
+        guard await controller.stored.machine.firmwareVariables == extent else { throw CycleInterruption.operation }
+        return content
     }
 
     /// Removes the bitmaps. After a failure, they remain until QEMU exits.

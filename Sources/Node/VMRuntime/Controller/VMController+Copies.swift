@@ -26,6 +26,8 @@ extension VMController {
         queue.copies[turn.id] = RunningCopy(task: task)
         queue.lock.setActivity(activity, turn)
         queue.lock.setYielding(activity.isReadOnlyCopy && local != nil, turn)
+        // A conversion first applies pending changes to the disks.
+        if activity != .conversion { allowReplication() }
         advanceQueue()
         await withTaskCancellationHandler {
             await task.value
@@ -33,13 +35,16 @@ extension VMController {
             task.cancel()
         }
         // Nothing follows a read-only copy, so it need not get the lock back.
-        if !activity.isReadOnlyCopy { queue.lock.setActivity(turn.activity, turn) }
+        if !activity.isReadOnlyCopy, await isStill(turn) { queue.lock.setActivity(turn.activity, turn) }
         if let reason = queue.copies.removeValue(forKey: turn.id)?.cancellation, case .failure = result {
             Job.current?.markCanceled()
             throw error(.refused, "The \(activity.noun) of \(name) was canceled because \(reason).")
         }
         return try result.get()
     }
+
+    /// A running VM is replicated while its copy yields.
+    func allowReplication() { if process == nil { queue.lock.allowReplication() } }
 
     /// Cancels the bulk copy if the rule says that `operation` does.
     func cancelCopy(for operation: VMOperation) {

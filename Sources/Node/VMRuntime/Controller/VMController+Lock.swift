@@ -84,7 +84,7 @@ extension VMController {
     }
 
     /// Whether somebody was not overtaken. Who looks after the machine beside a copy is let come to an end first.
-    private func isStill(_ turn: OperationLock.Turn) async -> Bool {
+    func isStill(_ turn: OperationLock.Turn) async -> Bool {
         while queue.lock.has(turn) == nil { await withCheckedContinuation { queue.copier = $0 } }
         return queue.lock.has(turn) == true
     }

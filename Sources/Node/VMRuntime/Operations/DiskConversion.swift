@@ -16,6 +16,7 @@ enum DiskConversion {
                 throw vm.error(.refused, "The disks of \(vm.name) cannot be converted while it is running or saved. Shut it down first.")
             }
             let machine = try await finishPendingChanges(vm)
+            vm.allowReplication()
             let disks = try await select(vm, request, of: machine)
             // A thick disk is read twice, and a thin one is written over zeros.
             progress.begin(total: disks.reduce(0) { $0 + 2 * $1.byteCount })

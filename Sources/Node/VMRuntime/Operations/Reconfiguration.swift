@@ -174,6 +174,9 @@ package enum Reconfiguration {
         guard !unzeroed.isEmpty else { return larger }
         try vm.update { $0.machine = larger }
         try await zero(vm, unzeroed)
+        // Replication has continued, and must not read the disks while they change.
+        vm.copies.revision += 1
+        try await vm.local?.clearAwayCopies()
         // Thin disks may have grown meanwhile.
         return vm.stored.machine
     }

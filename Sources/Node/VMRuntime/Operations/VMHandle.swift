@@ -44,6 +44,8 @@ package protocol VMHandle: Actor, MachinePart {
     func copying<Value: Sendable>(
         as activity: VMActivity, _ body: nonisolated(nonsending) @escaping () async throws(APIError) -> Value
     ) async throws(APIError) -> Value
+    /// Lets replication read the disks of a stopped VM for the rest of the bulk copy, which must preserve their content.
+    func allowReplication()
     /// Changes the state that this node stores for the VM.
     func update(_ change: (inout StoredMachine) -> Void) throws
     /// Reads the ownership record, and fails unless this node is the owner. `isStuck` is for a VM that waits for its disk.

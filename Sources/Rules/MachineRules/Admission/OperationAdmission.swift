@@ -78,9 +78,8 @@ extension VMOperation {
             }
         case .replicate:
             switch activity {
-            case .shortOperation, .creation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing, .migration,
-                .siteMove, .handover, .interruptedRevert:
-                .wait
+            case .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .run
+            case .shortOperation, .creation, .saving, .migration, .siteMove, .handover, .interruptedRevert: .wait
             case .liveRestore, .standby: .refuse
             }
         case .growDisk:

@@ -1,7 +1,7 @@
 /// A FIFO lock with preemption that serializes the operations on one VM, as ``VMOperation/admission(during:)`` decides.
 ///
 /// The holder yields while it only waits for something external. Another operation can then preempt it, or run beside its bulk copy.
-/// A copy of a stopped VM never yields, because nothing may start the VM until the copy has ended.
+/// A copy of a stopped VM never yields, because nothing may start the VM until the copy has ended. Only replication runs beside it.
 public struct OperationLock: Hashable, Sendable {
     /// One operation's claim to the lock.
     public struct Turn: Hashable, Sendable, Identifiable {
@@ -10,6 +10,8 @@ public struct OperationLock: Hashable, Sendable {
         public fileprivate(set) var activity: VMActivity
         /// Whether the holder only waits, and checks afterwards that it still has the lock.
         public fileprivate(set) var isYielding = false
+        /// Whether replication may run although the holder does not yield.
+        fileprivate var allowsReplication = false
     }
 
     /// The holder of the lock.
@@ -59,7 +61,7 @@ public struct OperationLock: Hashable, Sendable {
     private func mayBegin(_ turn: Turn) -> Bool {
         if let draining, turn.operation.admission(during: draining.activity) == .wait { return false }
         guard let current else { return true }
-        guard current.isYielding, suspended == nil else { return false }
+        guard current.isYielding || current.allowsReplication && turn.operation == .replicate, suspended == nil else { return false }
         // A bulk copy loses the lock only through `revokeCopy()`, so that its task is always canceled too.
         return turn.operation.admission(during: current.activity) == (current.activity.isBulkCopy ? .run : .cancel)
     }
@@ -88,8 +90,13 @@ public struct OperationLock: Hashable, Sendable {
 
     /// Records that the holder begins or ends a bulk copy.
     public mutating func setActivity(_ activity: VMActivity, _ turn: Turn) {
-        if current?.id == turn.id { current?.activity = activity }
+        guard current?.id == turn.id else { return }
+        current?.activity = activity
+        current?.allowsReplication = false
     }
+
+    /// Lets replication run beside the bulk copy of a stopped VM, until the activity changes.
+    public mutating func allowReplication() { if current?.activity.isBulkCopy == true { current?.allowsReplication = true } }
 
     /// Records that the holder begins or ends a wait for something external.
     public mutating func setYielding(_ isYielding: Bool, _ turn: Turn) {
