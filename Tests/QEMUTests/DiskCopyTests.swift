@@ -166,6 +166,56 @@ struct DiskCopyTests {
         }
     }
 
+    /// Each monitor command would time out if an earlier one had blocked the main loop.
+    @Test("During a storage stall, bitmaps are copied, exports wait, and QEMU responds")
+    func storageStall() async throws {
+        let bed = try await TestBed()
+        defer { bed.close() }
+        let (disks, target) = (try Disks(bed, "disk"), try Disks(bed, "target"))
+        defer { for servers in [disks, target] { servers.end() } }
+        var definition = Sample.definition(disks: 2)
+        for index in definition.disks.indices { definition.disks[index].byteCount = UInt64(Self.byteCount) }
+        let (machine, folder, marker) = (Sample.machine(definition), bed.machineFolder("web1"), bed.folder + "/stalled")
+        let settings = Sample.settings(for: definition, folder: folder.path) { disks.attachments[$0.name]! }
+        let process = try await MachineProcess.start(try QEMUCommandLine(machine, on: settings), folder: folder, user: bed.user)
+        let probe = StorageProbe(timeout: .seconds(1)) { _ in if access(marker, F_OK) == 0 { try await Task.sleep(for: .seconds(60)) } }
+        func request(_ command: String) async throws {
+            try await onOwnThread("guest") { () throws(any Error) in
+                _ = try TestMonitor(process.folder.eventSocket).human("qemu-io -d /machine/peripheral/disk0/virtio-backend \"\(command)\"")
+            }
+        }
+        do {
+            // The guest does not run, because its firmware resets the devices, which drains them.
+            let local = try await LocalMachine.attach(
+                to: process, machine: machine, state: .starting, storageProbe: probe, logger: Logger(label: "test"))
+            let (tracker, id) = (ChangeTracker(local), UUID())
+            try await tracker.begin(UUID())
+            try await request("write 0 4k")
+            try await local.endingExport(id) {
+                try await local.beginPass(id, bitmaps: [:], keepingOld: target.attachments)
+                try Data().write(to: URL(filePath: marker))
+                disks.signal(SIGSTOP)
+                try await request("aio_write 0 4k")
+            }
+            let source = try #require(try await tracker.bitmaps().first { $0.disk == "data0" })
+            let copy = try await tracker.copy(source)
+            #expect(try await tracker.recordingBitmaps(named: copy).map(\.dirtyBytes) == [65_536])
+            await #expect(throws: StorageProbe.Failure.self) { try await local.retryCleanup() }
+            await #expect(throws: StorageProbe.Failure.self) { try await tracker.keep(only: []) }
+            await #expect(throws: StorageProbe.Failure.self) { try await local.beginPass(UUID(), bitmaps: [:]) }
+            await #expect(throws: StorageProbe.Failure.self) { try await local.beginExport(UUID(), bitmaps: [:]) }
+            disks.signal(SIGCONT)
+            unlink(marker)
+            try await local.retryCleanup()
+            let nodes = try await local.monitor.execute(.queryNamedBlockNodes).compactMap(\.nodeName)
+            #expect(nodes.allSatisfy { !$0.hasPrefix("pass-") }, "\(nodes)")
+            try await local.end()
+        } catch {
+            try await process.kill()
+            throw error
+        }
+    }
+
     /// Discards the first disk and zeroes the second, then verifies that the snapshot still has the old data of both.
     private static func discardAndZero(_ process: MachineProcess, snapshotSocket: String) async throws {
         try await onOwnThread("guest") { () throws(any Error) in

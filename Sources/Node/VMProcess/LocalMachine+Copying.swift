@@ -82,6 +82,8 @@ extension LocalMachine {
     ///   - progress: From 0 to 1.
     package func copyDisks(to targets: [String: DiskAttachment], thin: Set<String> = [], progress: @Sendable (Double) -> Void) async throws
     {
+        // The cleanup after a failed setup would block QEMU.
+        try await requireResponsiveDisks()
         do {
             let copies = try await beginCopy(exportID: nil) { () async throws in
                 let copies = try await self.prepareCopies(in: targets, thin: thin)
@@ -126,6 +128,7 @@ extension LocalMachine {
         exportID id: UUID?, _ setUp: @escaping @Sendable () async throws -> Value
     ) async throws -> Value {
         try await setupGate.run { () async throws -> Value in
+            try await self.requireResponsiveDisks()
             // A canceled copy has lost the operation lock, and must not remove its successor.
             try Task.checkCancellation()
             try await self.clearAwayCopies()
@@ -146,7 +149,16 @@ extension LocalMachine {
     /// - Returns: The reason if a requested freeze did not succeed.
     func exportDisks(through copies: [DiskCopy], isPass: Bool, bitmaps: [String: String], freezes: Bool) async throws -> String? {
         var unfrozen: String?
-        if freezes { unfrozen = try await frozen { try await self.keepDisks(copies) } } else { try await keepDisks(copies) }
+        if freezes {
+            // The freeze and the thaw can each take long enough for a stall to begin.
+            unfrozen = try await frozen {
+                try await self.requireResponsiveDisks()
+                try await self.keepDisks(copies)
+            }
+            try await requireResponsiveDisks()
+        } else {
+            try await keepDisks(copies)
+        }
         let definition = machine.definition
         for (disk, port) in zip(definition.disks, definition.diskPorts) {
             let copy = DiskCopy(disk: MachineDevice.diskID(port), isPass: isPass)
@@ -175,11 +187,18 @@ extension LocalMachine {
     /// Ends an export, unless it was revoked. It needs no operation lock, because it never touches a later copy.
     private func endExport(_ id: UUID) async throws {
         try await toItsEnd { () async throws in
-            try await self.copyGate.run { () async throws in
-                if await self.passID == id { try await self.removePass() }
-                if await self.exportID == id { try await self.removeCopies() }
-            }
+            try await self.copyGate.run { () async throws in try await self.removeExport(id) }
         }
+    }
+
+    private func removeExport(_ id: UUID) async throws {
+        guard passID == id || exportID == id else { return }
+        do { try await requireResponsiveDisks() } catch {
+            // The data that was read stays valid. ``retryCleanup()`` reports the stall, and removes the export after it.
+            if passID == id { isPassCleanupPending = true } else { (isCleanupPending, isCopyActive) = (true, false) }
+            return
+        }
+        if passID == id { try await removePass() } else { try await removeCopies() }
     }
 
     /// A service that died in the middle of a backup or a replication cycle may have left the guest frozen.
@@ -256,6 +275,7 @@ extension LocalMachine {
     /// Repeats a cleanup that has failed. Until it succeeds, QEMU has the targets open, so their space cannot be reused.
     package func retryCleanup() async throws {
         guard isCleanupPending || isPassCleanupPending else { return }
+        try await requireResponsiveDisks()
         // A new copy can begin while this waits for the gate.
         try await copyGate.run { () async throws in
             if await self.isCleanupPending { try await self.removeCopies() }

@@ -34,6 +34,7 @@ extension LocalMachine {
     }
 
     private func addPass(_ id: UUID, keepingOld targets: [String: DiskAttachment]) async throws -> PreparedPass {
+        try await requireResponsiveDisks()
         try await removeAllButActiveCopy()
         note(.endOfPass, isMet: false)
         passID = id
@@ -54,6 +55,7 @@ extension LocalMachine {
 
     /// Ends the exports that can use the bitmaps of a consumer.
     func revokeExports(of consumer: ChangeTracker.Consumer) async throws {
+        if mayNeed(.endOfCopies) || mayNeed(.endOfPass) { try await requireResponsiveDisks() }
         if consumer == .replication {
             try await toItsEnd { () async throws in
                 try await self.copyGate.run { () async throws in try await self.removeAllButActiveCopy() }
