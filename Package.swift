@@ -235,8 +235,7 @@ let package = Package(
             "Node/VMProcess",
             [
                 "ByteStreams", "ClusterAPI", "ClusterModel", "DiskImages", "Executors", "MachineRules", "MigrationRules", "NodeContext",
-                "NodeHost",
-                "QEMU", "QMP", "SwitchoverFrames", logging,
+                "NBDClient", "NodeHost", "QEMU", "QMP", "SwitchoverFrames", logging,
             ]),
         library(
             "Node/VMMigration",

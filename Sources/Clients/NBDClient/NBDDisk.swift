@@ -74,6 +74,13 @@ public actor NBDDisk {
         return (length, isZero)
     }
 
+    /// Discards a range of any length.
+    public func discard(_ range: Range<UInt64>) throws {
+        for offset in stride(from: range.lowerBound, to: range.upperBound, by: 1 << 30) {
+            try complete { nbd_aio_trim($0, min(range.upperBound - offset, 1 << 30), offset, nbd_completion_callback(), 0) }
+        }
+    }
+
     /// Makes all completed writes durable.
     public func flush() throws { try complete { nbd_aio_flush($0, nbd_completion_callback(), 0) } }
 

@@ -51,6 +51,8 @@ extension LocalMachine {
         var filter: String { target + "-filter" }
         /// The disk as it was when the filter was put before it.
         var view: String { target + "-view" }
+        /// An empty node on which the bitmap of the allocated ranges is built.
+        var map: String { target + "-map" }
 
         /// `blkdebug` is the QEMU driver with a configurable write-zeroes limit. Without rules it injects no errors.
         var limiterOptions: [String: QMPValue] {
@@ -77,7 +79,7 @@ extension LocalMachine {
     /// Copies disks into others, all as they are at one moment: as if the power had been cut then. The guest goes on meanwhile.
     ///
     /// - Parameters:
-    ///   - targets: Where each disk goes, by ``VMDisk/name``; exactly as large as the disk.
+    ///   - targets: Where each disk goes, by ``VMDisk/name``; exactly as large as the disk, and all zeros.
     ///   - thin: The names of those that are empty thin disks.
     ///   - progress: From 0 to 1.
     package func copyDisks(to targets: [String: DiskAttachment], thin: Set<String> = [], progress: @Sendable (Double) -> Void) async throws
@@ -88,7 +90,8 @@ extension LocalMachine {
             let copies = try await beginCopy(exportID: nil) { () async throws in
                 let copies = try await self.prepareCopies(in: targets, thin: thin)
                 try await self.keepDisks(copies)
-                if !copies.isEmpty { try await self.monitor.execute(.backUp(copies.map { ($0.view, $0.target) })) }
+                let bitmaps = try await self.addAllocationBitmaps(to: copies)
+                if !copies.isEmpty { try await self.monitor.execute(.backUp(copies.map { ($0.view, $0.target) }, bitmaps: bitmaps)) }
                 return copies
             }
             try await awaitCopies(copies, progress)
@@ -328,7 +331,7 @@ extension LocalMachine {
             try await monitor.execute(.blockdevDel(nodeName: copy.top))
         }
         for copy in copies {
-            if nodes.contains(copy.filter) { try await monitor.execute(.blockdevDel(nodeName: copy.filter)) }
+            for node in [copy.map, copy.filter] where nodes.contains(node) { try await monitor.execute(.blockdevDel(nodeName: node)) }
             try await removeBackends(of: copy.target)
         }
     }

@@ -91,10 +91,12 @@ extension QMPCommand where Self == QMPCommands.Transaction {
 
     /// Begins to copy nodes into others, all as they are at this moment, while the guest goes on. Each job is called as its target, and stays
     /// listed until it is dismissed.
-    public static func backUp(_ targets: [(node: String, target: String)]) -> Self {
+    ///
+    /// - Parameter bitmaps: Limits the job of a node to the ranges in this bitmap.
+    public static func backUp(_ targets: [(node: String, target: String)], bitmaps: [String: String] = [:]) -> Self {
         Self(
             actions: targets.map { node, target in
-                .init(
+                var action = Self.Action(
                     type: "blockdev-backup",
                     data: [
                         "job-id": .string(target), "device": .string(node), "target": .string(target), "sync": "full",
@@ -103,6 +105,10 @@ extension QMPCommand where Self == QMPCommands.Transaction {
                         // 100 MB a second, with 4 for 0.07 s.
                         "x-perf": ["max-workers": 4],
                     ])
+                if let bitmap = bitmaps[node] {
+                    action.data.merge(["sync": "bitmap", "bitmap": .string(bitmap), "bitmap-mode": "never"]) { $1 }
+                }
+                return action
             })
     }
 }

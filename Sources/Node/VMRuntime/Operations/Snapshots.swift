@@ -337,13 +337,14 @@ extension VirtualMachine {
 }
 
 extension LocalMachine {
-    /// Sizes the metadata caches for the current allocation. QEMU frees their entries after ten minutes without use.
+    /// Sizes the metadata caches for the current allocation, and fills them. QEMU frees their entries after ten minutes without use.
     private func enlargeCaches(of thin: ThinDisk) async throws {
         let cost = machine.snapshotCost(of: thin.disk)
         guard cost.needsLargeCaches else { return }
         let members = ThinImage.SnapshotOptions(allocatedBytes: machine.room(of: thin.disk.name)).members.joined(separator: ",")
         let options = try Self.members(DiskAttachment.imageOptions(of: thin.node)).merging(Self.members("{\(members)}")) { $1 }
         try await monitor.executeBlocking(.blockdevReopen(options), within: cost.timeout)
+        try await preloadTables(of: thin)
     }
 
     /// Of each thin disk, by its name.
