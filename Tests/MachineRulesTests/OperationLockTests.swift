@@ -67,6 +67,22 @@ struct OperationLockTests {
         }
     }
 
+    @Test("Only replication runs beside the copy of a stopped VM", arguments: VMActivity.allCases.filter(\.isBulkCopy))
+    func stoppedCopy(activity: VMActivity) {
+        var (lock, copy) = copying(activity, isYielding: false)
+        lock.allowReplication()
+        for operation in VMOperation.allCases where operation != .replicate { #expect(lock.takeIfFree(for: operation) == nil) }
+        let cycle = lock.ask(for: .replicate)
+        #expect(cycle.begins)
+        lock.setYielding(true, cycle.turn)
+        lock.revokeCopy()
+        #expect(lock.takeIfFree(for: .powerOff) == nil)
+        lock.end(cycle.turn)
+        #expect(lock.has(copy) == true)
+        lock.setActivity(.shortOperation, copy)
+        #expect(lock.takeIfFree(for: .replicate) == nil)
+    }
+
     @Test("Canceled zeroing blocks changes and cleanups until its last write has ended")
     func zeroing() {
         var (lock, zeroing) = copying(.zeroing, isYielding: true)

@@ -216,6 +216,67 @@ struct DiskCopyTests {
         }
     }
 
+    enum StackEnd: CaseIterable { case passFirst, backupFirst, serviceRestart }
+
+    @Test("A backup and a replication pass keep their own instants, and leave nothing in QEMU", arguments: StackEnd.allCases)
+    func stacked(_ end: StackEnd) async throws {
+        let bed = try await TestBed()
+        defer { bed.close() }
+        let disks = try Disks(bed, "disk")
+        defer { disks.end() }
+        let lower = try Disks(bed, "lower", isSlow: true)
+        defer { lower.end() }
+        let upper = try Disks(bed, "upper", isSlow: true)
+        defer { upper.end() }
+        var definition = Sample.definition(disks: 2)
+        for index in definition.disks.indices { definition.disks[index].byteCount = UInt64(Self.byteCount) }
+        let (machine, folder) = (Sample.machine(definition), bed.machineFolder("web1"))
+        let settings = Sample.settings(for: definition, folder: folder.path) { disks.attachments[$0.name]! }
+        let process = try await MachineProcess.start(try QEMUCommandLine(machine, on: settings), folder: folder, user: bed.user)
+        do {
+            var local = try await LocalMachine.attach(to: process, machine: machine, state: .starting, logger: Logger(label: "test"))
+            try await local.run()
+            let (backup, pass, socket) = (UUID(), UUID(), local.exportSocket)
+            func write(_ pattern: Int, expecting exports: [String: Int]) async throws {
+                try await onOwnThread("guest") { () throws(any Error) in
+                    let monitor = try TestMonitor(process.folder.eventSocket)
+                    _ = try monitor.human("qemu-io -d /machine/peripheral/disk0/virtio-backend \"write -P \(pattern) 0 4k\"")
+                    for (name, expected) in exports {
+                        let export = "nbd+unix:///\(name)?socket=\(socket)"
+                        let output = try runHere("/usr/bin/qemu-io", "-r", "-f", "raw", "-c", "read -P \(expected) 0 4k", export)
+                        #expect(output.contains("read 4096/4096") && !output.contains("failed"), "\(name): \(output)")
+                    }
+                }
+            }
+            try await local.beginExport(backup, bitmaps: [:], keepingOld: lower.attachments)
+            try await write(1, expecting: ["data0": 0x11])
+            try await ChangeTracker(local).keep(only: [])
+            try await local.beginPass(pass, bitmaps: ChangeTracker(local).begin(pass), keepingOld: upper.attachments)
+            try await write(2, expecting: ["data0": 0x11, "replica/data0": 1])
+            switch end {
+            case .passFirst:
+                try await local.endingExport(pass) {}
+                try await write(3, expecting: ["data0": 0x11])
+                try await local.endingExport(backup) {}
+            case .backupFirst:
+                try await local.endingExport(backup) {}
+                #expect(await local.passID == nil)
+            case .serviceRestart:
+                await local.detach()
+                local = try await LocalMachine.attach(to: process, machine: machine, state: .unknown, logger: Logger(label: "test"))
+                try await local.clearAwayCopies()
+            }
+            let nodes = try await local.monitor.execute(.queryNamedBlockNodes).compactMap(\.nodeName)
+            #expect(nodes.allSatisfy { !$0.hasPrefix("copy-") && !$0.hasPrefix("pass-") }, "\(nodes)")
+            try await local.beginPass(UUID(), bitmaps: [:])
+            try await write(4, expecting: ["replica/data0": 4])
+            try await local.end()
+        } catch {
+            try await process.kill()
+            throw error
+        }
+    }
+
     /// Discards the first disk and zeroes the second, then verifies that the snapshot still has the old data of both.
     private static func discardAndZero(_ process: MachineProcess, snapshotSocket: String) async throws {
         try await onOwnThread("guest") { () throws(any Error) in

@@ -81,9 +81,12 @@ extension LocalMachine {
     /// - Parameters:
     ///   - targets: Where each disk goes, by ``VMDisk/name``; exactly as large as the disk, and all zeros.
     ///   - thin: The names of those that are empty thin disks.
+    ///   - started: Runs when the copy has begun.
     ///   - progress: From 0 to 1.
-    package func copyDisks(to targets: [String: DiskAttachment], thin: Set<String> = [], progress: @Sendable (Double) -> Void) async throws
-    {
+    package func copyDisks(
+        to targets: [String: DiskAttachment], thin: Set<String> = [], started: @Sendable () async -> Void = {},
+        progress: @Sendable (Double) -> Void
+    ) async throws {
         // The cleanup after a failed setup would block QEMU.
         try await requireResponsiveDisks()
         do {
@@ -94,6 +97,7 @@ extension LocalMachine {
                 if !copies.isEmpty { try await self.monitor.execute(.backUp(copies.map { ($0.view, $0.target) }, bitmaps: bitmaps)) }
                 return copies
             }
+            await started()
             try await awaitCopies(copies, progress)
         } catch {
             // Another operation may have cleaned up halfway. The first error explains more, and ``retryCleanup()`` repeats a failed cleanup.

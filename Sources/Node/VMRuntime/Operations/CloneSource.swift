@@ -5,6 +5,7 @@ import MachineRules
 import NodeContext
 import NodeStorage
 import QEMU
+import VMMigration
 import VMProcess
 
 /// The part of a clone that runs on the original VM.
@@ -33,7 +34,8 @@ enum CloneSource {
         defer { vm.storage.detached(machine.definition.id) }
         let byteCount = Double(machine.definition.disks.reduce(0) { $0 + $1.byteCount })
         let thin = Set(machine.definition.disks.filter { $0.isThin == true }.map(\.name))
-        try await local.copyDisks(to: targets, thin: thin) { progress.advance(to: UInt64($0 * byteCount)) }
+        let started: @Sendable () async -> Void = { [point = vm.tools.departures.pausePoint] in await point.wait(at: "disks-copying") }
+        try await local.copyDisks(to: targets, thin: thin, started: started) { progress.advance(to: UInt64($0 * byteCount)) }
         progress.endStep(of: UInt64(byteCount))
         return true
     }

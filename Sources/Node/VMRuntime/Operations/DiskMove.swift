@@ -9,6 +9,7 @@ import Membership
 import NodeContext
 import NodeStorage
 import QEMU
+import VMMigration
 import VMProcess
 
 /// Moves the disks of a running or stopped VM to another volume.
@@ -107,6 +108,7 @@ enum DiskMove {
                 // Before yielding, so that no cleanup can run while QEMU switches to the mirror.
                 try await toItsEnd { try await open(vm, attached, of: machine, local, areCopied: true) }
                 let isCopied: Void? = try await vm.yielding { () async throws in
+                    await vm.tools.departures.pausePoint.wait(at: "disks-copying")
                     try await vm.storage.awaitCopies(of: attached, machine) { progress.advance(to: $0) }
                     try await withTaskCancellationHandler {
                         try await detached.value

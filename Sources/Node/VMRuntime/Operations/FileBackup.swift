@@ -8,6 +8,7 @@ import MachineRules
 import NodeContext
 import NodeStorage
 import QEMU
+import VMMigration
 import VMProcess
 
 /// Backs up a VM to files: its definition, and a raw image of each disk. Also tracks and cancels the backup job of a VM.
@@ -117,7 +118,7 @@ enum FileBackup {
                 vm.jobs.declare(.backupFiles(backup: files.backup(on: vm.node)))
                 if let local {
                     try Task.checkCancellation()
-                    try await copy(local, to: files.images, progress)
+                    try await copy(vm, local, to: files.images, progress)
                 } else {
                     try await copy(vm, machine, to: files.images, progress)
                 }
@@ -148,10 +149,13 @@ enum FileBackup {
         }
     }
 
-    private static func copy(_ local: LocalMachine, to files: [String: NewImageFile], _ progress: DiskProgress) async throws {
+    private static func copy(
+        _ vm: isolated some VMHandle, _ local: LocalMachine, to files: [String: NewImageFile], _ progress: DiskProgress
+    ) async throws {
         let byteCount = Double(files.values.reduce(0) { $0 + $1.byteCount })
+        let started: @Sendable () async -> Void = { [point = vm.tools.departures.pausePoint] in await point.wait(at: "disks-copying") }
         try await local.serving(files) { targets in
-            try await local.copyDisks(to: targets) { progress.advance(to: UInt64($0 * byteCount)) }
+            try await local.copyDisks(to: targets, started: started) { progress.advance(to: UInt64($0 * byteCount)) }
         }
     }
 }

@@ -11,6 +11,7 @@ import NodeHost
 import NodeStorage
 import QEMU
 import VMDefinitions
+import VMMigration
 import VMProcess
 
 /// Changes the definition of a VM. What a running VM cannot apply takes effect at its next start.
@@ -185,7 +186,8 @@ package enum Reconfiguration {
     private static func zero(_ vm: isolated some VMHandle, _ ranges: [(bytes: StoredBytes, start: UInt64)]) async throws(APIError) {
         let progress = DiskProgress()
         progress.begin(total: ranges.reduce(0) { $0 + $1.bytes.byteCount - $1.start })
-        let write = { @Sendable () async throws in
+        let write = { @Sendable [point = vm.tools.departures.pausePoint] () async throws in
+            await point.wait(at: "disks-zeroing")
             for (bytes, start) in ranges {
                 try await bytes.zero(at: start, count: bytes.byteCount - start) { progress.advance(to: $0) }
                 try await bytes.synchronize()
