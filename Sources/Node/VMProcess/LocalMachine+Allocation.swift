@@ -10,38 +10,53 @@ extension LocalMachine {
     private static let allocationBitmap = "allocated"
     private static let granularity: UInt64 = 1 << 20
 
-    /// Adds a bitmap with the data ranges to the view of each thin disk. The caller must be inside ``copyGate``.
-    ///
-    /// Without it, a backup job writes zeros for the entire nominal size. `sync=top` does not help, because a view reports all ranges as allocated.
-    /// - Returns: The bitmap names, by view.
-    func addAllocationBitmaps(to copies: [DiskCopy]) async throws -> [String: String] {
-        let (bitmap, granularity) = (Self.allocationBitmap, UInt32(Self.granularity))
-        var bitmaps: [String: String] = [:]
-        for copy in copies where thinDisks.contains(where: { $0.node == copy.disk }) {
-            var size: UInt64 = 0
-            var ranges: [Range<UInt64>] = []
-            try await withClient(of: copy.view, writable: false) { client, byteCount in
-                size = byteCount
-                ranges = try await Self.dataRanges(of: client, byteCount: byteCount)
-            }
-            // No command sets bits, but discards on an empty node do.
-            let empty = QMPValue.object(["driver": "null-co", "size": .integer(Int64(size))])
-            try await monitor.execute(.blockdevAdd(["driver": "raw", "node-name": .string(copy.map), "discard": "unmap", "file": empty]))
-            try await monitor.execute(.bitmapAdd(bitmap, to: copy.map, granularity: granularity))
-            try await withClient(of: copy.map, writable: true) { client, _ in
-                for range in ranges {
-                    try Task.checkCancellation()
-                    try await client.discard(range)
-                }
-            }
-            // Discards are advisory. If QEMU has ignored one, the job must copy everything.
-            let marked = try await monitor.execute(.queryNamedBlockNodes).first { $0.nodeName == copy.map }?.bitmaps?.first?.dirtyBytes
-            guard let marked, marked >= ranges.map(\.count).reduce(0, +) else { continue }
+    /// Prepares the job of a copy. The caller must be inside ``copyGate``.
+    func prepareJob(for copy: DiskCopy) async throws -> QMPBackupJob {
+        var job = QMPBackupJob(id: copy.target, source: copy.view, target: copy.target)
+        guard thinDisks.contains(where: { $0.node == copy.disk }) else { return job }
+        if monitor.greeting.version.major < 10 {
+            // In QEMU 7.2, a view reports the block status of the live disk. If the guest zeroes a block, the job would zero the copy
+            // that the filter has made. Without block status, the job reads each cluster of 64 KiB, and the writer detects the zeros.
+            let rule = QMPValue.object(["event": "none", "iotype": "block-status", "immediately": true])
             try await monitor.execute(
-                .bitmapUnion([copy.map: bitmap], to: bitmap, of: copy.view, granularity: granularity, isPersistent: false))
-            bitmaps[copy.view] = bitmap
+                .blockdevAdd([
+                    "driver": "blkdebug", "node-name": .string(copy.reader), "image": .string(copy.view), "inject-error": .array([rule]),
+                ]))
+            try await monitor.execute(
+                .blockdevAdd(["driver": "raw", "node-name": .string(copy.writer), "file": .string(copy.target), "detect-zeroes": "on"]))
+            (job.source, job.target, job.workers) = (copy.reader, copy.writer, 32)
         }
-        return bitmaps
+        job.bitmap = try await addAllocationBitmap(of: copy, to: job.source)
+        return job
+    }
+
+    /// Adds a bitmap with the data ranges of a view, and returns its name. It can omit ranges that the filter has already copied.
+    ///
+    /// Without it, a job writes zeros for the entire nominal size. `sync=top` does not help, because a view reports all ranges as allocated.
+    private func addAllocationBitmap(of copy: DiskCopy, to node: String) async throws -> String? {
+        let (bitmap, granularity) = (Self.allocationBitmap, UInt32(Self.granularity))
+        var size: UInt64 = 0
+        var ranges: [Range<UInt64>] = []
+        try await withClient(of: copy.view, writable: false) { client, byteCount in
+            size = byteCount
+            ranges = try await Self.dataRanges(of: client, byteCount: byteCount)
+        }
+        // No command sets bits, but discards on an empty node do.
+        let empty = QMPValue.object(["driver": "null-co", "size": .integer(Int64(size))])
+        try await monitor.execute(.blockdevAdd(["driver": "raw", "node-name": .string(copy.map), "discard": "unmap", "file": empty]))
+        try await monitor.execute(.bitmapAdd(bitmap, to: copy.map, granularity: granularity))
+        try await withClient(of: copy.map, writable: true) { client, _ in
+            for range in ranges {
+                try Task.checkCancellation()
+                try await client.discard(range)
+            }
+        }
+        // Discards are advisory. If QEMU has ignored one, the job must copy everything.
+        let marked = try await monitor.execute(.queryNamedBlockNodes).first { $0.nodeName == copy.map }?.bitmaps?.first?.dirtyBytes
+        guard let marked, marked >= ranges.map(\.count).reduce(0, +) else { return nil }
+        try await monitor.execute(
+            .bitmapUnion([copy.map: bitmap], to: bitmap, of: node, granularity: granularity, isPersistent: false))
+        return bitmap
     }
 
     /// Returns aligned, disjoint ranges that contain all data. They include some zeros, so that a fragmented disk needs few requests.

@@ -53,6 +53,9 @@ extension LocalMachine {
         var view: String { target + "-view" }
         /// An empty node on which the bitmap of the allocated ranges is built.
         var map: String { target + "-map" }
+        /// The source and the target of a job that must not use the block status of the view.
+        var reader: String { target + "-reader" }
+        var writer: String { target + "-writer" }
 
         /// `blkdebug` is the QEMU driver with a configurable write-zeroes limit. Without rules it injects no errors.
         var limiterOptions: [String: QMPValue] {
@@ -93,8 +96,9 @@ extension LocalMachine {
             let copies = try await beginCopy(exportID: nil) { () async throws in
                 let copies = try await self.prepareCopies(in: targets, thin: thin)
                 try await self.keepDisks(copies)
-                let bitmaps = try await self.addAllocationBitmaps(to: copies)
-                if !copies.isEmpty { try await self.monitor.execute(.backUp(copies.map { ($0.view, $0.target) }, bitmaps: bitmaps)) }
+                var jobs: [QMPBackupJob] = []
+                for copy in copies { jobs.append(try await self.prepareJob(for: copy)) }
+                if !jobs.isEmpty { try await self.monitor.execute(.backUp(jobs)) }
                 return copies
             }
             await started()
@@ -308,7 +312,7 @@ extension LocalMachine {
         let prefix = isPass ? DiskCopy.passPrefix : DiskCopy.prefix
         let disks = nodes.filter { $0.hasPrefix(prefix) }.compactMap { $0.dropFirst(prefix.count).split(separator: "-").first }
         let copies = Set(disks).map { Self.diskCopy(of: String($0), isPass: isPass, among: nodes) }
-        let views = copies.map(\.view).filter(nodes.contains)
+        let views = copies.flatMap { [$0.reader, $0.view] }.filter(nodes.contains)
         if exportID == nil, !views.isEmpty || access(exportSocket, F_OK) == 0 {
             // Whoever reads them there has them open. Where nobody does there is no server, and QEMU refuses.
             do throws(QMPError) { try await monitor.execute(.nbdServerStop) } catch { guard error.isRefusal else { throw error } }
@@ -335,7 +339,9 @@ extension LocalMachine {
             try await monitor.execute(.blockdevDel(nodeName: copy.top))
         }
         for copy in copies {
-            for node in [copy.map, copy.filter] where nodes.contains(node) { try await monitor.execute(.blockdevDel(nodeName: node)) }
+            for node in [copy.map, copy.writer, copy.filter] where nodes.contains(node) {
+                try await monitor.execute(.blockdevDel(nodeName: node))
+            }
             try await removeBackends(of: copy.target)
         }
     }

@@ -89,26 +89,31 @@ extension QMPCommand where Self == QMPCommands.Transaction {
         Self(actions: nodes.map { .init(type: "blockdev-snapshot-internal-sync", data: ["device": .string($0), "name": .string(name)]) })
     }
 
-    /// Begins to copy nodes into others, all as they are at this moment, while the guest goes on. Each job is called as its target, and stays
-    /// listed until it is dismissed.
-    ///
-    /// - Parameter bitmaps: Limits the job of a node to the ranges in this bitmap.
-    public static func backUp(_ targets: [(node: String, target: String)], bitmaps: [String: String] = [:]) -> Self {
+    /// Starts backup jobs at one instant. Each job stays listed until it is dismissed.
+    public static func backUp(_ jobs: [QMPBackupJob]) -> Self {
         Self(
-            actions: targets.map { node, target in
-                var action = Self.Action(
-                    type: "blockdev-backup",
-                    data: [
-                        "job-id": .string(target), "device": .string(node), "target": .string(target), "sync": "full",
-                        "auto-dismiss": false,
-                        // The guest's writes queue behind what goes to the same target. With 64 at a time, as by default, they wait for 0.6 s where that takes
-                        // 100 MB a second, with 4 for 0.07 s.
-                        "x-perf": ["max-workers": 4],
-                    ])
-                if let bitmap = bitmaps[node] {
-                    action.data.merge(["sync": "bitmap", "bitmap": .string(bitmap), "bitmap-mode": "never"]) { $1 }
-                }
-                return action
+            actions: jobs.map { job in
+                var data: [String: QMPValue] = [
+                    "job-id": .string(job.id), "device": .string(job.source), "target": .string(job.target), "sync": "full",
+                    "auto-dismiss": false, "x-perf": ["max-workers": .integer(job.workers)],
+                ]
+                if let bitmap = job.bitmap { data.merge(["sync": "bitmap", "bitmap": .string(bitmap), "bitmap-mode": "never"]) { $1 } }
+                return Self.Action(type: "blockdev-backup", data: data)
             })
     }
+}
+
+/// A job that copies one block node to another.
+public struct QMPBackupJob: Sendable {
+    public var id: String
+    public var source: String
+    public var target: String
+    /// A bitmap of the source with the ranges to copy; nil copies everything.
+    public var bitmap: String?
+    /// The number of concurrent requests. The guest's writes queue behind them: at 100 MB/s, for 0.07 s with 4 requests of 1 MiB, and
+    /// for 0.6 s with QEMU's default of 64.
+    public var workers: Int64 = 4
+
+    /// Describes a full copy.
+    public init(id: String, source: String, target: String) { (self.id, self.source, self.target) = (id, source, target) }
 }
