@@ -23,6 +23,7 @@ tuntap add far mode tap
 link set near master machine txqueuelen 10000 up
 link set far master delay txqueuelen 10000 up
 COMMANDS
+# shellcheck disable=SC2016 # The inner shell expands these variables.
 setsid --fork sh -c 'echo $$ >"$0/group"; exec "$0/link-delay" "$1"' $state "$1" >$state/log 2>&1 </dev/null
 for _ in {1..200}; do
   if [ "$(bridge link show | grep -cE ' (near|far):.*LOWER_UP.*forwarding')" = 2 ]; then exec ip link set link0 master delay; fi
