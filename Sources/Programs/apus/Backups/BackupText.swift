@@ -35,7 +35,7 @@ enum BackupText {
                 ("Retention", keeps(plan)), ("Last run", last ?? "never"), ("Pruning error", run?.problem),
                 ("Configuration", status.configurationProblem ?? status.configurationBackedUpAt.map(Units.time)),
                 ("Next run", status.nextAt.map(Units.time)),
-            ] + (status.repository.map(health) ?? []))
+            ] + (status.repository.map(repositoryDetails) ?? []))
         var table = Table("VM", "LAST BACKUP", "VERIFIED", "NOTE")
         for machine in status.machines {
             table.add(
