@@ -9,10 +9,11 @@ extension ResticRepository {
         /// The VM's definition file.
         public let definition: String
         fileprivate let mount: SnapshotMount
+        fileprivate let hasTables: Bool
 
         /// Opens a disk whose size is `byteCount` according to the definition.
         public func disk(_ name: String, byteCount: UInt64) async throws -> PiecedDisk {
-            try await PiecedDisk(name, in: mount, byteCount: byteCount)
+            try await PiecedDisk(name, in: mount, byteCount: byteCount, hasTable: hasTables)
         }
 
         /// Opens all disks of a definition, by name.
@@ -44,7 +45,7 @@ extension ResticRepository {
         let outcome = await Result { () async throws in
             try await mount.open()
             let definition = try await mount.read { try String(contentsOfFile: $0 + "/" + PieceFolder.definitionName, encoding: .utf8) }
-            return try await body(OpenBackup(definition: definition, mount: mount))
+            return try await body(OpenBackup(definition: definition, mount: mount, hasTables: backup.hasTables))
         }
         await mount.close()
         return try outcome.get()

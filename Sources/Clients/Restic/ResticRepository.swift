@@ -88,6 +88,8 @@ public struct ResticRepository: Sendable {
         public var cluster: UUID?
         /// The total size of its files if it is complete; nil if the snapshot does not state it.
         var byteCount: UInt64?
+        /// Whether each disk has a `DISK.table`.
+        var hasTables: Bool
     }
 
     /// Those in it, the oldest first. What other programs have written is left out.
@@ -154,39 +156,47 @@ public struct ResticRepository: Sendable {
     ///
     /// - Parameters:
     ///   - disks: By their names. They stay as they are until this returns.
-    ///   - last: The machine's last backup. Disks that know what was written since are read only there.
+    ///   - last: The VM's last backup.
+    ///   - changes: All writes since `last`, by disk name. A disk without an entry is compared with that backup.
+    ///   - overwritten: Returns the ranges of a disk whose data a running guest has overwritten since the snapshot.
+    ///   - allowsSparseLayout: Whether thin disks may omit unallocated ranges. Older releases cannot restore such a backup.
     ///   - bitmap: Of the new backup: ``Backup/bitmap``.
     ///   - definition: The machine's, as a file has it.
     ///   - variables: Those of its UEFI, with what its TPM keeps; nil where it has none.
     ///   - protection: The settings that a restore brings back with the VM.
     ///   - path: A folder for the time of the backup; nobody else uses it.
-    ///   - progress: Bytes of all disks that were read.
+    ///   - progress: The completed share of the work, scaled to the total size of the disks.
     /// - Returns: How much was read to know what has changed.
     @discardableResult
     public func add(
-        _ disks: [String: NBDReader], after last: Backup?, bitmap: String? = nil, definition: String, variables: [UInt8]? = nil,
-        protection: ProtectionSettings? = nil,
+        _ disks: [String: NBDReader], after last: Backup?, changes: [String: [Range<UInt64>]] = [:],
+        overwritten: @Sendable (String) async -> [Range<UInt64>] = { _ in [] }, allowsSparseLayout: Bool = false, bitmap: String? = nil,
+        definition: String, variables: [UInt8]? = nil, protection: ProtectionSettings? = nil,
         of machine: VMDefinition, asOf date: Date, by plan: BackupPlanName, at path: String, progress: @escaping @Sendable (UInt64) -> Void
     ) async throws -> UInt64 {
-        let calls = FileCalls(about: path)
-        var known: [String: PieceFolder.KnownPieces] = [:]
-        var parent = last
-        for (name, disk) in disks where disk.knowsChanges {
-            guard let id = parent?.id else { break }
-            let times: [PieceTime]
-            do {
-                times = PieceTime.list([UInt8](try await restic.data(["dump", "--no-lock", id, "/" + PieceFolder.timesName(of: name)])))
-            } catch is ResticError {
-                // A damaged parent must not prevent the next backup. If the repository is down, the write below reports that.
-                (parent, known) = (nil, [:])
-                break
-            }
-            known[name] = .init(times: times, changes: try await calls.run(within: .seconds(120)) { try disk.changes() })
+        var sources: [PieceSource] = []
+        var parent: Backup?
+        for (name, reader) in disks.sorted(by: { $0.key < $1.key }) {
+            let thin = machine.disks.first { $0.name == name && $0.isThin == true }
+            // The image of a thin disk that was enlarged offline is smaller until the VM starts.
+            let byteCount = max(reader.byteCount, thin?.byteCount ?? 0)
+            let table = try await table(of: name, byteCount: byteCount, in: last)
+            if table != nil { parent = last }
+            // If the parent's times are unknown, only a random time is sure to differ from them.
+            let firstTime = last != nil && table == nil ? PieceTime(number: .random(in: 0 ... .max)) : .fixed
+            let source = try await PieceSource(
+                name: name, reader: reader, plan: PiecePlan(byteCount: byteCount, parent: table, changes: changes[name]),
+                allowsSparse: allowsSparseLayout && thin != nil, firstTime: firstTime
+            ) { await overwritten(name) }
+            sources.append(source)
         }
         var beside = [PieceFolder.definitionName: Array(definition.utf8), PieceFolder.variablesName: variables].compactMapValues(\.self)
         beside[PieceFolder.protectionName] = try protection.map { Array(try JSONEncoder().encode($0)) }
-        let files = PieceFolder(files: beside, disks: disks, known: known, asOf: date, progress: progress)
-        let tags = [ResticTag.machine.says(machine.name.rawValue), ResticTag.plan.says(plan.rawValue), bitmap.map(ResticTag.bitmap.says)]
+        let files = PieceFolder(files: beside, disks: sources, asOf: date, progress: progress)
+        let tags = [
+            ResticTag.machine.says(machine.name.rawValue), ResticTag.plan.says(plan.rawValue), bitmap.map(ResticTag.bitmap.says),
+            ResticTag.table.says("\(PieceTable.version)"),
+        ]
         do {
             try await write(files, of: machine.id, tags.compactMap(\.self), after: parent?.id, asOf: date, at: path)
             if let problem = files.problem { throw problem }
@@ -197,6 +207,19 @@ public struct ResticRepository: Sendable {
                 try await Task { try await declareVoid(id, of: machine.id, at: path) }.value
             }
             throw files.problem ?? error
+        }
+    }
+
+    /// Returns nil if the backup lacks the disk or its table cannot be read.
+    private func table(of disk: String, byteCount: UInt64, in backup: Backup?) async throws -> PieceTable? {
+        guard let backup else { return nil }
+        let file = backup.hasTables ? PieceFolder.tableName(of: disk) : PieceFolder.timesName(of: disk)
+        do {
+            let data = try await restic.data(["dump", "--no-lock", backup.id, "/" + file])
+            return backup.hasTables ? PieceTable(table: data) : PieceTable(times: data, expectedByteCount: byteCount)
+        } catch is ResticError {
+            // A damaged parent must not prevent the next backup. If the repository is down, the backup itself reports that.
+            return nil
         }
     }
 

@@ -49,6 +49,8 @@ enum ResticTag: String {
     case cluster
     /// The total size of the files that a complete snapshot has.
     case bytes
+    /// The version of its ``PieceTable`` files. Older backups have none.
+    case table
     /// What it holds, where that is no machine: ``ResticRepository/Document/Kind``.
     case document
     /// The snapshot with this ID lacks something, and counts for nothing.
@@ -74,7 +76,7 @@ extension ResticSnapshot {
         else { return nil }
         return .init(
             id: id, date: date, machine: machine, machineID: machineID, plan: plan, bitmap: self[.bitmap], cluster: cluster,
-            byteCount: self[.bytes].flatMap { UInt64($0) })
+            byteCount: self[.bytes].flatMap { UInt64($0) }, hasTables: self[.table] != nil)
     }
 
     var document: ResticRepository.Document? {

@@ -1,47 +1,8 @@
 import Foundation
-import NBDClient
 import Synchronization
 
 /// The disks of a machine as files that restic copies, beside its definition: see ``PieceLayout``.
 final class PieceFolder: MountedFiles {
-    /// A disk, and what is known of its pieces.
-    private final class Disk: Sendable {
-        let name: String
-        let reader: NBDReader
-        /// By the number of the piece.
-        let times: Mutex<[PieceTime?]>
-        let pieceCount: Int
-        /// Of those that need not be read.
-        let knownByteCount: UInt64
-
-        init(name: String, _ reader: NBDReader, _ known: KnownPieces?) {
-            self.name = name
-            self.reader = reader
-            pieceCount = PieceLayout.pieceCount(of: reader.byteCount)
-            var times: [PieceTime?] = Array(repeating: nil, count: pieceCount)
-            // Of a disk that has another size now nothing is taken for granted.
-            if let known, known.times.count == pieceCount {
-                times = known.times
-                for change in known.changes where !change.isEmpty {
-                    let size = UInt64(PieceLayout.pieceByteCount)
-                    for piece in Int(change.lowerBound / size)...Int((change.upperBound - 1) / size) { times[piece] = nil }
-                }
-            }
-            knownByteCount = min(UInt64(times.count { $0 != nil }) * UInt64(PieceLayout.pieceByteCount), reader.byteCount)
-            self.times = Mutex(times)
-        }
-
-        func byteCount(ofPiece number: Int) -> Int {
-            min(PieceLayout.pieceByteCount, Int(clamping: reader.byteCount - UInt64(number) * UInt64(PieceLayout.pieceByteCount)))
-        }
-    }
-
-    /// What is known of a disk without reading it: what its pieces were in the last backup, and where it was written since.
-    struct KnownPieces: Sendable {
-        var times: [PieceTime]
-        var changes: [Range<UInt64>]
-    }
-
     /// What a number stands for. Number 1 is the root, and the small files follow.
     private enum File {
         case root
@@ -50,6 +11,7 @@ final class PieceFolder: MountedFiles {
         case folder(disk: Int, Int)
         case piece(disk: Int, Int)
         case times(disk: Int)
+        case table(disk: Int)
 
         init?(_ number: UInt64) {
             let (disk, index) = (Int(number >> 44) - 1, Int(number & (1 << 40 - 1)))
@@ -60,6 +22,7 @@ final class PieceFolder: MountedFiles {
             case (1, 0...): self = .folder(disk: disk, index)
             case (2, 0...): self = .piece(disk: disk, index)
             case (3, 0...): self = .times(disk: disk)
+            case (4, 0...): self = .table(disk: disk)
             default: return nil
             }
         }
@@ -72,6 +35,7 @@ final class PieceFolder: MountedFiles {
             case .folder(let disk, let index): place(disk, 1, index)
             case .piece(let disk, let index): place(disk, 2, index)
             case .times(let disk): place(disk, 3, 0)
+            case .table(let disk): place(disk, 4, 0)
             }
         }
     }
@@ -82,8 +46,11 @@ final class PieceFolder: MountedFiles {
     /// The same of the UEFI variables, with what a TPM keeps behind them.
     static let variablesName = "uefi-variables.bin"
     static func timesName(of disk: String) -> String { disk + ".times" }
+    /// restic reads files in the order of their names, so the digests are known when it reaches the table.
+    static func tableName(of disk: String) -> String { disk + ".table" }
 
-    private let disks: [Disk]
+    private let disks: [PieceSource]
+    private let rootEntries: [(name: String, file: UInt64, isFolder: Bool)]
     private let smallFiles: [(name: String, bytes: [UInt8], time: PieceTime)]
     /// Another one for each backup, so that restic reads what it is the time of.
     private let now: PieceTime
@@ -97,22 +64,29 @@ final class PieceFolder: MountedFiles {
 
     /// - Parameters:
     ///   - files: What lies beside the disks, by name.
-    ///   - disks: By their names.
-    ///   - known: Of disks that need not be read as a whole.
-    ///   - progress: Bytes of all disks that are known or were read.
+    ///   - disks: In the order of their names.
+    ///   - progress: The completed share of the work, scaled to the total size of the disks.
     init(
-        files: [String: [UInt8]], disks: [String: NBDReader] = [:], known: [String: KnownPieces] = [:], asOf date: Date,
-        progress: @escaping @Sendable (UInt64) -> Void = { _ in }
+        files: [String: [UInt8]], disks: [PieceSource] = [], asOf date: Date, progress: @escaping @Sendable (UInt64) -> Void = { _ in }
     ) {
-        self.disks = disks.sorted { $0.key < $1.key }.map { Disk(name: $0.key, $0.value, known[$0.key]) }
+        self.disks = disks
         now = PieceTime(sinceEpoch: UInt64(max(date.timeIntervalSince1970, 0) * 1_000_000) * 1_000)
         smallFiles = files.sorted { $0.key < $1.key }.map { ($0.key, $0.value, $0.value.withUnsafeBytes { PieceTime(of: $0) }) }
         self.progress = progress
+        var entries = files.keys.sorted().enumerated().map { (name: $1, file: File.small($0).number, isFolder: false) }
+        for (index, disk) in disks.enumerated() {
+            entries.append((PieceLayout.directory(of: disk.name, isSparse: disk.isSparse), File.disk(index).number, true))
+            entries.append((Self.tableName(of: disk.name), File.table(disk: index).number, false))
+            if !disk.isSparse { entries.append((Self.timesName(of: disk.name), File.times(disk: index).number, false)) }
+        }
+        rootEntries = entries
     }
 
     /// The total size of all files.
     var byteCount: UInt64 {
-        smallFiles.reduce(0) { $0 + UInt64($1.bytes.count) } + disks.reduce(0) { $0 + $1.reader.byteCount + UInt64($1.pieceCount * 8) }
+        disks.reduce(UInt64(smallFiles.reduce(0) { $0 + $1.bytes.count })) { sum, disk in
+            disk.ranges.reduce(sum + disk.tableByteCount + disk.timesByteCount) { $0 + UInt64($1.count) }
+        }
     }
     /// The first that went wrong with a disk: restic only hears that there was an error.
     var problem: (any Error)? { state.withLock { $0.problem } }
@@ -128,81 +102,69 @@ final class PieceFolder: MountedFiles {
         case .small(let index):
             guard smallFiles.indices.contains(index) else { throw .missing }
             return MountedFacts(isFolder: false, byteCount: UInt64(smallFiles[index].bytes.count), time: smallFiles[index].time)
-        case .piece(let disk, let index):
-            guard disks.indices.contains(disk), index < disks[disk].pieceCount else { throw .missing }
-            return MountedFacts(
-                isFolder: false, byteCount: UInt64(disks[disk].byteCount(ofPiece: index)), time: try time(of: disks[disk], index))
+        case .piece(let disk, let number):
+            guard disks.indices.contains(disk), let index = disks[disk].index(of: number) else { throw .missing }
+            let time = try reading { try disks[disk].time(at: index) }
+            return MountedFacts(isFolder: false, byteCount: UInt64(disks[disk].ranges[index].count), time: time)
         case .times(let disk):
             guard disks.indices.contains(disk) else { throw .missing }
-            return MountedFacts(isFolder: false, byteCount: UInt64(disks[disk].pieceCount * 8), time: now)
+            return MountedFacts(isFolder: false, byteCount: disks[disk].timesByteCount, time: now)
+        case .table(let disk):
+            guard disks.indices.contains(disk) else { throw .missing }
+            return MountedFacts(isFolder: false, byteCount: disks[disk].tableByteCount, time: now)
         case nil: throw .missing
         }
     }
 
-    /// Reads the piece, the first time.
-    private func time(of disk: Disk, _ index: Int) throws(MountFailure) -> PieceTime {
-        let byteCount = disk.byteCount(ofPiece: index)
-        let (time, isNew) = try disk.times.withLock { (times) throws(MountFailure) -> (PieceTime, Bool) in
-            if let known = times[index] { return (known, false) }
-            let memory = UnsafeMutableRawBufferPointer.allocate(byteCount: byteCount, alignment: 4_096)
-            defer { memory.deallocate() }
-            try read(disk, at: UInt64(index) * UInt64(PieceLayout.pieceByteCount), into: memory)
-            let time = PieceTime(of: UnsafeRawBufferPointer(memory))
-            times[index] = time
-            return (time, true)
-        }
-        if isNew {
-            progress(
-                state.withLock { state in
-                    state.readByteCount += UInt64(byteCount)
-                    return disks.reduce(state.readByteCount) { $0 + $1.knownByteCount }
-                })
-        }
-        return time
-    }
-
-    private func read(_ disk: Disk, at offset: UInt64, into buffer: UnsafeMutableRawBufferPointer) throws(MountFailure) {
-        do { try disk.reader.read(at: offset, into: buffer) } catch {
+    /// Runs a call that may read a disk, and records its progress or its error.
+    private func reading<Value>(_ body: () throws -> Value) throws(MountFailure) -> Value {
+        let value: Value
+        do { value = try body() } catch {
             state.withLock { if $0.problem == nil { $0.problem = error } }
             throw .unreadable
         }
+        state.withLock { state in
+            let count: UInt64 = disks.reduce(0) { $0 + $1.readByteCount }
+            guard count > state.readByteCount else { return }
+            state.readByteCount = count
+            let fraction = Double(count) / disks.reduce(0.0) { $0 + Double($1.pendingByteCount) }
+            progress(UInt64(fraction * disks.reduce(0.0) { $0 + Double($1.byteCount) }))
+        }
+        return value
     }
 
     func file(named name: String, in folder: UInt64) throws(MountFailure) -> UInt64 {
-        switch File(folder) {
-        case .root:
-            if let index = smallFiles.firstIndex(where: { $0.name == name }) { return File.small(index).number }
-            if let disk = disks.firstIndex(where: { $0.name == name }) { return File.disk(disk).number }
-            if let disk = disks.firstIndex(where: { Self.timesName(of: $0.name) == name }) { return File.times(disk: disk).number }
-        case .disk(let disk):
-            if let index = Int(name, radix: 16), entry(index, of: folder)?.name == name { return File.folder(disk: disk, index).number }
-        case .folder(let disk, let index):
-            let piece = UInt64(name, radix: 16).map { Int(clamping: $0 / UInt64(PieceLayout.pieceByteCount)) } ?? -1
-            if entry(piece - index * PieceLayout.piecesInFolder, of: folder)?.name == name {
-                return File.piece(disk: disk, piece).number
+        let position: Int? =
+            switch File(folder) {
+            case .root: rootEntries.firstIndex { $0.name == name }
+            case .disk(let disk) where disks.indices.contains(disk):
+                Int(name, radix: 16).map { number in binarySearch(disks[disk].folders) { $0 >= number } }
+            case .folder(let disk, let number) where disks.indices.contains(disk):
+                UInt64(name, radix: 16).map {
+                    disks[disk].index(from: PieceLayout.number(at: $0)) - disks[disk].index(from: number * PieceLayout.piecesInFolder)
+                }
+            default: nil
             }
-        case .small, .piece, .times, nil: break
-        }
-        throw .missing
+        guard let position, let entry = entry(position, of: folder), entry.name == name else { throw .missing }
+        return entry.file
     }
 
     func entry(_ position: Int, of folder: UInt64) -> (name: String, file: UInt64, isFolder: Bool)? {
         guard position >= 0 else { return nil }
         switch File(folder) {
-        case .root:
-            if position < smallFiles.count { return (smallFiles[position].name, File.small(position).number, false) }
-            let disk = position - smallFiles.count
-            if disks.indices.contains(disk) { return (disks[disk].name, File.disk(disk).number, true) }
-            let times = disk - disks.count
-            return disks.indices.contains(times) ? (Self.timesName(of: disks[times].name), File.times(disk: times).number, false) : nil
+        case .root: return position < rootEntries.count ? rootEntries[position] : nil
         case .disk(let disk):
-            guard disks.indices.contains(disk), position * PieceLayout.piecesInFolder < disks[disk].pieceCount else { return nil }
-            return (PieceLayout.folder(position), File.folder(disk: disk, position).number, true)
-        case .folder(let disk, let index):
-            let piece = index * PieceLayout.piecesInFolder + position
-            guard disks.indices.contains(disk), position < PieceLayout.piecesInFolder, piece < disks[disk].pieceCount else { return nil }
-            return (PieceLayout.name(ofPiece: piece), File.piece(disk: disk, piece).number, false)
-        case .small, .piece, .times, nil: return nil
+            guard disks.indices.contains(disk), position < disks[disk].folders.count else { return nil }
+            let number = disks[disk].folders[position]
+            return (PieceLayout.folder(number), File.folder(disk: disk, number).number, true)
+        case .folder(let disk, let number):
+            guard disks.indices.contains(disk), position < PieceLayout.piecesInFolder else { return nil }
+            let index = disks[disk].index(from: number * PieceLayout.piecesInFolder) + position
+            guard index < disks[disk].ranges.count else { return nil }
+            let offset = disks[disk].ranges[index].lowerBound
+            guard PieceLayout.number(at: offset) / PieceLayout.piecesInFolder == number else { return nil }
+            return (PieceLayout.name(at: offset), File.piece(disk: disk, PieceLayout.number(at: offset)).number, false)
+        case .small, .piece, .times, .table, nil: return nil
         }
     }
 
@@ -211,17 +173,24 @@ final class PieceFolder: MountedFiles {
         case .small(let index):
             guard smallFiles.indices.contains(index) else { throw .missing }
             buffer.copyBytes(from: smallFiles[index].bytes[Int(offset)..<Int(offset) + buffer.count])
-        case .piece(let disk, let index):
-            guard disks.indices.contains(disk) else { throw .missing }
-            try read(disks[disk], at: UInt64(index) * UInt64(PieceLayout.pieceByteCount) + offset, into: buffer)
+        case .piece(let disk, let number):
+            guard disks.indices.contains(disk), let index = disks[disk].index(of: number) else { throw .missing }
+            try reading { try disks[disk].read(index, at: offset, into: buffer) }
         case .times(let disk):
             guard disks.indices.contains(disk) else { throw .missing }
-            // Those that nobody has asked for yet are found out now.
-            for place in buffer.indices {
-                let (piece, byte) = (Int(offset) + place).quotientAndRemainder(dividingBy: 8)
-                buffer[place] = UInt8(truncatingIfNeeded: try time(of: disks[disk], piece).sinceEpoch >> UInt64(56 - 8 * byte))
-            }
+            try reading { try Self.fill(buffer, from: offset) { try disks[disk].piece(at: $0).digest.sinceEpoch } }
+        case .table(let disk):
+            guard disks.indices.contains(disk) else { throw .missing }
+            try reading { try Self.fill(buffer, from: offset, with: disks[disk].tableWord) }
         default: throw .unreadable
+        }
+    }
+
+    /// Reads a part of a file that consists of big-endian 64-bit numbers.
+    private static func fill(_ buffer: UnsafeMutableRawBufferPointer, from offset: UInt64, with word: (Int) throws -> UInt64) throws {
+        let positions = Int(offset) / 8..<(Int(offset) + buffer.count + 7) / 8
+        try positions.map { try word($0).bigEndian }.withUnsafeBytes {
+            buffer.copyMemory(from: UnsafeRawBufferPointer(rebasing: $0.dropFirst(Int(offset) % 8).prefix(buffer.count)))
         }
     }
 }

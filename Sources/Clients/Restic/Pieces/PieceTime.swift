@@ -1,61 +1,57 @@
 import Crypto
 
-/// When a piece of a disk was changed, as far as restic is told: a number that follows from what is in it.
-///
-/// restic reads a file again when its time is another one than in the last backup. So a piece that holds what it held then is not read by it, and
-/// nobody has to remember anything for that. Of 8 * 10^18 changes one is not seen.
-///
-/// The times of a disk's pieces are in the backup, too: `DISK.times`, for each 8 bytes with nanoseconds since 1970, big endian. Where QEMU has noted
-/// that a piece was not written since, its time is taken from there.
+/// A modification time as restic sees it, or a 63-bit hash in the same format. A comparison of hashes misses one in 8 * 10^18 changes.
 struct PieceTime: Hashable, Sendable {
-    var seconds: UInt64
-    var nanoseconds: UInt32
-
-    /// What never changes.
-    static let fixed = PieceTime(seconds: first, nanoseconds: 0)
-    private static let first: UInt64 = 1_000_000_000
-
-    init(seconds: UInt64, nanoseconds: UInt32) {
-        self.seconds = seconds
-        self.nanoseconds = nanoseconds
-    }
-
-    init(sinceEpoch nanoseconds: UInt64) {
-        (seconds, self.nanoseconds) = (nanoseconds / 1_000_000_000, UInt32(nanoseconds % 1_000_000_000))
-    }
     /// Nanoseconds since 1970.
-    var sinceEpoch: UInt64 { seconds * 1_000_000_000 + UInt64(nanoseconds) }
+    var sinceEpoch: UInt64
 
-    static func list(_ bytes: [UInt8]) -> [PieceTime] {
-        stride(from: 0, to: bytes.count - bytes.count % 8, by: 8).map { start in
-            PieceTime(sinceEpoch: bytes[start..<start + 8].reduce(0) { $0 << 8 | UInt64($1) })
-        }
-    }
+    /// The time of directories and of new pieces.
+    static let fixed = PieceTime(number: 0)
+    /// The hash of a whole piece of zeros.
+    static let zeros = [UInt8](repeating: 0, count: PieceLayout.pieceByteCount).withUnsafeBytes { PieceTime(of: $0) }
+
+    init(sinceEpoch: UInt64) { self.sinceEpoch = sinceEpoch }
+
+    /// Maps a number to the years 2001 to 2261, because Go counts nanoseconds since 1970 in 63 bits.
+    init(number: UInt64) { sinceEpoch = 1_000_000_000_000_000_000 + number % 8_200_000_000_000_000_000 }
+
+    init(_ hash: SHA256) { self.init(number: hash.finalize().prefix(8).reduce(0 as UInt64) { $0 << 8 | UInt64($1) }) }
 
     init(of content: UnsafeRawBufferPointer) {
         var hash = SHA256()
         hash.update(bufferPointer: content)
-        let number = hash.finalize().prefix(8).reduce(0 as UInt64) { $0 << 8 | UInt64($1) }
-        // Between the years 2001 and 2261: programs in Go count nanoseconds since 1970 in 63 bits.
-        self.init(sinceEpoch: Self.first * 1_000_000_000 + number % 8_200_000_000_000_000_000)
+        self.init(hash)
     }
 
-    static func zeros(_ byteCount: Int) -> PieceTime {
-        [UInt8](repeating: 0, count: byteCount).withUnsafeBytes { PieceTime(of: $0) }
-    }
+    var seconds: UInt64 { sinceEpoch / 1_000_000_000 }
+    var nanoseconds: UInt32 { UInt32(sinceEpoch % 1_000_000_000) }
+    /// One second later, which makes restic read the piece.
+    var next: PieceTime { PieceTime(number: sinceEpoch &- Self.fixed.sinceEpoch &+ 1_000_000_000) }
 }
 
-/// Where the bytes of a disk lie in a backup: `DISK/0000/0000000000000000`, pieces of 4 MiB called by their first byte, 256 in a folder.
+/// The stored format of a disk: files of up to 4 MiB that are named after their offset, in one directory for each GiB.
 ///
-/// In the order of their names they are the disk: `restic dump --archive tar ... | tar -xO`. So this is a format, and stays.
+/// The dense layout, `DISK/0000/0000000000000000`, has every piece in full, so `tar -xO` joins them. The sparse layout omits unallocated
+/// ranges. Its directory is `DISK.sparse`, so that this command fails instead of producing a wrong image.
 enum PieceLayout {
     static let pieceByteCount = 4 << 20
     static let piecesInFolder = 256
+    /// The alignment of sparse pieces, and the cluster size of thin disks.
+    static let clusterByteCount: UInt64 = 64 << 10
 
     static func pieceCount(of byteCount: UInt64) -> Int { Int((byteCount + UInt64(pieceByteCount) - 1) / UInt64(pieceByteCount)) }
+    static func number(at offset: UInt64) -> Int { Int(offset / UInt64(pieceByteCount)) }
+    static func range(ofPiece number: Int, in byteCount: UInt64) -> Range<UInt64> {
+        UInt64(number * pieceByteCount)..<min(UInt64((number + 1) * pieceByteCount), byteCount)
+    }
+
+    /// Whether the empty part of a disk is larger than both its data and 8 GiB.
+    static func isMostlyEmpty(_ byteCount: UInt64, stored: UInt64) -> Bool { byteCount > stored + max(stored, 8 << 30) }
+
+    static func directory(of disk: String, isSparse: Bool) -> String { isSparse ? disk + ".sparse" : disk }
     static func folder(_ number: Int) -> String { hexadecimal(UInt64(number), digits: 4) }
-    static func name(ofPiece number: Int) -> String { hexadecimal(UInt64(number) * UInt64(pieceByteCount), digits: 16) }
-    static func path(ofPiece number: Int) -> String { folder(number / piecesInFolder) + "/" + name(ofPiece: number) }
+    static func name(at offset: UInt64) -> String { hexadecimal(offset, digits: 16) }
+    static func path(at offset: UInt64) -> String { folder(number(at: offset) / piecesInFolder) + "/" + name(at: offset) }
 
     private static func hexadecimal(_ number: UInt64, digits: Int) -> String {
         let text = String(number, radix: 16)

@@ -9,52 +9,70 @@ public final class PiecedDisk: ImageBytes {
     public let sequentialReadSize = PieceLayout.pieceByteCount
     /// Long enough for a read to be repeated after a prune has moved its data.
     public let readTimeout = SnapshotMount.longestRead
+    /// The ranges that may contain data, in ascending order. Each has at most 4 MiB.
+    public let dataRanges: [Range<UInt64>]
+    /// The total size of ``dataRanges``.
+    public let dataByteCount: UInt64
     private let name: String
+    private let directory: String
     private let mount: SnapshotMount
-    /// By the number of the piece: those of nothing but zeros are known by their time.
-    private let isZero: [Bool]
 
     /// - Parameters:
     ///   - name: The name of the disk.
     ///   - mount: The backup.
     ///   - byteCount: As the machine's definition says.
+    ///   - hasTable: Whether the backup has `DISK.table`.
     /// - Throws: ``ImageProblem`` when the backup has less or more of it.
-    init(_ name: String, in mount: SnapshotMount, byteCount: UInt64) async throws {
+    init(_ name: String, in mount: SnapshotMount, byteCount: UInt64, hasTable: Bool) async throws {
         self.name = name
         self.mount = mount
         self.byteCount = byteCount
-        let count = PieceLayout.pieceCount(of: byteCount)
-        let last = count > 0 ? name + "/" + PieceLayout.path(ofPiece: count - 1) : name
+        let file = hasTable ? PieceFolder.tableName(of: name) : PieceFolder.timesName(of: name)
+        let data = try await mount.read { try Data(contentsOf: URL(filePath: $0 + "/" + file)) }
+        guard let table = hasTable ? PieceTable(table: data) : PieceTable(times: data, expectedByteCount: byteCount) else {
+            throw ImageProblem(file, "has an unknown format. Update Apus on this node, or select another backup.")
+        }
+        let directory = PieceLayout.directory(of: name, isSparse: table.isSparse)
         let isWhole = try await mount.read { folder in
+            guard let last = table.last?.range else { return byteCount == 0 }
             var facts = stat()
-            guard stat(folder + "/" + last, &facts) == 0 else { return false }
-            return count == 0 || UInt64(facts.st_size) == byteCount - UInt64(count - 1) * UInt64(PieceLayout.pieceByteCount)
+            return stat("\(folder)/\(directory)/\(PieceLayout.path(at: last.lowerBound))", &facts) == 0 && facts.st_size == last.count
         }
-        let times = try await mount.read { folder in
-            PieceTime.list([UInt8](try Data(contentsOf: URL(filePath: folder + "/" + PieceFolder.timesName(of: name)))))
+        guard isWhole, table.byteCount == byteCount else {
+            throw ImageProblem(name, "does not have the size that the VM definition specifies.")
         }
-        guard isWhole, times.count == count else { throw ImageProblem(name, "does not have the size that the VM definition specifies.") }
-        let zeros = PieceTime.zeros(PieceLayout.pieceByteCount)
-        isZero = times.map { $0 == zeros }
+        self.directory = directory
+        dataRanges = table.compactMap { $0.isZero ? nil : $0.range }
+        dataByteCount = dataRanges.reduce(0) { $0 + UInt64($1.count) }
     }
 
+    /// Whether a pass over the whole disk would mostly process zeros.
+    public var isMostlyEmpty: Bool { PieceLayout.isMostlyEmpty(byteCount, stored: dataByteCount) }
+
     public func read(at offset: UInt64, count: Int) async throws -> [UInt8] {
-        try await mount.read { [name] snapshot in
-            let folder = snapshot + "/" + name
-            return try [UInt8](unsafeUninitializedCapacity: count) { buffer, done in
-                while done < count {
-                    let (piece, start) = (offset + UInt64(done)).quotientAndRemainder(dividingBy: UInt64(PieceLayout.pieceByteCount))
-                    let length = min(count - done, PieceLayout.pieceByteCount - Int(start))
-                    let path = folder + "/" + PieceLayout.path(ofPiece: Int(piece))
-                    try Self.read(path, from: Int(start), into: buffer.extracting(done..<done + length))
-                    done += length
+        let wanted = offset..<offset + UInt64(count)
+        let pieces = dataRanges[binarySearch(dataRanges) { $0.upperBound > offset }...].prefix { $0.overlaps(wanted) }
+        guard !pieces.isEmpty else { return [UInt8](repeating: 0, count: count) }
+        return try await mount.read { [directory] snapshot in
+            try [UInt8](unsafeUninitializedCapacity: count) { buffer, done in
+                for piece in pieces {
+                    let part = piece.clamped(to: wanted)
+                    let start = Int(part.lowerBound - offset)
+                    buffer.extracting(done..<start).initialize(repeating: 0)
+                    try Self.read(
+                        "\(snapshot)/\(directory)/\(PieceLayout.path(at: piece.lowerBound))", from: Int(part.lowerBound - piece.lowerBound),
+                        into: buffer.extracting(start..<start + part.count))
+                    done = start + part.count
                 }
+                buffer.extracting(done..<count).initialize(repeating: 0)
+                done = count
             }
         }
     }
 
     private static func read(_ path: String, from start: Int, into buffer: UnsafeMutableBufferPointer<UInt8>) throws {
-        let file = open(path, O_RDONLY | O_CLOEXEC)
+        // A bulk copy reads each block once, so the page cache would only add a copy. FUSE needs no alignment for direct I/O.
+        let file = open(path, O_RDONLY | O_CLOEXEC | (buffer.count >= 1 << 20 ? __O_DIRECT : 0))
         defer { if file >= 0 { close(file) } }
         var done = 0
         while done < buffer.count {
@@ -69,18 +87,17 @@ public final class PiecedDisk: ImageBytes {
     }
 
     public func run(at offset: UInt64) async -> ImageRun {
-        let whole = UInt64(PieceLayout.pieceByteCount)
-        let piece = Int(offset / whole)
+        let next = dataRanges[binarySearch(dataRanges) { $0.upperBound > offset }...].first
+        if let next, next.contains(offset) { return ImageRun(isZero: false, end: next.upperBound) }
         // Zeroing a range ends with a cache flush, so adjacent empty pieces are one run. The limit keeps the progress moving.
-        let emptyCount = isZero.dropFirst(piece).prefix((1 << 30) / PieceLayout.pieceByteCount).prefix { $0 }.count
-        return ImageRun(isZero: emptyCount > 0, end: min(UInt64(piece + max(emptyCount, 1)) * whole, byteCount))
+        return ImageRun(isZero: true, end: min(next?.lowerBound ?? byteCount, offset + 2 << 30))
     }
 
     /// How much room a thin disk takes with what this one holds, at most, in bytes.
     public var thinByteCount: UInt64 {
-        let used = min(UInt64(isZero.count { !$0 }) * UInt64(PieceLayout.pieceByteCount), byteCount)
-        // And the tables of the image: 8 bytes for each cluster of 64 KiB, and what they lie in.
-        return used + byteCount / 8_192 + 1 << 20
+        // An L2 table takes one cluster and maps 512 MiB. The rest covers reference counts, the L1 table and the zeros of `block-stream`.
+        let tableCount = dataRanges.reduce(into: Set<UInt64>()) { $0.insert($1.lowerBound >> 29) }.count
+        return dataByteCount + UInt64(tableCount) * PieceLayout.clusterByteCount + dataByteCount / 4_096 + 4 << 20
     }
 
     public func write(_ bytes: [UInt8], at offset: UInt64) async throws { throw readOnly }

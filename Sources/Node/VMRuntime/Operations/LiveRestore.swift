@@ -21,12 +21,16 @@ struct Restoring {
     var problem: String?
     var nextTry = ContinuousClock.now
     var task: BackgroundJob?
+    /// The disks of the backup; nil until it has been opened.
+    var disks: [String: PiecedDisk]?
+    var sparse = SparseRestore()
 }
 
 /// Restores the disks of a VM while it runs. QEMU reads missing blocks from the backup and copies the rest in the background.
 ///
 /// The image records which blocks it has, and the configuration names the backup, so any node can continue the restore (decision 0038).
 enum LiveRestore {
+    static let copyFailure = APIError(.failed, "Failed to read the backup or to write to the volume. The restore is retried automatically.")
 
     static func restoringNote(_ vm: isolated some VMHandle) -> String? {
         guard vm.stored.machine.origin != nil else { return nil }
@@ -68,8 +72,10 @@ enum LiveRestore {
                     throw vm.error(.notFound, "\(origin.repository) no longer contains the backup \(origin.id.prefix(8)).")
                 }
                 try await repository.reading(backup, at: vm.configuration.restoringPlace(of: definition.id)) { open in
+                    let disks = try await open.disks(of: definition)
+                    await recordDisks(vm, disks)
                     try await ImageSocket.serve(
-                        open.disks(of: definition), at: vm.configuration.socketPrefix("\(definition.id)"), for: user.userID,
+                        disks, at: vm.configuration.socketPrefix("\(definition.id)"), for: user.userID,
                         offersBlockStatus: false
                     ) {
                         told.put(.success($0))
@@ -86,14 +92,18 @@ enum LiveRestore {
         return told
     }
 
+    private static func recordDisks(_ vm: isolated some VMHandle, _ disks: [String: PiecedDisk]) { vm.copies.restoring.disks = disks }
+
     static func endShowing(_ vm: isolated some VMHandle) async {
         vm.copies.restoring.task.take()?.abandon("The restore has stopped on \(vm.node). It continues as a new task wherever the VM runs.")
+        vm.copies.restoring.disks = nil
+        await SparseRestore.end(vm)
         guard let showing = vm.copies.restoring.showing else { return }
         showing.cancel()
         await showing.value
     }
 
-    private static func noteRestoring(_ vm: isolated some VMHandle, _ error: any Error) {
+    static func noteRestoring(_ vm: isolated some VMHandle, _ error: any Error) {
         let problem = "\(error)"
         if vm.copies.restoring.problem == nil, vm.local != nil {
             vm.recordEvent(
@@ -114,7 +124,7 @@ enum LiveRestore {
                 cancelRefusal: "The guest needs this data. To suspend the restore, run: apus vm stop \(vm.name)", in: vm.environment.jobs)
         vm.copies.restoring.task = task
         do {
-            if let (done, total) = try await local.streamOrigins() {
+            if let (done, total) = try await continueCopy(vm, local) {
                 let fraction = Double(done) / Double(total)
                 if fraction > vm.copies.restoring.fraction ?? 0 { vm.copies.restoring.problem = nil }
                 vm.copies.restoring.fraction = fraction
@@ -131,6 +141,22 @@ enum LiveRestore {
         } catch { noteRestoring(vm, error) }
     }
 
+    /// Returns the copied and total bytes; nil when no disk depends on the backup any more.
+    private static func continueCopy(_ vm: isolated some VMHandle, _ local: LocalMachine) async throws -> (done: UInt64, total: UInt64)? {
+        guard let disks = vm.copies.restoring.disks else { return try await local.streamOrigins(startsJobs: false) }
+        // An older release may have started jobs.
+        guard disks.values.contains(where: \.isMostlyEmpty), try await !local.isStreaming() else {
+            return try await local.streamOrigins(startsJobs: true)
+        }
+        if vm.copies.restoring.sparse.isComplete {
+            try await SparseRestore.detachOrigins(of: local)
+            return try await local.streamOrigins(startsJobs: false)
+        }
+        // The restore may have ended during the request to QEMU.
+        if vm.local === local, vm.copies.restoring.disks != nil { SparseRestore.resume(vm, local, from: disks) }
+        return (vm.copies.restoring.sparse.copiedBytes, max(disks.values.reduce(0) { $0 + $1.dataByteCount }, 1))
+    }
+
     /// When the cluster knows that its disks are whole, whoever has told it.
     static func endRestoring(_ vm: isolated some VMHandle) async {
         guard vm.stored.machine.origin == nil else { return }
@@ -141,11 +167,16 @@ enum LiveRestore {
 }
 
 extension LocalMachine {
+    fileprivate func isStreaming() async throws -> Bool {
+        let ids = thinDisks.map { DiskAttachment.originNode(of: $0.node) }
+        return try await monitor.execute(.queryJobs).contains { ids.contains($0.id) }
+    }
+
     /// Has QEMU copy into its thin disks what they still read from a backup. Safe to repeat.
     ///
     /// - Returns: The copied and total bytes; nil when they read nothing there any more.
     /// - Throws: When it had broken off. It goes on there.
-    fileprivate func streamOrigins() async throws -> (done: UInt64, total: UInt64)? {
+    fileprivate func streamOrigins(startsJobs: Bool) async throws -> (done: UInt64, total: UInt64)? {
         let nodes = Set(try await monitor.execute(.queryNamedBlockNodes).compactMap(\.nodeName))
         let jobs = try await monitor.execute(.queryJobs)
         var left: UInt64?
@@ -157,7 +188,7 @@ extension LocalMachine {
             if job == nil {
                 // Refused as long as the disk reads there.
                 if try await monitor.removeUnused(of: [origin]).isEmpty { continue }
-                try await monitor.execute(.blockStream(id: origin, into: thin.node))
+                if startsJobs { try await monitor.execute(.blockStream(id: origin, into: thin.node)) }
             } else if job?.status == .paused {
                 do throws(QMPError) {
                     try await monitor.execute(.jobResume(id: origin))
@@ -166,9 +197,7 @@ extension LocalMachine {
             }
             left = (left ?? 0) + thin.disk.byteCount - min(job?.current ?? 0, thin.disk.byteCount)
         }
-        if hasFailed {
-            throw APIError(.failed, "Failed to read the backup or to write to the volume. The restore is retried automatically.")
-        }
+        if hasFailed { throw LiveRestore.copyFailure }
         let total = thinDisks.reduce(0) { $0 + $1.disk.byteCount }
         return left.map { (total - $0, total) }
     }

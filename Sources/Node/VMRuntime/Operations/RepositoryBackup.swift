@@ -75,6 +75,7 @@ enum RepositoryBackup {
             let place = vm.configuration.directories.runtime + "/backups/" + definition.id.uuidString
             let text = VMDefinitionFile.backupYAML(of: definition)
             let protection = await vm.registry.state.flatMap { ProtectionSettings(of: machine.definition.id, in: $0) }
+            let allowsSparseLayout = await vm.registry.state?.hasLevel(ClusterState.recoveryLevel) == true
             do {
                 try FileManager.default.createDirectory(
                     atPath: vm.configuration.directories.runtime + "/backups", withIntermediateDirectories: true)
@@ -86,8 +87,9 @@ enum RepositoryBackup {
                         variables = try await vm.storage.bytes(of: [extent]).read(at: 0, count: Int(extent.byteCount))
                     }
                     let count = try await repository.add(
-                        source.disks, after: last, changes: source.changes, bitmap: source.bitmap, definition: text, variables: variables,
-                        protection: protection,
+                        source.disks, after: last, changes: source.changes,
+                        overwritten: { await source.spools[$0]?.overwrittenRanges() ?? [] }, allowsSparseLayout: allowsSparseLayout,
+                        bitmap: source.bitmap, definition: text, variables: variables, protection: protection,
                         of: definition, asOf: date, by: plan, at: place
                     ) { progress.advance(to: $0) }
                     vm.logger.info(
@@ -135,6 +137,8 @@ enum RepositoryBackup {
         var disks: [String: NBDReader] = [:]
         /// The changes since the parent backup. A disk without an entry is read completely.
         var changes: [String: [Range<UInt64>]] = [:]
+        /// The copy-before-write targets of a running VM.
+        var spools: [String: BackupSpool] = [:]
         /// See ``BackupTracking/bitmap``.
         var bitmap: String?
         /// See ``BackupRecord/unfrozen``.
@@ -148,7 +152,8 @@ enum RepositoryBackup {
             guard let disk = remaining.first else { return try await body(Source(disks: readers)) }
             let socket = "\(place).\(readers.count)"
             return try await vm.storage.open(disk, of: machine).serve(at: socket) {
-                try await export(remaining.dropFirst(), readers.merging([disk.name: try await NBDReader.open(socket, user: 0)]) { $1 })
+                let reader = try await NBDReader.open(socket, user: 0, reportsZeros: disk.isThin == true)
+                return try await export(remaining.dropFirst(), readers.merging([disk.name: reader]) { $1 })
             }
         }
         return try await export(machine.definition.disks[...], [:])
@@ -165,13 +170,18 @@ enum RepositoryBackup {
         let exported = tracking.exported
         return try await local.serving(snapshot.targets) { targets in
             try await local.endingExport(id) {
-                var source = Source(bitmap: tracking.bitmap)
+                var source = Source(spools: snapshot.targets, bitmap: tracking.bitmap)
                 source.unfrozen = try await local.beginExport(id, bitmaps: exported, keepingOld: targets, freezes: true)
                 for disk in disks {
                     source.disks[disk.name] = try await NBDReader.open(
                         local.exportSocket, export: disk.name, user: local.process.user.userID, bitmap: exported[disk.name])
                 }
                 source.changes = try await tracking.changes(of: source.disks)
+                // On one connection, the query of the bitmap would also load the allocation of the whole disk.
+                for disk in disks where disk.isThin == true {
+                    source.disks[disk.name] = try await NBDReader.open(
+                        local.exportSocket, export: disk.name, user: local.process.user.userID, reportsZeros: true)
+                }
                 await vm.tools.departures.pausePoint.wait(at: "backup-exported")
                 return try await snapshot.reading(source.disks) { [source] in try await body(source) }
             }
@@ -181,9 +191,11 @@ enum RepositoryBackup {
 
 extension NBDReader {
     /// Waits on a thread of its own: the other end may be this very process.
-    fileprivate static func open(_ socket: String, export: String = "", user: uid_t, bitmap: String? = nil) async throws -> NBDReader {
+    fileprivate static func open(
+        _ socket: String, export: String = "", user: uid_t, bitmap: String? = nil, reportsZeros: Bool = false
+    ) async throws -> NBDReader {
         try await FileCalls(about: socket).run(within: .seconds(60)) {
-            try NBDReader(path: socket, export: export, user: user, bitmap: bitmap)
+            try NBDReader(path: socket, export: export, user: user, bitmap: bitmap, reportsZeros: reportsZeros)
         }
     }
 }

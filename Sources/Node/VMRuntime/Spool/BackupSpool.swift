@@ -27,6 +27,14 @@ package actor BackupSpool: ImageBytes {
     /// Reports that the backup no longer needs a range.
     package nonisolated func release(_ range: Range<UInt64>) { queue.continuation.yield(.release(range)) }
 
+    /// Returns the unreleased blocks whose data the guest has overwritten, in any order.
+    package func overwrittenRanges() async -> [Range<UInt64>] {
+        // Blocks move from the buffer to the spool, so the buffer must be listed first.
+        var offsets = Array(buffered.keys)
+        offsets += await disk.spool.dataOffsets(of: disk.name)
+        return offsets.map { $0..<min($0 + UInt64(Self.blockBytes), byteCount) }
+    }
+
     /// Stores buffered blocks and frees released ranges until the task is canceled.
     ///
     /// A failure loses no data, so it is only logged. If it persists, a later write fails, and with it the backup.

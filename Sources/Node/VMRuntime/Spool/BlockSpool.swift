@@ -95,6 +95,9 @@ package actor BlockSpool {
         }
     }
 
+    /// Returns the offsets of the stored blocks, except those that are known to contain only zeros.
+    func dataOffsets(of disk: String) -> [UInt64] { slots[disk, default: [:]].compactMap { $0.value == .zero ? nil : $0.key } }
+
     /// Releases all space. No read or write may be in progress.
     package func removeAll() { (segments, freeSlots, discardedSlots, slots) = ([], 0..<0, [], [:]) }
 
