@@ -20,9 +20,9 @@ final class SiteConnection: Sendable {
     private static let sendTimeout = Duration.seconds(600)
 
     /// Linux doubles this value. Its default of 4 MiB allows at most 84 MB/s at a round-trip time of 50 ms.
-    private static let sendBufferBytes: CInt = 32 << 20
+    private static let sendBufferBytes = 32 << 20
     /// The rest of the send buffer holds only data in transit, so a slow link builds no long queue.
-    private static let maxUnsentBytes: CInt = 512 << 10
+    private static let maxUnsentBytes = 512 << 10
 
     private let channel: any Channel
     private let handler: NIOLoopBound<FrameHandler>
