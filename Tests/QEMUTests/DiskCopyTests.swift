@@ -175,7 +175,9 @@ struct DiskCopyTests {
         defer { for servers in [disks, target] { servers.end() } }
         var definition = Sample.definition(disks: 2)
         for index in definition.disks.indices { definition.disks[index].byteCount = UInt64(Self.byteCount) }
-        let (machine, folder, marker) = (Sample.machine(definition), bed.machineFolder("web1"), bed.folder + "/stalled")
+        var machine = Sample.machine(definition)
+        machine.extents["data0"] = Extent(disk: DiskID("LUN2"), byteOffset: 0, byteCount: UInt64(Self.byteCount))
+        let (folder, marker) = (bed.machineFolder("web1"), bed.folder + "/stalled")
         let settings = Sample.settings(for: definition, folder: folder.path) { disks.attachments[$0.name]! }
         let process = try await MachineProcess.start(try QEMUCommandLine(machine, on: settings), folder: folder, user: bed.user)
         let probe = StorageProbe(timeout: .seconds(1)) { _ in if access(marker, F_OK) == 0 { try await Task.sleep(for: .seconds(60)) } }

@@ -8,7 +8,8 @@ import Testing
 /// Goal: a baseline reports every written range, or reports that the changes are unknown.
 struct ChangeBaselineTests {
     private let machine = StateFixture.machine("db")
-    private let (daily, weekly) = (BackupPlanName(unchecked: "daily"), BackupPlanName(unchecked: "weekly"))
+    private let daily = BackupPlanName(unchecked: "daily")
+    private let weekly = BackupPlanName(unchecked: "weekly")
     private let point = StateFixture.uuid(1)
     private var empty: ChangeBaseline { ChangeBaseline(of: machine, epoch: 3, generation: 1) }
 
