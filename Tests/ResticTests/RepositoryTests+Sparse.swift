@@ -80,7 +80,7 @@ extension RepositoryTests {
                 """
                 cd \(stage.folder); ! restic --no-lock dump --archive tar \(backup.id) /root &&
                 restic --no-lock dump --archive tar \(backup.id) /root.sparse | tar -x --to-command \
-                'dd of=root.img bs=64K conv=notrunc oflag=seek_bytes seek=$((0x${TAR_FILENAME##*/})) status=none'
+                'umask 077; dd of=root.img bs=64K conv=notrunc oflag=seek_bytes seek=$((0x${TAR_FILENAME##*/})) status=none'
                 """, stage)
             let image = try FileHandle(forReadingFrom: URL(filePath: stage.folder + "/root.img"))
             #expect(try image.seekToEnd() == size + step)
