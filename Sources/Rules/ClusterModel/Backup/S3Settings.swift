@@ -73,12 +73,3 @@ extension BackupPlan {
         return plan
     }
 }
-
-extension ClusterState {
-    /// Returns a plan with the S3 settings of its repository, for clients and configuration backups.
-    public func addingS3Settings(to plan: BackupPlan) -> BackupPlan {
-        var plan = plan
-        plan.s3 = backups?.repositories?[plan.repository]?.s3
-        return plan
-    }
-}

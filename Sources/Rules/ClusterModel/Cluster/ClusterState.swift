@@ -186,3 +186,12 @@ extension KeyedEncodingContainer {
         }
     }
 }
+
+extension ClusterState {
+    /// Returns a plan with the S3 settings of its repository, for clients and configuration backups.
+    public func addingS3Settings(to plan: BackupPlan) -> BackupPlan {
+        var plan = plan
+        plan.s3 = backups?.repositories?[plan.repository]?.s3
+        return plan
+    }
+}
