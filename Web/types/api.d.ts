@@ -28,7 +28,7 @@ interface BackupPlan {
   minute: number  // Daily start time, in minutes after midnight.
   name: string
   repository: string  // An absolute path that is the same on every node, or an address that starts with rest:, s3: or sftp:.
-  s3?: S3Settings  // Settings of an S3 repository, shared by all its plans. In a request, omit it to keep them, or send {} to reset them.
+  s3?: { bucketLookup?: 'auto' | 'dns' | 'path', proxy?: string, region?: string }  // Settings of an S3 repository, shared by all its plans. In a request, omit it to keep them, or send {} to reset them.
   tag?: string  // Back up only the VMs with this tag.
   timeZone: string  // Time zone of the schedule, for example Europe/Berlin. In a request, an empty value selects the node's time zone.
 }
@@ -653,7 +653,7 @@ interface RepositoryStatus {
   id?: string
   location: string
   plans: string[]
-  s3?: S3Settings
+  s3?: { bucketLookup?: 'auto' | 'dns' | 'path', proxy?: string, region?: string }
   warnings: string[]
 }
 
@@ -663,18 +663,12 @@ interface RestoredFiles {
   node: string
 }
 
-interface S3Settings {
-  bucketLookup?: 'auto' | 'dns' | 'path'
-  proxy?: string
-  region?: string
-}
-
 interface SetBackupPlanRequest {
   adopts?: boolean  // If true, the plan can prune backups that other clusters created under its name.
   key?: string  // Key of the repository, if the cluster does not have it.
   login?: { password: string, user: string }  // Credentials for a REST or S3 server.
   plan: BackupPlan
-  proxyLogin?: { password: string, user: string }  // Credentials for the proxy of an S3 repository.
+  proxyLogin?: { password: string, user: string }  // Credentials for the proxy of an S3 repository. If absent, the stored ones are kept unless the proxy changes.
   replacesRepository?: boolean  // If true, accept a new or different repository at a known location.
 }
 
