@@ -218,6 +218,44 @@ struct DiskCopyTests {
         }
     }
 
+    /// The job needs two seconds to reach the end of the disk.
+    @Test("The copy of a thin disk keeps the blocks that the guest zeroes meanwhile")
+    func zeroedDuringCopy() async throws {
+        let bed = try await TestBed()
+        defer { bed.close() }
+        let (disks, target) = (try Disks(bed, "disk"), try Disks(bed, "target", isSlow: true, slowBytesPerSecond: 8 << 20))
+        defer { for servers in [disks, target] { servers.end() } }
+        let (image, size) = (bed.folder + "/thin.qcow2", 16 << 20)
+        let script =
+            "qemu-img create -f qcow2 \(image) 32M && qemu-io -c 'write -P 0x11 0 \(size)' \(image) "
+            + "&& dd if=\(image) of=\(disks.files[0]) bs=1M conv=notrunc"
+        try SpawnedProgram("/bin/sh", ["-c", script], output: bed.folder + "/image.log").wait()
+        var definition = Sample.definition(disks: 1)
+        (definition.disks[0].byteCount, definition.disks[0].isThin) = (UInt64(Self.byteCount), true)
+        let (machine, folder) = (Sample.machine(definition), bed.machineFolder("web1"))
+        let settings = Sample.settings(for: definition, folder: folder.path) { disks.attachments[$0.name]! }
+        let process = try await MachineProcess.start(try QEMUCommandLine(machine, on: settings), folder: folder, user: bed.user)
+        do {
+            let local = try await LocalMachine.attach(to: process, machine: machine, state: .starting, logger: Logger(label: "test"))
+            try await local.copyDisks(to: target.attachments) {
+                await #expect(throws: Never.self) {
+                    try await onOwnThread("guest") { () throws(any Error) in
+                        _ = try TestMonitor(folder.eventSocket).human(
+                            #"qemu-io -d /machine/peripheral/disk0/virtio-backend "write -z 15M 1M""#)
+                    }
+                }
+            } progress: { _ in
+            }
+            try await local.end()
+            #expect(try String(contentsOfFile: folder.log, encoding: .utf8).contains("wrote 1048576/1048576"))
+            let isIntact = try Data(contentsOf: URL(filePath: target.files[0])).prefix(size) == Data(repeating: 0x11, count: size)
+            #expect(isIntact)
+        } catch {
+            try await process.kill()
+            throw error
+        }
+    }
+
     enum StackEnd: CaseIterable { case passFirst, backupFirst, serviceRestart }
 
     @Test("A backup and a replication pass keep their own instants, and leave nothing in QEMU", arguments: StackEnd.allCases)
