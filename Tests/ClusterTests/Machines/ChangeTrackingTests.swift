@@ -87,9 +87,9 @@ struct ChangeTrackingTests {
             try await shell.run("apus vm resume db; apus vm stop db; apus vm snapshot revert db empty --yes")
             #expect(try await backUp(shell) >= 40, "after a revert")
 
-            try await shell.run("apus vm migrate db --to n2; apus vm start db")
+            try await shell.run("apus vm move db --to n2; apus vm start db")
             try await writeBothDisks()
-            try await shell.run("apus vm stop db; apus vm migrate db --to n1")
+            try await shell.run("apus vm stop db; apus vm move db --to n1")
             #expect(try await backUp(shell) >= 40, "after a run on another node")
         }
     }

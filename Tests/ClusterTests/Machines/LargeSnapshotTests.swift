@@ -1,10 +1,11 @@
 import ClusterAPI
 import ClusterModel
 import Foundation
-import Lab
 import LabTesting
 import NodeClient
 import Testing
+
+@testable import Lab
 
 /// Goal: snapshots work with 1 TiB allocated, and copies of a 16 TiB thin disk contain only its data.
 ///
@@ -27,7 +28,8 @@ struct LargeSnapshotTests {
         try await createFullVM(name, shell)
         let disk = try await LabImage.disk("root", of: name, in: shell.lab).name
         #expect(try await !shell.run("apus vm snapshot create full stopped").contains("will pause"))
-        try await shell.run("qemu-io -c 'write -P 2 1023G 64k' '\(disk)'; apus vm start full")
+        try await Command.check(["qemu-io", "-c", "write -P 2 1023G 64k", disk], seconds: 120)
+        try await shell.run("apus vm start full")
         let process = try #require(try await shell.client.machine(name).processID)
 
         #expect(try await shell.run("apus vm snapshot create full unused --dry-run").contains("Predicted pause"))
@@ -41,8 +43,8 @@ struct LargeSnapshotTests {
         _ = try await shell.client.stopMachine(name, force: true)
         try await shell.run("apus vm snapshot delete full stopped")
         #expect(try await shell.client.call(Endpoints.snapshots, name).isEmpty)
-        #expect(
-            try await shell.run("qemu-io -r -c 'read -P 1 1023G 64k' '\(disk)'; qemu-img check '\(disk)'").contains("100.00% allocated"))
+        try await Command.check(["qemu-io", "-r", "-c", "read -P 1 1023G 64k", disk], seconds: 120)
+        #expect(try await Command.check(["qemu-img", "check", disk], seconds: 120).contains("100.00% allocated"))
     }
 
     private func createFullVM(_ name: VMName, _ shell: ShellLab) async throws {
