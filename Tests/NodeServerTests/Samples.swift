@@ -400,7 +400,7 @@ enum Samples {
             checkRepository, recoverCluster,
             verifyBackup, verification, [network], network.network, hostNetworkRequest, hostNetwork,
             moveDisksRequest, snapshot,
-            [snapshot], SnapshotEstimate(pause: .seconds(8), of: web),
+            [snapshot], SnapshotEstimate(pause: .seconds(8), of: VMName(unchecked: "till")),
             snapshotRequest, image, [image],
             addImageRequest,
             roomGrant,
