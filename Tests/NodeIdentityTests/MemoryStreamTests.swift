@@ -68,6 +68,8 @@ struct MemoryStreamTests {
             #expect((state["error-desc"] as? String)?.contains(refusal) == true, "\(state)")
         } else {
             #expect(state["status"] as? String == "completed", "\(state)")
+            // The source completes when it has sent the stream, which the destination can still be loading.
+            while Date() < deadline, try destination.execute("query-status")["status"] as? String == "inmigrate" { usleep(10_000) }
             #expect(try destination.execute("query-status")["status"] as? String != "inmigrate")
         }
     }
