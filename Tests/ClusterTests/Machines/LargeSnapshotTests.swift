@@ -25,8 +25,7 @@ struct LargeSnapshotTests {
 
     private func snapshots(_ shell: ShellLab) async throws {
         let name = VMName(unchecked: "full")
-        try await createFullVM(name, shell)
-        let disk = try await LabImage.disk("root", of: name, in: shell.lab).name
+        let disk = try await createFullVM(name, shell)
         #expect(try await !shell.run("apus vm snapshot create full stopped").contains("will pause"))
         try await Command.check(["qemu-io", "-c", "write -P 2 1023G 64k", disk], seconds: 120)
         try await shell.run("apus vm start full")
@@ -47,7 +46,8 @@ struct LargeSnapshotTests {
         #expect(try await Command.check(["qemu-img", "check", disk], seconds: 120).contains("100.00% allocated"))
     }
 
-    private func createFullVM(_ name: VMName, _ shell: ShellLab) async throws {
+    /// Returns the name under which QEMU's tools can read and write the disk.
+    private func createFullVM(_ name: VMName, _ shell: ShellLab) async throws -> String {
         try await shell.run(
             "echo '{name: full, memory: 64 MiB, disks: [{name: root, size: 1024 GiB, thin: true}]}' >full.yaml; apus vm create full.yaml")
         let growth = RoomOrder.extend(machine: name, disks: ["root": 1_026 << 30])
@@ -61,7 +61,8 @@ struct LargeSnapshotTests {
         try #require(hasGrown)
         let extents = try await shell.client.machine(name).machine.extents(of: "root")
         try #require(zip(extents, extents.dropFirst()).allSatisfy { $0.byteOffset + $0.byteCount == $1.byteOffset })
-        let target = "driver=raw,offset=\(extents[0].byteOffset),file.filename=\(try shell.lab.backingFile(lun: 2))"
+        let (offset, lun) = (extents[0].byteOffset, try shell.lab.backingFile(lun: 2))
+        let target = "driver=raw,offset=\(offset),file.filename=\(lun)"
         try await shell.run(
             """
             qemu-img create -q -f qcow2 -o preallocation=metadata full.qcow2 1T
@@ -69,6 +70,7 @@ struct LargeSnapshotTests {
             qemu-io --image-opts -c 'write -z 0 4M' \(target)
             qemu-img convert -n -f raw --target-is-zero --target-image-opts full.qcow2 \(target)
             """)
+        return #"json:{"driver":"qcow2","file":{"driver":"raw","offset":\#(offset),"file":{"driver":"file","filename":"\#(lun)"}}}"#
     }
 
     private func clones(_ shell: ShellLab) async throws {
