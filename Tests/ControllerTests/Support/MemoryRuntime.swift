@@ -37,7 +37,8 @@ extension MemoryRuntime {
             store: try MachineStore(stateFolder: directories.state), roster: MachineRoster(),
             departures: Departures(configuration: configuration, jobs: environment.jobs, logger: silentLogger),
             networks: HostNetworks(configuration: configuration, registry: self, logger: silentLogger), launcher: self, clock: clock,
-            heartbeat: HeartbeatProcess(runtime: directories.runtime, usesKernelDisks: false, logger: silentLogger), secondSite: sites)
+            heartbeat: HeartbeatProcess(runtime: directories.runtime, usesKernelDisks: false, logger: silentLogger), secondSite: sites,
+            probeVolume: { _, _ in })
     }
 
     var needsQuorum: Bool { true }

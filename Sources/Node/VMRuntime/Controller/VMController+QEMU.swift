@@ -88,12 +88,7 @@ extension VMController {
         }
     }
 
-    private var storageProbe: StorageProbe {
-        StorageProbe { [storage] volume in
-            let disk = try await storage.knownDisk(volume)
-            _ = try await disk.read(byteOffset: 0, count: disk.blockByteCount)
-        }
-    }
+    private var storageProbe: StorageProbe { StorageProbe { [storage, probe = tools.probeVolume] in try await probe(storage, $0) } }
 
     /// Connects to a QEMU process that an earlier node service started.
     ///

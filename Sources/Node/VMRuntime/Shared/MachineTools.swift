@@ -5,6 +5,8 @@ import NodeContext
 import NodeHost
 import NodeStorage
 import QEMU
+import SCSI
+import SharedDisks
 import VMMigration
 import VMProcess
 
@@ -24,6 +26,11 @@ package struct MachineTools: Sendable {
     let readiness = ReadinessMonitor()
     let heartbeat: HeartbeatProcess
     let secondSite: any SecondSite
+    /// Reads one block of a volume, for a ``StorageProbe``.
+    var probeVolume: @Sendable (StorageAccess, DiskID) async throws -> Void = { storage, volume in
+        let disk = try await storage.knownDisk(volume)
+        _ = try await disk.read(byteOffset: 0, count: disk.blockByteCount)
+    }
 
     /// The VM for an operation between sites; nil if it is not on this node.
     package func handle(of name: VMName) -> (any SiteHandle)? { roster[name] }
