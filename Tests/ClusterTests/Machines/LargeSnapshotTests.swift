@@ -63,13 +63,15 @@ struct LargeSnapshotTests {
         try #require(zip(extents, extents.dropFirst()).allSatisfy { $0.byteOffset + $0.byteCount == $1.byteOffset })
         let (offset, lun) = (extents[0].byteOffset, try shell.lab.backingFile(lun: 2))
         let target = "driver=raw,offset=\(offset),file.filename=\(lun)"
-        try await shell.run(
-            """
+        // This runs on the host, because the nodes have their own view of its files.
+        let script = """
+            cd \(shell.folder)
             qemu-img create -q -f qcow2 -o preallocation=metadata full.qcow2 1T
             qemu-io -c 'write -P 1 1023G 64k' full.qcow2
             qemu-io --image-opts -c 'write -z 0 4M' \(target)
             qemu-img convert -n -f raw --target-is-zero --target-image-opts full.qcow2 \(target)
-            """)
+            """
+        try await Command.check(["sh", "-ec", script], seconds: 240)
         return #"json:{"driver":"qcow2","file":{"driver":"raw","offset":\#(offset),"file":{"driver":"file","filename":"\#(lun)"}}}"#
     }
 
