@@ -228,20 +228,20 @@ struct ConvergenceTests {
         #expect(steps.prefix(3) == [.allowBlackout(.milliseconds(200)), .throttleEarlier, .giveUp])
     }
 
-    @Test("The pause grows by doubling while the limit would suffice")
+    @Test("The downtime limit rises to half of the time for the remaining memory, and then doubles")
     func doubling() {
         // 25 MiB are left at each look: a quarter of a second.
         var ladder = ConvergenceLadder(order: order(maxBlackout: 300))
-        let steps = (1...6).compactMap { pass in
+        let steps = (1...4).compactMap { pass in
             ladder.step(statistics(pass: pass, remaining: 25 << 20, transferred: 0, dirty: 50 << 20), bytesPerSecond: 100 << 20)
         }
-        #expect(steps == [30, 60, 120, 240, 300].map { ConvergenceLadder.Step.allowBlackout(.milliseconds($0)) })
+        #expect(steps == [125, 250, 300].map { ConvergenceLadder.Step.allowBlackout(.milliseconds($0)) })
     }
 
     @Test("The downtime limit rises only when a pass shrinks by less than a third", arguments: [UInt64(0), 50, 90])
     func shrinking(sampledAtPercent: UInt64) {
         var (ladder, sent) = (ConvergenceLadder(order: order(maxBlackout: 300)), UInt64(0))
-        let sizes: [UInt64] = [1_000, 500, 100, 20, 10, 9]
+        let sizes: [UInt64] = [1_000, 500, 100, 20, 6, 5]
         for (index, size) in sizes.map({ $0 << 20 }).enumerated() {
             let done = size * sampledAtPercent / 100
             var sample = statistics(pass: index + 1, remaining: size - done, transferred: sent + done)

@@ -68,7 +68,9 @@ public struct ConvergenceLadder: Hashable, Sendable {
             if isShrinking { return nil }
             // When the whole of the limit does not suffice, a little more than before will not.
             let isFar = Double(statistics.remainingBytes) > Double(bytesPerSecond) * limit.seconds
-            allowedBlackout = isFar ? limit : min(allowedBlackout * 2, limit)
+            // Each limit that is too low costs a whole pass, so skip those below half of the time that the remaining memory needs.
+            let half = Duration.milliseconds(statistics.remainingBytes / max(bytesPerSecond / 500, 1))
+            allowedBlackout = isFar ? limit : min(max(allowedBlackout * 2, half), limit)
             return .allowBlackout(allowedBlackout)
         }
         passesAtTop += 1
