@@ -68,16 +68,14 @@ extension ThinImage {
         return ThinImage(in: space.space)
     }
 
-    /// Whether the image has snapshots. It reads only `nb_snapshots` in the header (docs/interop/qcow2.txt), and starts no process.
-    public func hasSnapshots() async throws -> Bool { try await room.read(at: 0, count: 4_096)[60..<64].contains { $0 != 0 } }
+    /// Whether the image has snapshots. It reads only the header, and starts no process.
+    public func hasSnapshots() async throws -> Bool { try await readHeader().snapshotCount > 0 }
 
     /// The same image, for snapshot operations whose tables may need more space.
     public func growing(with grow: @escaping Grow) -> ThinImage { ThinImage(in: GrowingBytes(room, grow: grow)) }
 
     /// The size that the guest sees, from `size` in the header.
-    public func guestByteCount() async throws -> UInt64 {
-        try await room.read(at: 0, count: 4_096)[24..<32].reduce(0) { $0 << 8 | UInt64($1) }
-    }
+    public func guestByteCount() async throws -> UInt64 { try await readHeader().guestByteCount }
 
     /// Runs `qemu-nbd` for one client.
     private static func export(_ space: GrowingBytes, writable: Bool, snapshot: String?, listener: Int32) async throws {

@@ -30,16 +30,30 @@ extension ThinImage {
 
     var snapshotOptions: SnapshotOptions { SnapshotOptions(allocatedBytes: ((room as? GrowingBytes)?.space ?? room).byteCount) }
 
+    /// The fields of a qcow2 header (docs/interop/qcow2.txt).
+    struct HeaderFields {
+        let bytes: [UInt8]
+        var isQcow2: Bool { field(0..<4) == 0x5146_49fb }
+        var clusterBits: UInt64 { field(20..<24) }
+        var guestByteCount: UInt64 { field(24..<32) }
+        var l1EntryCount: UInt64 { field(36..<40) }
+        var l1Offset: UInt64 { field(40..<48) }
+        var snapshotCount: UInt64 { field(60..<64) }
+
+        private func field(_ range: Range<Int>) -> UInt64 { bytes[range].reduce(0) { $0 << 8 | UInt64($1) } }
+    }
+
+    func readHeader() async throws -> HeaderFields { HeaderFields(bytes: try await room.read(at: 0, count: 4_096)) }
+
     /// Counts the active L2 tables. If QEMU has the image open, the result is an estimate.
     ///
-    /// - Returns: nil if the header is not that of a qcow2 image with clusters of 64 KiB (docs/interop/qcow2.txt).
+    /// - Returns: nil if the header is not that of a qcow2 image with clusters of 64 KiB.
     public func tableCount() async throws -> UInt64? {
         guard room.byteCount >= 4_096 else { return nil }
-        let header = try await room.read(at: 0, count: 4_096)
-        func field(_ range: Range<Int>) -> UInt64 { header[range].reduce(0) { $0 << 8 | UInt64($1) } }
-        let (length, offset, block) = (field(36..<40) * 8, field(40..<48), UInt64(room.blockByteCount))
+        let header = try await readHeader()
+        let (length, offset, block) = (header.l1EntryCount * 8, header.l1Offset, UInt64(room.blockByteCount))
         let padded = (length + block - 1) / block * block
-        guard field(0..<4) == 0x5146_49fb, field(20..<24) == 16, (1...4 << 20).contains(length), offset <= room.byteCount,
+        guard header.isQcow2, header.clusterBits == 16, (1...4 << 20).contains(length), offset <= room.byteCount,
             padded <= room.byteCount - offset
         else { return nil }
         return try await room.read(at: offset, count: Int(padded)).withUnsafeBytes { table in

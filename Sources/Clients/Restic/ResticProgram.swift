@@ -117,7 +117,6 @@ struct ResticProgram: Sendable {
         preconditionFailure("the last attempt returns or throws")
     }
 
-    /// The status is nil if restic was stopped because it could not open the repository.
     /// Disables the cache if its file system has less than 2 GiB free. The cache grows with the repository, and restic has no limit for it.
     private var cacheOptions: [String] {
         var usage = statvfs()
@@ -126,6 +125,7 @@ struct ResticProgram: Sendable {
         return UInt64(usage.f_bavail) * UInt64(usage.f_frsize) < 2 << 30 ? ["--no-cache"] : []
     }
 
+    /// The status is nil if restic was stopped because it could not open the repository.
     private typealias Ended = (status: Int32?, output: Data, errors: String)
 
     private func runOnce(_ arguments: [String], in place: String, _ limit: Duration?, _ process: ProcessProgress?) async throws -> Ended {
