@@ -19,6 +19,8 @@ extension Bench {
         _ = try await client.createMachine(
             CreateMachineRequest(definition: definition, images: ["root": folder + "/root", "data": folder + "/data"]))
         try await check(["rm", folder + "/data"], on: node)
+        // Writeback of the import and the discard of the deleted file would inflate the latency of the baseline.
+        try await check(["sh", "-ec", "sync; sleep 30"], on: node)
         _ = try await client.startMachine(definition.name)
         let console = GuestConsole(node.runtimeFolder + "/machines/\(GuestShape.name)/serial.log")
         try await console.wait(for: "WRITES")
