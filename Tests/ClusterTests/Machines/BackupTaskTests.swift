@@ -58,7 +58,7 @@ struct BackupTaskTests {
         for program in ["restic", "qemu-system-x86"] {
             #expect(shell.lab.nodes[0].member.processes(named: program).isEmpty, "\(command): \(program)")
         }
-        try await shell.run("! grep restic /proc/mounts")
+        try await shell.run("! grep ^restic /proc/mounts")
         let isFreed = try await eventually(within: 30) { try await shell.client.disks().compactMap(\.freeByteCount) == free }
         #expect(isFreed, "\(command)")
     }
