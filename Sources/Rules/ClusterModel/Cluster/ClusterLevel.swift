@@ -24,6 +24,7 @@
 /// - 17: task receipts, protection events, the heartbeat timeout, quarantine that ends automatically
 /// - 18: the lean PCI layout, pause limits for drains, moves of stopped VMs
 /// - 19: failovers that await a commit, stale replicas, VM generation IDs, application-consistent points, scheduled rehearsals
+/// - 20: volumes on local disks and on Ceph
 extension ClusterState {
     /// From here on what is written to the witness is encrypted.
     public static let sealingLevel = 7
@@ -47,6 +48,8 @@ extension ClusterState {
     public static let migrationLevel = 18
     /// From here on a site failover keeps its recovery points until it is committed, and VMs have a generation ID.
     public static let recoveryLevel = 19
+    /// From here on volumes can be on local disks and on Ceph.
+    public static let backendLevel = 20
     /// How many extents a volume of this cluster can hold.
     public var extentLimit: Int { hasLevel(Self.volumeLevel) ? VolumeLimits.extentCount : VolumeLimits.legacyExtentCount }
     /// How long, in milliseconds, a new cluster writes nothing in clear to the witness although not all nodes have said what they understand.

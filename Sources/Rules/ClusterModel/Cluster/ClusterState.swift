@@ -49,6 +49,8 @@ public struct ClusterState: Hashable, Sendable, Codable {
     public var rehearsals: Rehearsals?
 
     public var disks: [DiskID: ClusterDisk] = [:]
+    /// The disks that are not on a SAN; nil for none. A disk is listed here before it becomes a volume in ``disks``. From level 20 on.
+    public var backends: [DiskID: DiskBackend]?
     public var machines: [VMName: ClusterMachine] = [:]
     /// Deleted ones whose disks are still there, the oldest first; nil for none.
     public var deletedMachines: [DeletedMachine]?

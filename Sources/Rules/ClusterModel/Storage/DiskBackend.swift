@@ -1,0 +1,59 @@
+/// Where a disk that is not on a SAN keeps its data. Such a *backend disk* appears to the nodes as an emulated SCSI disk.
+public enum DiskBackend: Hashable, Sendable, Codable {
+    case local(LocalDisk)
+    case rbd(RBDImage)
+
+    // The names in JSON; Swift would call an unlabeled value `_0`.
+    enum LocalCodingKeys: String, CodingKey { case _0 = "disk" }
+    enum RbdCodingKeys: String, CodingKey { case _0 = "image" }
+
+    /// The file or block device; nil for other backends.
+    public var local: LocalDisk? { if case .local(let disk) = self { disk } else { nil } }
+    /// The Ceph image; nil for other backends.
+    public var rbd: RBDImage? { if case .rbd(let image) = self { image } else { nil } }
+
+    /// The path, or `POOL/IMAGE`.
+    public var location: String {
+        switch self {
+        case .local(let disk): disk.path
+        case .rbd(let image): image.name
+        }
+    }
+
+    /// Whether a node is expected to open the disk.
+    public func isAvailable(on node: NodeName) -> Bool { local.map { $0.node == node } ?? true }
+}
+
+/// A file or block device of one node.
+public struct LocalDisk: Hashable, Sendable, Codable {
+    public var node: NodeName
+    /// An absolute path.
+    public var path: String
+
+    /// Describes a local disk.
+    public init(node: NodeName, path: String) { (self.node, self.path) = (node, path) }
+}
+
+/// An image in a Ceph cluster, with the credentials to open it.
+public struct RBDImage: Hashable, Sendable, Codable {
+    /// One entry per monitor, in the syntax of Ceph's `mon_host` option.
+    public var monitors: [String]
+    public var pool: String
+    public var image: String
+    /// The Ceph user, without the `client.` prefix.
+    public var user: String
+    /// The cephx key, in base64.
+    public var key: Secret
+
+    /// Describes an image.
+    public init(monitors: [String], pool: String, image: String, user: String, key: Secret) {
+        self.monitors = monitors
+        self.pool = pool
+        self.image = image
+        self.user = user
+        self.key = key
+    }
+
+    /// `POOL/IMAGE`.
+    public var name: String { "\(pool)/\(image)" }
+}
