@@ -107,6 +107,7 @@ let package = Package(
         library("Clients/SCSI"),
         library("Clients/ISCSI", ["CISCSI", "SCSI"]),
         library("Clients/KernelDisks", ["CBlockDevice", "Processes", "SCSI"]),
+        library("Clients/EmulatedDisks", ["ClusterModel", "DurableFiles", "Executors", "SCSI"]),
         library("Clients/FenceAgents", ["ClusterModel", "Processes"]),
         // What is told outside of the cluster: webhooks and mail.
         library(
@@ -178,7 +179,7 @@ let package = Package(
             ]),
 
         // The process that carries machines' reads and writes. It decides nothing, and outlives the node service.
-        library("Node/DataPathServer", ["CEpoll", "ClusterModel", "DataPath", "ISCSI", "NBD", "SCSI", "UnixSockets"]),
+        library("Node/DataPathServer", ["CEpoll", "ClusterModel", "DataPath", "EmulatedDisks", "ISCSI", "NBD", "SCSI", "UnixSockets"]),
 
         // The process that carries a machine's memory to another node. It decides nothing, and outlives the node service.
         library("Node/MemoryRelay", ["COpenSSL", "UnixSockets"]),
@@ -442,7 +443,7 @@ let package = Package(
 
 // An optimised program can fail where the same one without optimisation does not. So what carries the guests' data is optimised also in a debug
 // build. All else is not, which takes a third of the time.
-let dataPath = ["DataPath", "DataPathServer", "ISCSI", "NBD", "RecoveryPoints", "SCSI", "SharedDisks", "apus-diskd"]
+let dataPath = ["DataPath", "DataPathServer", "EmulatedDisks", "ISCSI", "NBD", "RecoveryPoints", "SCSI", "SharedDisks", "apus-diskd"]
 for target in package.targets where dataPath.contains(target.name) {
     target.swiftSettings?.append(.unsafeFlags(["-O"], .when(configuration: .debug)))
 }
