@@ -9,6 +9,54 @@ public struct VolumeRequest: Hashable, Sendable, Codable {
     public init(volume: String) { self.volume = volume }
 }
 
+/// The body of ``Endpoints/addLocalVolume``.
+public struct AddLocalVolumeRequest: Hashable, Sendable, Codable {
+    /// The absolute path of a file or block device on the node.
+    public var path: String
+    public var label: String
+    /// The size of a new file; nil for a block device or an existing volume.
+    public var byteCount: UInt64?
+    /// Creates a request for a volume at `path`.
+    public init(path: String, label: String, byteCount: UInt64? = nil) {
+        (self.path, self.label, self.byteCount) = (path, label, byteCount)
+    }
+}
+
+/// The body of ``Endpoints/addCephVolume``.
+public struct AddCephVolumeRequest: Hashable, Sendable, Codable {
+    public var image: RBDImage
+    public var label: String
+    /// The size of a new image; nil for an existing one.
+    public var byteCount: UInt64?
+    /// Creates a request for a volume on `image`.
+    public init(image: RBDImage, label: String, byteCount: UInt64? = nil) {
+        (self.image, self.label, self.byteCount) = (image, label, byteCount)
+    }
+}
+
+/// The body of ``Endpoints/updateCephVolume``. Settings that are nil keep their value.
+public struct UpdateCephVolumeRequest: Hashable, Sendable, Codable {
+    /// The volume's label or its disk ID.
+    public var volume: String
+    public var monitors: [String]?
+    public var user: String?
+    public var key: Secret?
+    /// Creates a request to change `volume`.
+    public init(volume: String, monitors: [String]? = nil, user: String? = nil, key: Secret? = nil) {
+        (self.volume, self.monitors, self.user, self.key) = (volume, monitors, user, key)
+    }
+}
+
+/// The body of ``Endpoints/growVolume``.
+public struct GrowVolumeRequest: Hashable, Sendable, Codable {
+    /// The volume's label or its disk ID.
+    public var volume: String
+    /// The new size of a local file or Ceph image; nil if the disk has grown already.
+    public var byteCount: UInt64?
+    /// Creates a request to grow `volume`.
+    public init(volume: String, byteCount: UInt64? = nil) { (self.volume, self.byteCount) = (volume, byteCount) }
+}
+
 /// The body of ``Endpoints/drainVolume``.
 public struct DrainVolumeRequest: Hashable, Sendable, Codable {
     /// The volume's label or its disk ID.
@@ -29,6 +77,10 @@ public enum VolumeStep: Hashable, Sendable, Codable {
     case reopenImages(machine: UUID)
     /// Unregister from a disk that has left the cluster, and close it.
     case release(disk: DiskID)
+    /// Check that `image` can be opened for writing, and that it is `disk`. From level 20 on.
+    case probe(disk: DiskID, image: RBDImage)
+    /// Wait until a backend disk is open or closed, as the configuration specifies. From level 20 on.
+    case syncBackend(disk: DiskID)
 }
 
 /// The body of ``Endpoints/performVolumeStep``.

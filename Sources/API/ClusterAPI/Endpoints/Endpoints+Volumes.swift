@@ -1,8 +1,18 @@
 import ClusterModel
 
 extension Endpoints {
-    public static let growVolume = Endpoint<VolumeRequest, SharedDiskStatus>(
-        .post, "/v1/disks/grow", "Extend a volume to the size of its LUN", for: .operators, role: .administrator, deadline: .seconds(600),
+    public static let addLocalVolume = Endpoint<AddLocalVolumeRequest, SharedDiskStatus>(
+        .post, "/v1/disks/local", "Create or attach a volume in a local file or block device", for: .operators, role: .administrator,
+        deadline: .seconds(600), task: { request, _ in "Adding volume \(request.label)" })
+    public static let addCephVolume = Endpoint<AddCephVolumeRequest, SharedDiskStatus>(
+        .post, "/v1/disks/ceph", "Create or attach a volume on a Ceph RBD image", for: .operators, role: .administrator,
+        deadline: .seconds(600), task: { request, _ in "Adding volume \(request.label)" })
+    public static let updateCephVolume = Endpoint<UpdateCephVolumeRequest, BackendSummary>(
+        .post, "/v1/disks/ceph/update", "Change the monitors, user or key of a Ceph volume", for: .operators, role: .administrator,
+        deadline: .seconds(600))
+    public static let growVolume = Endpoint<GrowVolumeRequest, SharedDiskStatus>(
+        .post, "/v1/disks/grow", "Extend a volume to a new size, or to the size of its disk", for: .operators, role: .administrator,
+        deadline: .seconds(600),
         task: { request, _ in "Growing volume \(request.volume)" })
     public static let drainVolume = Endpoint<DrainVolumeRequest, SharedDiskStatus>(
         .post, "/v1/disks/drain", "Move all VMs, images and deleted VMs off a volume", for: .operators, role: .administrator,

@@ -78,6 +78,7 @@ extension SharedDiskStatus: Described {
             "grownByteCount": "Size of the LUN, if the LUN has grown and byteCount has not been updated yet.",
             "deletedExtents": "The extents that belong to deleted VMs.", "extentLimit": "Maximum number of extents on the volume.",
             "deletedByteCount": "Space used by deleted VMs. It is freed when it is needed.",
+            "backend": "Absent for a LUN of the SAN.",
             "leasedBy": "Nodes that still use an image or freed space on the volume. That space is not reused yet.",
         ]
     }

@@ -148,6 +148,7 @@ extension SharedDiskStatus: Narrowed {
         var seen = self
         seen.deletedByteCount = nil
         seen.deletedExtents = nil
+        seen.backend = nil
         seen.extents.removeAll { !sight.extents.contains($0.extent) }
         return seen
     }

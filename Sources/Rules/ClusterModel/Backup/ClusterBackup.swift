@@ -32,6 +32,8 @@ public struct ClusterBackup: Hashable, Sendable, Codable {
     public var replicationRules: [ReplicationRule]?
     /// The rehearsal schedules; nil in backups of earlier versions.
     public var rehearsals: [RehearsalSchedule]?
+    /// The disks that are not on a SAN; nil for none. Ceph keys are not included.
+    public var backends: [DiskID: BackendSummary]?
 
     /// - Returns: nil before the cluster was formed, and after its end.
     public init?(of state: ClusterState) {
@@ -53,6 +55,7 @@ public struct ClusterBackup: Hashable, Sendable, Codable {
         balancing = state.balancing
         receivers = (state.receivers ?? [:]).values.map(\.receiver).sorted { $0.name < $1.name }
         signOn = state.signOn
+        backends = state.backends?.mapValues(BackendSummary.init)
         replicationRules = state.replicationRules
         rehearsals = state.rehearsals?.records.map(\.schedule)
         sites = state.sites.flatMap { $0.peers.isEmpty ? nil : $0.peers.values.sorted { $0.name < $1.name } }

@@ -41,6 +41,9 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
     case witnessReturned = "witness-returned"
     case diskAdded = "disk-added"
     case diskRemoved = "disk-removed"
+    case backendAdded = "backend-added"
+    case backendChanged = "backend-changed"
+    case backendRemoved = "backend-removed"
     case volumeDraining = "volume-draining"
     case volumeResumed = "volume-resumed"
     case imageAdded = "image-added"
@@ -193,7 +196,7 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
         case .witnessReturned: .witnessReturned
         case .diskAdded: .diskAdded
         case .diskRemoved: .diskRemoved
-        case .volumeDraining, .volumeResumed: .diskChanged
+        case .volumeDraining, .volumeResumed, .backendAdded, .backendChanged, .backendRemoved: .diskChanged
         case .imageAdded: .imageAdded
         case .imageRemoved: .imageRemoved
         case .vmCreated, .vmUndeleted: .machineAdded

@@ -57,3 +57,30 @@ public struct RBDImage: Hashable, Sendable, Codable {
     /// `POOL/IMAGE`.
     public var name: String { "\(pool)/\(image)" }
 }
+
+/// A ``DiskBackend`` without its key, for API responses and configuration backups.
+public struct BackendSummary: Hashable, Sendable, Codable, CustomStringConvertible {
+    /// The type of storage.
+    public enum Kind: String, Hashable, Sendable, Codable, CaseIterable { case local, ceph }
+
+    public var kind: Kind
+    /// The path, or `POOL/IMAGE`.
+    public var location: String
+    /// The node of a local disk.
+    public var node: NodeName?
+    /// The monitors of a Ceph image.
+    public var monitors: [String]?
+    /// The user of a Ceph image.
+    public var user: String?
+
+    /// Summarizes a backend.
+    public init(_ backend: DiskBackend) {
+        kind = backend.local == nil ? .ceph : .local
+        location = backend.location
+        node = backend.local?.node
+        monitors = backend.rbd?.monitors
+        user = backend.rbd?.user
+    }
+
+    public var description: String { "\(kind == .local ? "local disk" : "Ceph image") \(location)" }
+}

@@ -99,6 +99,8 @@ public struct SharedDiskStatus: Hashable, Sendable, Codable {
     public var volumeState: VolumeState?
     /// The nodes that hold an ``ExtentLease`` on the volume; nil for none.
     public var leasedBy: [String]?
+    /// nil for a LUN of the SAN.
+    public var backend: BackendSummary?
 
     public init(
         id: DiskID, lun: Int, vendor: String, product: String, serial: String, byteCount: UInt64, blockByteCount: Int,

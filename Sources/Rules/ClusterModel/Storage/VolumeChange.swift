@@ -44,7 +44,7 @@ public struct ExtentTransfer: Hashable, Sendable, Codable {
     }
 }
 
-/// A step of draining a volume. Cases and labels are part of the log format.
+/// A step of draining a volume, or a change to a backend disk. Cases and labels are part of the log format.
 public enum VolumeChange: Hashable, Sendable, Codable {
     case setDraining(disk: DiskID, isDraining: Bool)
     /// Gives a VM, which may be deleted, another ownership slot. Rejected unless `epoch` is still its epoch.
@@ -53,4 +53,10 @@ public enum VolumeChange: Hashable, Sendable, Codable {
     case commitTransfer(id: UUID)
     /// Releases the extents of a transfer.
     case endTransfer(id: UUID)
+    /// Makes the nodes open a disk, which is not a volume of the cluster yet. From level 20 on.
+    case addBackend(disk: DiskID, backend: DiskBackend)
+    /// Replaces the monitors and credentials of a Ceph image. From level 20 on.
+    case updateImage(disk: DiskID, image: RBDImage)
+    /// Makes the nodes close a disk. Rejected while it is a volume of the cluster. From level 20 on.
+    case removeBackend(disk: DiskID)
 }

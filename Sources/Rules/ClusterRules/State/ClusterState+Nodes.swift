@@ -12,6 +12,7 @@ extension ClusterState {
     }
 
     mutating func addNode(_ node: NewNode, at place: CommandPlace) throws(CommandRejection) {
+        if let problem = nodeAdditionProblem { throw .invalidSetting(problem) }
         try checkJoining(node)
         // Not up yet, and harmless: it has never run anything.
         insert(node, presence: .stopped, at: place)

@@ -138,6 +138,7 @@ extension ClusterState {
 
     mutating func addDisk(_ disk: ClusterDisk, at place: CommandPlace) throws(CommandRejection) {
         guard disks[disk.id] == nil else { throw .diskKnown(disk.id) }
+        if disk.use == .witness, let problem = witnessProblem(of: disk.id) { throw .invalidSetting(problem) }
         disks[disk.id] = disk
         recordEvent(.diskAdded, with: ["disk": disk.id.rawValue], at: place)
     }

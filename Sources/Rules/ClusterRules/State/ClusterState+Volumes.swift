@@ -13,6 +13,9 @@ extension ClusterState {
         case .moveOwnership(let id, let epoch, let slot): try moveOwnership(of: id, epoch: epoch, to: slot)
         case .beginTransfer(let transfer): try begin(transfer)
         case .commitTransfer(let id): try commitTransfer(id)
+        case .addBackend(let disk, let backend): try addBackend(backend, as: disk, at: place)
+        case .updateImage(let disk, let image): try updateImage(image, of: disk, at: place)
+        case .removeBackend(let disk): try removeBackend(disk, at: place)
         case .endTransfer(let id):
             transfers?.removeAll { $0.id == id }
             if transfers?.isEmpty == true { transfers = nil }

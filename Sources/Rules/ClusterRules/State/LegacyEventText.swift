@@ -99,7 +99,7 @@ struct LegacyEventText {
         case .vmRenamed: "\(f.previousName) is called \(f.vm) now."
         case .vmPolicyChanged: "Where and when \(f.vm) runs was changed."
         case .rehearsalScheduled, .rehearsalRemoved, .rehearsalStarted, .rehearsalPassed, .rehearsalFailed, .rehearsalAborted,
-            .rehearsalOverdue:
+            .rehearsalOverdue, .backendAdded, .backendChanged, .backendRemoved:
             code.rawValue
         case .replicationRuleSet, .replicationRuleRemoved, .replicationLate, .replicationCaughtUp: code.rawValue
         // These events do not occur below level 14.

@@ -41,8 +41,9 @@ extension ClusterState {
 
     /// Adds what only the configuration knows to the status that was read from a disk.
     public func annotated(_ disk: SharedDiskStatus) -> SharedDiskStatus {
-        guard case .clusterSharedVolume = disk.content else { return disk }
         var disk = disk
+        disk.backend = backends?[disk.id].map(BackendSummary.init)
+        guard case .clusterSharedVolume = disk.content else { return disk }
         let deleted = (deletedMachines ?? []).flatMap(\.machine.namedExtents).map(\.extent).filter { $0.disk == disk.id }
         if !deleted.isEmpty { (disk.deletedExtents, disk.deletedByteCount) = (deleted, deleted.reduce(0) { $0 + $1.byteCount }) }
         let holders = Set(leases(on: disk.id).map { name(of: $0.node) })
