@@ -55,7 +55,9 @@ groups:
           description: Run `apus vm list` to see the state of the VM and the suggested action.
 
       - alert: ApusNoSpareVote
-        expr: max by (job) (apus_cluster_votes_present - apus_cluster_votes_needed) == 0
+        expr: |
+          max by (job) (apus_cluster_votes_present - apus_cluster_votes_needed) == 0
+            and on (job) count by (job) (max by (job, node) (apus_node_up)) > 1
         for: 5m
         labels: { severity: warning }
         annotations:

@@ -26,6 +26,7 @@ function NodeColumn({ member, cluster }) {
   const machines = (machinesByOwner(cluster).get(name) ?? []).filter(machine => isOn(machine) || !isPresent)
   const arriving = [...movesUnderWay(cluster).values()].filter(task => task.node === name)
     .flatMap(task => cluster.machines.get(task.subject) ?? []).filter(machine => machine.owner !== name)
+  const isOnlyNode = cluster.status?.nodes.length === 1
   const total = node.facts?.memoryTotalMiB
   const used = mebibytes(memoryOf(machines))
   const details = [is.word, isCoordinator && 'coordinator'].filter(Boolean).join(', ')
@@ -39,7 +40,7 @@ function NodeColumn({ member, cluster }) {
       h('p', h('b', total ? outOf(used, mebibytes(total)) : used), `${machines.length} ${isPresent ? 'running' : 'assigned'}`),
       load && h(Spark, { values: load.history, top: 1, label: `CPU usage of ${name} in the last hour` }),
       load && h('p', h('b', `CPU ${percent(load.cpu)}`), 'last hour')),
-    h('div.then', isPresent || member.state === 'isolated' ? h(Impact, { impact: impactOf(name, cluster) }) : together(
+    h('div.then', isPresent || member.state === 'isolated' ? h(Impact, { impact: impactOf(name, cluster), isOnlyNode }) : together(
       h('b', h(ConditionSign, { is }), is.word),
       h('small', machines.length ? `${counted(machines.length, 'VM')} waiting for failover` : 'No VMs remain on this node'))))
 }
@@ -91,7 +92,7 @@ function WitnessColumn({ status }) {
   const tone = witness?.condition === 'lost' ? 'bad' : isDegraded ? 'warning' : !status.protection?.witness ? 'unknown' : hasVote ? 'good' : 'quiet'
   return h('li.voter', { className: !witness ? 'is-none' : !isHere && 'is-away' },
     h('div.seat', witness && h(Sign, { name: 'witness', tone, word: hasVote ? 'Has a vote' : 'Has no vote' })),
-    h('div', h('h2', 'Witness'), h('p.small.quiet', { title: witness?.description }, witnessState(witness))),
+    h('div', h('h2', 'Witness'), h('p.small.quiet', { title: witness?.description }, witnessState(status))),
     h('div.margins',
       h('h3', 'Votes'),
       h(Dots, { here: votesPresent, all: votesTotal, needed: votesNeeded, hasWitness: hasVote }),
@@ -99,9 +100,9 @@ function WitnessColumn({ status }) {
     h('div.then', isHere && h(Impact, { impact: status.protection?.witness })))
 }
 
-/** @param {ClusterWitnessLine | undefined} witness */
-function witnessState(witness) {
-  if (!witness) return 'None'
+/** @param {ClusterStatusReport} status */
+function witnessState({ witness, nodes }) {
+  if (!witness) return nodes.length === 1 ? 'Not needed for one node' : 'None'
   if (witness.condition === 'present') {
     return [witness.holder ? `Held by ${witness.holder}` : 'Present', !witness.votes && 'currently no vote'].filter(Boolean).join(', ')
   }

@@ -28,7 +28,7 @@ export const form = {
   word: 'Create cluster…', to: pageOf('create-cluster'),
 }
 export const makeVolume = {
-  title: 'Create a volume', note: 'A volume stores VM disks on a shared disk that all nodes can access.',
+  title: 'Create a volume', note: 'A volume stores VM disks on a LUN, on Ceph, or on the local storage of a single server.',
   word: 'Create volume…', to: pageOf('add-volume'),
 }
 export const createMachine = {

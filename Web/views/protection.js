@@ -29,7 +29,7 @@ export function ProtectionCell({ protection }) {
 
 /**
  * The effect of the failure of a node or the witness.
- * @param {{ impact?: FailureImpact }} props
+ * @param {{ impact?: FailureImpact, isOnlyNode?: boolean }} props
  */
-export const Impact = ({ impact }) => together(
-  h('b', h(ConditionText, { is: impactCondition(impact) })), ' ', h('small.quiet.impact', impact?.summary))
+export const Impact = ({ impact, isOnlyNode }) => together(
+  h('b', h(ConditionText, { is: impactCondition(impact, isOnlyNode) })), ' ', h('small.quiet.impact', impact?.summary))

@@ -24,7 +24,7 @@ const impacts = {
 }
 
 /** @param {FailureImpact | undefined} impact */
-export const impactCondition = impact => impacts[impact?.verdict ?? 'unknown']
+export const impactCondition = (impact, isOnlyNode = false) => isOnlyNode ? off('No failover') : impacts[impact?.verdict ?? 'unknown']
 
 /**
  * One kind of protection of a VM.

@@ -68,7 +68,7 @@ public func refusals(of order: MigrationOrder, given facts: PreflightFacts) -> [
         }
     }
     for disk in facts.machine.neededDisks where !facts.destination.disks.contains(disk) {
-        reasons.append("\(destination) cannot access shared disk \(disk). Check its path to the SAN with: apus disk list")
+        reasons.append("\(destination) cannot access shared disk \(disk). Check its storage connection with: apus disk list")
     }
     if facts.machinesOnDestination.contains(vm) {
         reasons.append("\(destination) already has a VM named \(vm).")

@@ -75,7 +75,8 @@ enum OfflineMove {
         while await !volumes.quiesce(machine.namedExtents.map(\.extent)) {
             guard ContinuousClock.now < deadline, await pause(for: .milliseconds(100)) else {
                 throw vm.error(
-                    .busy, "\(vm.name) was not moved, because \(vm.node) may still be writing to its disks. Check the SAN and try again.")
+                    .busy,
+                    "\(vm.name) was not moved, because \(vm.node) may still be writing to its disks. Check the storage and try again.")
             }
         }
     }

@@ -126,7 +126,7 @@ extension VMHandle {
     package func silence(of process: MachineProcess) -> String {
         "The QEMU process of \(name) (PID \(process.processID)) does not respond. "
             + (tools.heartbeat.isStalled
-                ? "This node is waiting for a volume. Check the SAN and leave the VM on: it continues when storage responds."
+                ? "This node is waiting for a volume. Check the storage and leave the VM on: it continues when storage responds."
                 : "If this persists while storage is healthy, power it off with: apus vm stop \(name) --force")
     }
 }

@@ -39,7 +39,9 @@ struct QuorumForecast {
             summary = "The cluster may lose quorum: at most \(tally)." + details
         } else {
             step = StepForecast(succeeds: .no, reason: "The remaining nodes have no quorum." + details)
-            summary = "The cluster loses quorum: \(tally). No VM can start." + details
+            summary =
+                state.isSingleServer && survivors.isEmpty
+                ? ClusterState.singleServerTolerance : "The cluster loses quorum: \(tally). No VM can start." + details
         }
     }
 

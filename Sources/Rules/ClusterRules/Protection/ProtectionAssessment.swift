@@ -27,6 +27,7 @@ public struct ProtectionAssessment: Sendable {
             problems: nodes.problems + vms.problems + state.backupPlanProblems + state.rehearsalProblems
                 + state.quorumProblems(impacts + [witness].compactMap(\.self)), machines: vms.machines)
         (report.nodes, report.witness) = (impacts, witness)
+        if state.isSingleServer { report.summary = state.singleServerSummary(of: vms.machines) + " " + report.summary }
         self.report = report
 
         var sample = AlertSample()
@@ -53,7 +54,10 @@ extension ClusterState {
                 name: vm.name, failover: ProtectionStatus(.unknown, reason: message), backup: backupProtection(of: vm, at: now),
                 replica: vm.replicaProtection(measured: nil))
         }
-        let remedy = "Start the missing nodes, or repair the cluster network. See: apus cluster quorum"
+        let remedy =
+            isSingleServer
+            ? "Check that the host has its cluster address and free space on its system disk. See: journalctl -u apusd -u corosync"
+            : "Start the missing nodes, or repair the cluster network. See: apus cluster quorum"
         return ProtectionReport(problems: [ProtectionProblem(.quorum, .critical, message, remedy: remedy, node: node)], machines: vms)
     }
 
@@ -62,6 +66,7 @@ extension ClusterState {
         func result(_ verdict: ProtectionVerdict, _ summary: String) -> FailureImpact {
             FailureImpact(node: node, verdict: verdict, keepsQuorum: keepsQuorum, summary: summary)
         }
+        if isSingleServer { return result(.critical, "All VMs would be down until the server starts again") }
         guard let keepsQuorum else { return result(.unknown, "The cluster might lose quorum") }
         guard keepsQuorum else { return result(.critical, "The cluster would lose quorum") }
         let states = forecast.machines.compactMap { vm in machines[vm.name].map { failoverProtection(of: $0, vm).state } }
@@ -88,6 +93,7 @@ extension ClusterState {
     }
 
     fileprivate func quorumProblems(_ impacts: [FailureImpact]) -> [ProtectionProblem] {
+        guard !isSingleServer else { return [] }
         guard nodes.count > 1 else {
             return [.init(.quorum, .warning, "A cluster with one node cannot fail over.", remedy: "Add another node with `apus node add`.")]
         }

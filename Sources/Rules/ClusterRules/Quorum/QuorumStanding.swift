@@ -81,6 +81,7 @@ public struct QuorumStanding: Hashable, Sendable {
     }
 
     private func tolerance(_ state: ClusterState, withoutVotes: [NodeID]) -> String {
+        if state.isSingleServer, state.votes.witness == 0 { return ClusterState.singleServerTolerance }
         let nodes = voters.filter { $0 != .witness }
         let hasWitness = voters.contains(.witness)
         guard fatal.isEmpty else {
