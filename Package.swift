@@ -78,6 +78,7 @@ let package = Package(
         library("Rules/ApplyRules", ["ClusterModel", "ClusterRules"]),
         library("Rules/MachineRules", ["ClusterModel"]),
         library("Rules/MigrationRules", ["ClusterModel", "MachineRules"]),
+        library("Rules/ReservationRules"),
         library("Rules/Validation", ["ClusterModel"]),
 
         // C; all but zlib are imported by exactly one target.
@@ -85,6 +86,7 @@ let package = Package(
         .systemLibrary(
             name: "CCorosync", path: "Sources/Clients/C/CCorosync",
             providers: [.apt(["libcfg-dev", "libcmap-dev", "libcorosync-common-dev", "libcpg-dev", "libvotequorum-dev"])]),
+        .systemLibrary(name: "CCeph", path: "Sources/Clients/C/CCeph", providers: [.apt(["librados-dev", "librbd-dev"])]),
         .systemLibrary(name: "CEpoll", path: "Sources/Clients/C/CEpoll"),
         .systemLibrary(name: "CISCSI", path: "Sources/Clients/C/CISCSI", providers: [.apt(["libiscsi-dev"])]),
         .systemLibrary(name: "CNBD", path: "Sources/Clients/C/CNBD", providers: [.apt(["libnbd-dev"])]),
@@ -106,6 +108,7 @@ let package = Package(
         library("Clients/QEMU", ["CProcess", "ClusterModel", "Executors", "Processes", "QMP", "UnixSockets"]),
         library("Clients/SCSI"),
         library("Clients/ISCSI", ["CISCSI", "SCSI"]),
+        library("Clients/Ceph", ["CCeph", "ClusterModel", "EmulatedDisks", "ReservationRules", "SCSI"]),
         library("Clients/KernelDisks", ["CBlockDevice", "Processes", "SCSI"]),
         library("Clients/EmulatedDisks", ["ClusterModel", "DurableFiles", "Executors", "SCSI"]),
         library("Clients/FenceAgents", ["ClusterModel", "Processes"]),
@@ -328,7 +331,7 @@ let package = Package(
         library("Testing/Lab", ["ClusterAPI", "ClusterModel", "NodeClient", "NodeIdentity", "Processes", "UnixSockets"]),
         program("Sources/Testing/LabClient", ["UnixSockets", argumentParser]),
         library("Testing/SeededRandom"),
-        library("Testing/Simulation", ["ClusterModel", "ClusterRules", "MachineRules", "SeededRandom"]),
+        library("Testing/Simulation", ["ClusterModel", "ClusterRules", "MachineRules", "ReservationRules", "SeededRandom"]),
         program("Sources/Testing/Simulate", ["Simulation", argumentParser]),
         program(
             "Sources/Testing/Bench",
@@ -341,7 +344,7 @@ let package = Package(
         // Pure, or with parts that need no lab.
         tests("ClusterModelTests", ["ClusterModel"]),
         tests("ClusterRulesTests", ["ClusterModel", "ClusterRules", "SeededRandom"]),
-        tests("SimulationTests", ["ClusterModel", "ClusterRules", "SeededRandom", "Simulation"]),
+        tests("SimulationTests", ["ClusterModel", "ClusterRules", "ReservationRules", "SeededRandom", "Simulation"]),
         tests("MachineRulesTests", ["ClusterModel", "MachineRules", "SeededRandom"]),
         tests("MigrationRulesTests", ["ClusterModel", "MachineRules", "MigrationRules", "SeededRandom"]),
         tests("ValidationTests", ["ClusterModel", "NodeHost", "NodeValidation", "SCSI", "SeededRandom", "Validation"]),
@@ -406,6 +409,8 @@ let package = Package(
         // Makes the client's calls from within a test node's network namespace.
         program("Tests/CorosyncProbe", ["Corosync"]),
         tests("CorosyncTests", ["ClusterModel", "Corosync", "CorosyncProbe", subprocess]),
+        program("Tests/CephProbe", ["Ceph", "ClusterModel", "EmulatedDisks", "ReservationRules", "SCSI"]),
+        tests("CephTests", ["CCeph", "Ceph", "CephProbe", "ClusterModel", "ReservationRules"]),
         tests("KernelDisksTests", ["ClusterModel", "KernelDisks", "SCSI", "SharedDisks"]),
         tests("QEMUTests", ["ClusterAPI", "ClusterModel", "QEMU", "QMP", "UnixSockets", "VMProcess", subprocess]),
         tests("SwitchoverFramesTests", ["SwitchoverFrames", subprocess]),
@@ -443,7 +448,9 @@ let package = Package(
 
 // An optimised program can fail where the same one without optimisation does not. So what carries the guests' data is optimised also in a debug
 // build. All else is not, which takes a third of the time.
-let dataPath = ["DataPath", "DataPathServer", "EmulatedDisks", "ISCSI", "NBD", "RecoveryPoints", "SCSI", "SharedDisks", "apus-diskd"]
+let dataPath = [
+    "Ceph", "DataPath", "DataPathServer", "EmulatedDisks", "ISCSI", "NBD", "RecoveryPoints", "SCSI", "SharedDisks", "apus-diskd",
+]
 for target in package.targets where dataPath.contains(target.name) {
     target.swiftSettings?.append(.unsafeFlags(["-O"], .when(configuration: .debug)))
 }
