@@ -258,9 +258,9 @@ let package = Package(
         library(
             "Node/VMBackup",
             [
-                "CloudInitSeed", "ClusterAPI", "ClusterModel", "ClusterRules", "DiskImages", "Executors", "Membership", "NodeClient",
-                "NodeContext", "NodeHost", "NodeStorage", "QEMU", "QMP", "Restic", "SharedDisks", "VMDefinitions", "VMProcess", "VMRuntime",
-                logging,
+                "CloudInitSeed", "ClusterAPI", "ClusterModel", "ClusterRules", "DiskImages", "EmulatedDisks", "Executors", "Membership",
+                "NodeClient", "NodeContext", "NodeHost", "NodeStorage", "QEMU", "QMP", "Restic", "SharedDisks", "VMDefinitions",
+                "VMProcess", "VMRuntime", logging,
             ]),
         library(
             "Node/VMReplication",
@@ -278,9 +278,9 @@ let package = Package(
         library(
             "Node/ClusterAdmin",
             [
-                "ClusterAPI", "ClusterModel", "ClusterRules", "Corosync", "DiskImages", "Executors", "FenceAgents", "Membership",
-                "NodeClient", "NodeContext", "NodeHost", "NodeIdentity", "NodeStorage", "Notifications", "PAM", "Processes", "QEMU",
-                "SharedDisks", "VMBackup", "VMRuntime", "Validation", "ValidationReport", logging, nioSSL,
+                "Ceph", "ClusterAPI", "ClusterModel", "ClusterRules", "Corosync", "DiskImages", "EmulatedDisks", "Executors", "FenceAgents",
+                "Membership", "NodeClient", "NodeContext", "NodeHost", "NodeIdentity", "NodeStorage", "Notifications", "PAM", "Processes",
+                "QEMU", "SCSI", "SharedDisks", "VMBackup", "VMRuntime", "Validation", "ValidationReport", logging, nioSSL,
             ]),
         library(
             "Node/NodeMonitoring",

@@ -78,6 +78,8 @@ actor TestNode: JoiningHost {
             corosyncVersion: "3.1.7", now: Date().addingTimeInterval(clockAhead), facts: Self.facts(name), disks: disks, diskProblem: nil)
     }
 
+    func checkAccess(to images: [DiskID: RBDImage]) {}
+
     func becomeMember(_ record: MemberRecord) async throws(APIError) {
         asked.append("becomeMember")
         if let startFailure { throw startFailure }

@@ -53,7 +53,10 @@ public struct JoinOrder: Hashable, Sendable, Codable {
 public struct MembershipDelivery: Hashable, Sendable, Codable {
     public var session: Data
     public var bundle: MembershipBundle
-    public init(session: Data, bundle: MembershipBundle) {
+    /// The Ceph images that the node must be able to use before it joins; nil for none. They are not stored.
+    public var images: [DiskID: RBDImage]?
+    public init(session: Data, bundle: MembershipBundle, images: [DiskID: RBDImage]? = nil) {
+        self.images = images
         self.session = session
         self.bundle = bundle
     }

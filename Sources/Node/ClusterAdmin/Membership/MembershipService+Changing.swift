@@ -15,6 +15,7 @@ extension MembershipService {
         guard let state = await context.engine.configuration() else {
             throw error(.refused, "The configuration of cluster \(member.cluster) is not available on \(node). Use another node.")
         }
+        if let problem = state.nodeAdditionProblem { throw error(.refused, problem) }
         let operation = UUID()
         let addition = try NodeAddition(
             request, member: member, own: try await offer(), identity: context.folder.identity, engine: context.engine,

@@ -27,6 +27,13 @@ extension MembershipService: JoiningHost {
             diskProblem: diskProblem)
     }
 
+    public func checkAccess(to images: [DiskID: RBDImage]) async throws(APIError) {
+        let results = await Array(images.keys).mapAtOnce { [node] id in
+            await Result { () async throws(APIError) in if let image = images[id] { try await CephProbe.check(image, is: id, on: node) } }
+        }
+        for (_, result) in results.sorted(by: { $0.key < $1.key }) { try result.get() }
+    }
+
     public func becomeMember(_ record: MemberRecord) async throws(APIError) {
         context.become(record)
         do {

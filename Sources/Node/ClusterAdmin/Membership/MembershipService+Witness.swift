@@ -40,11 +40,12 @@ extension MembershipService {
     private func witness(for request: SetWitnessRequest, _ state: ClusterState) async throws(APIError) -> Witness {
         // What is on the present one is no question.
         if case .disk(let id) = request.witness, state.witness.witness == .disk(id: id) { return state.witness.witness }
+        if case .disk(let id) = request.witness, let problem = state.witnessProblem(of: id) { throw error(.refused, problem) }
         var views = [FormationRules.DiskView(node: node, disks: [])]
         switch request.witness {
         case .none, .share: break
         case .auto, .disk:
-            do { views[0].disks = try await machines.disks() } catch { views[0].problem = error.message }
+            do { views[0].disks = try await machines.disks().filter { $0.backend == nil } } catch { views[0].problem = error.message }
             let replies = await peers.askAll { (peer) async throws(APIError) in try await peer.waiting(.seconds(15)).disks() }
             let up = state.nodes.values.filter { $0.presence == .up && $0.name != node }.map(\.name).sorted()
             for name in up {

@@ -10,13 +10,15 @@ import NodeStorage
 import SharedDisks
 import VMRuntime
 
-/// Grows, drains and removes volumes. Every step follows from the configuration, so an interrupted operation can be repeated.
+/// Adds, grows, drains and removes volumes. Every step follows from the configuration, so an interrupted operation can be repeated.
 package actor VolumeService: NodeComponent {
     package nonisolated let environment: NodeEnvironment
     nonisolated let storage: StorageAccess
     private let machines: MachineService
     /// nil with a fixed list of nodes.
-    private let access: VolumeAccess?
+    let access: VolumeAccess?
+    /// Serializes the requests that create or enlarge backend disks.
+    let backendChanges = SerialGate()
     /// The volumes that this node is draining.
     var drains: Set<DiskID> = []
     /// The transfers that a task of this node is working on.
@@ -31,8 +33,11 @@ package actor VolumeService: NodeComponent {
 
     nonisolated var allocator: VolumeAllocator { VolumeAllocator(environment: environment, storage: storage) }
 
-    package func growVolume(_ request: VolumeRequest) async throws(APIError) -> SharedDiskStatus {
+    package func growVolume(_ request: GrowVolumeRequest) async throws(APIError) -> SharedDiskStatus {
         try await requireQuorum(to: "grow a volume")
+        if let size = request.byteCount {
+            try await backendChanges.run { () async throws(APIError) in try await self.enlargeDisk(of: request.volume, to: size) }
+        }
         let (disk, label) = try await volume(request.volume)
         guard let byteCount = disk.grownByteCount else { return disk }
         if await registry.state?.hasLevel(ClusterState.volumeLevel) == false {
@@ -56,10 +61,14 @@ package actor VolumeService: NodeComponent {
 
     package func removeVolume(_ request: VolumeRequest) async throws(APIError) {
         let state = try await state(to: "remove a volume")
-        let visible = try await allocator.disks()
+        let backend = try await backendDisk(request.volume, in: state)
+        let visible = backend == nil ? try await allocator.disks() : []
         // The LUN may be unmapped already, and a repeated request finds the volume only on the SAN.
         let known = state.volumes.filter { $0.value == request.volume || $0.key.rawValue == request.volume }
-        let id = if known.count == 1, let only = known.keys.first { only } else { try select(request.volume, among: visible).id }
+        let id =
+            if let backend { backend } else if known.count == 1, let only = known.keys.first { only } else {
+                try select(request.volume, among: visible).id
+            }
         await registry.awaitRelease(of: state.leasesOfFreedSpace(on: id))
         let contents = await (registry.state ?? state).contents(of: id)
         guard contents.isEmpty else {
@@ -70,6 +79,7 @@ package actor VolumeService: NodeComponent {
         }
         do {
             if state.disks[id] != nil { try await registry.settle(.removeDisk(disk: id), requestedBy: requester) { $0.disks[id] == nil } }
+            if backend != nil { return try await removeBackendDisk(id, in: state) }
             try await performOnAllNodes(
                 .release(disk: id), failure: "\(request.volume) has left the cluster, but do not unmap its LUN yet.")
             if visible.contains(where: { $0.id == id }) { try await access?.clearRegistrations(at: storage.knownDisk(id)) }
@@ -89,11 +99,20 @@ package actor VolumeService: NodeComponent {
         do {
             switch request.step {
             case .rescan(let id, let byteCount):
-                let found = try await storage.rescan(id).byteCount
-                guard found == byteCount else { throw error(.failed, "The LUN has \(found) bytes on \(node), not \(byteCount).") }
+                var found = try await storage.rescan(id).byteCount
+                // Ceph notifies its clients of a new size in the background.
+                let end = ContinuousClock.now + .seconds(10)
+                while found < byteCount, storage.backend(of: id) != nil, ContinuousClock.now < end, await pause(for: .milliseconds(200)) {
+                    found = try await storage.rescan(id).byteCount
+                }
+                guard found == byteCount else { throw error(.failed, "The disk has \(found) bytes on \(node), not \(byteCount).") }
             case .evacuate(let id, let disk, let destination): try await machines.evacuate(id, from: disk, to: destination)
             case .reopenImages(let id): try await machines.reopenImages(of: id)
-            case .release(let id): if let disk = try await storage.surveyAgain().inventory.disk(id) { try await access?.release(disk) }
+            case .probe(let id, let image): try await CephProbe.check(image, is: id, on: node)
+            case .syncBackend(let id):
+                await storage.updateBackends()
+                if await registry.state?.backends?[id] != nil { _ = try await storage.awaitBackend(id) }
+            case .release(let id): if let disk = try await storage.findDisk(id) { try await access?.release(disk) }
             }
         } catch { throw translate(error, while: "The volume operation") }
     }
@@ -109,7 +128,7 @@ package actor VolumeService: NodeComponent {
     }
 
     /// Skips nodes that are stopped or fenced.
-    private func performOnAllNodes(_ step: VolumeStep, failure: String) async throws(APIError) {
+    func performOnAllNodes(_ step: VolumeStep, failure: String) async throws(APIError) {
         let state = await registry.state
         let nodes = peers.nodes.map(\.name).filter { state?.node(named: $0)?.presence.isHarmless != true }
         let results = await nodes.mapAtOnce { node in await Result { () async throws(APIError) in try await self.perform(step, on: node) } }
@@ -178,6 +197,9 @@ package actor VolumeService: NodeComponent {
 extension VolumeService {
     /// The endpoints that this component handles.
     package static let routes: [Route<VolumeService>] = [
+        Route(Endpoints.addLocalVolume) { try await $0.addLocalVolume($1.body) },
+        Route(Endpoints.addCephVolume) { try await $0.addCephVolume($1.body) },
+        Route(Endpoints.updateCephVolume) { try await $0.updateCephVolume($1.body) },
         Route(Endpoints.growVolume) { try await $0.growVolume($1.body) },
         Route(Endpoints.drainVolume) { try await $0.drainVolume($1.body) },
         Route(Endpoints.resumeVolume) { try await $0.resumeVolume($1.body) },

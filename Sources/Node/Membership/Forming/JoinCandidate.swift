@@ -120,7 +120,11 @@ struct RemoteCandidate: JoinCandidate {
         try await pinned.call(Endpoints.prepareJoin, body: JoinPreparation(secret: Data(token.secret), founder: founder, cluster: cluster))
     }
     func deliver(_ bundle: MembershipBundle, session: Data) async throws(APIError) {
-        try await pinned.call(Endpoints.deliverMembership, body: MembershipDelivery(session: session, bundle: bundle))
+        try await deliver(MembershipDelivery(session: session, bundle: bundle))
+    }
+
+    func deliver(_ delivery: MembershipDelivery) async throws(APIError) {
+        try await pinned.call(Endpoints.deliverMembership, body: delivery)
     }
 
     func activate(session: Data) async throws(APIError) {

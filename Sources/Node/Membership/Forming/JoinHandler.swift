@@ -8,6 +8,8 @@ import NodeIdentity
 public protocol JoiningHost: Sendable {
     /// What the node has, as it is now; the session is filled in by the handler.
     func offer() async throws(APIError) -> JoinOffer
+    /// Requires that the node can use the Ceph images of the cluster that it joins.
+    func checkAccess(to images: [DiskID: RBDImage]) async throws(APIError)
     /// The cluster folder is there: start Corosync and the engine, and show the cluster's certificate.
     func becomeMember(_ record: MemberRecord) async throws(APIError)
     /// How far the member is: ``JoinState/Phase/starting``, ``JoinState/Phase/open`` or ``JoinState/Phase/failed``.
@@ -272,6 +274,10 @@ extension JoinHandler {
             leave()
             throw error(
                 .invalid, "The membership data is for \(bundle.node) in cluster \(bundle.cluster), not for \(node) in \(session.cluster).")
+        }
+        do throws(APIError) { if let images = request.images { try await host.checkAccess(to: images) } } catch {
+            leave()
+            throw error
         }
         do {
             try folder.keepPending(

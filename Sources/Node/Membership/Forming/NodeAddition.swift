@@ -101,7 +101,8 @@ public struct NodeAddition: Sendable {
             nodes: after.nodes.values.sorted { $0.id < $1.id }.map(\.address), api: .init(credentials.api),
             stream: .init(credentials.stream),
             corosyncKey: try corosyncKey(after), corosyncConfiguration: try engine.corosyncConfiguration(of: after), image: Data())
-        try await candidate.deliver(bundle, session: offer.session)
+        try await candidate.deliver(
+            MembershipDelivery(session: offer.session, bundle: bundle, images: after.backends?.compactMapValues(\.rbd)))
         try await candidate.activate(session: offer.session)
         await report("\(offer.node): joined, catching up")
         try await waitUntilUp(id, session: offer.session, report)

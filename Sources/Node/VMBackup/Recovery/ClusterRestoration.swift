@@ -37,6 +37,7 @@ package struct ClusterRestoration: Sendable {
     /// - Returns: Sentences about what was found.
     package func run(_ report: @escaping @Sendable (String) async -> Void) async throws -> String {
         try await awaitLevel()
+        try await attachLocalDisks(report)
         var plan = try await plan()
         let isFirst = !plan.disks.isEmpty
         let warnings = try await announceLosses(restoresSites: true, report)
@@ -314,6 +315,7 @@ package struct ClusterRestoration: Sendable {
                 "The volume \(label) is not visible, so these VMs are not restored yet: \(Self.list(names.map(\.rawValue))). "
                     + "Give the nodes access to the volume, then run: apus cluster restore FILE")
         }
+        sentences += backup.missingBackendAdvice(in: state)
         let left = plan.left.sorted { $0.key < $1.key }.map { "\($0): \($1)" }
         if !left.isEmpty { sentences.append("These VMs were not restored, and their disks are unchanged: \(Self.list(left)).") }
         if !plan.onlyOnDisks.isEmpty {

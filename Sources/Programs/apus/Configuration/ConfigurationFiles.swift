@@ -43,7 +43,8 @@ enum ConfigurationFiles {
         }
     }
 
-    private static func contents(of path: String, upTo limit: Int) throws -> Data {
+    /// Reads the start of a file, or of standard input for `-`.
+    static func contents(of path: String, upTo limit: Int) throws -> Data {
         do {
             let handle = path == "-" ? FileHandle.standardInput : try FileHandle(forReadingFrom: URL(fileURLWithPath: path))
             var data = Data()

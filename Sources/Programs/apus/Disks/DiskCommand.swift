@@ -8,7 +8,7 @@ struct VolumeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "volume", abstract: "Manage volumes. Same as `apus disk`.",
         discussion: """
-            A volume is a shared LUN that Apus has formatted to store VM disks and images.
+            A volume is a SAN LUN, Ceph image or local disk that Apus has formatted to store VM disks and images.
 
             EXAMPLES
               apus volume list
@@ -21,15 +21,19 @@ struct VolumeCommand: AsyncParsableCommand {
 
 struct DiskCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "disk", abstract: "Manage shared disks (LUNs) and the volumes on them.",
+        commandName: "disk", abstract: "Manage volumes on SAN LUNs, Ceph images and local disks.",
         discussion: """
             EXAMPLES
               apus disk list
               apus disk init naa.6001405abcdef --label csv1
+              apus disk add ceph apus/ceph1 --size 2T --label ceph1
               apus disk grow csv1
               apus disk drain csv1 --to csv2
             """,
-        subcommands: [List.self, Initialize.self, GrowVolume.self, DrainVolume.self, ResumeVolume.self, RemoveVolume.self])
+        subcommands: [
+            List.self, ShowDisk.self, Initialize.self, AddVolume.self, SetVolume.self, GrowVolume.self, DrainVolume.self, ResumeVolume.self,
+            RemoveVolume.self,
+        ])
 
     struct List: RemoteCommand {
         static let configuration = CommandConfiguration(
@@ -51,15 +55,17 @@ struct DiskCommand: AsyncParsableCommand {
             var table = Table(">LUN", "DISK", ">SIZE", "CONTENT", ">FREE", "PRODUCT", "SERIAL")
             for disk in disks {
                 table.add(
-                    String(disk.lun), disk.id.rawValue, Units.bytes(disk.byteCount),
+                    disk.backend == nil ? String(disk.lun) : nil, disk.id.rawValue, Units.bytes(disk.byteCount),
                     content(disk.content) + (disk.volumeState.flatMap { $0 == .active ? nil : " (\($0.rawValue))" } ?? ""),
-                    disk.freeByteCount.map(Units.bytes), "\(disk.vendor) \(disk.product)", disk.serial)
+                    disk.freeByteCount.map(Units.bytes), disk.backend?.description ?? "\(disk.vendor) \(disk.product)",
+                    disk.backend == nil ? disk.serial : nil)
             }
-            var text = table.text(none: "No shared disk is visible. Check the SAN settings in /etc/apus/node.yaml.")
+            var text = table.text(none: "No shared disk is visible. Check the SAN settings in /etc/apus/node.yaml, or run: apus disk add")
             for disk in disks where disk.freeByteCount != nil && disk.volumeState != .unused {
                 guard let grown = disk.grownByteCount else { continue }
                 text +=
-                    "\n\nThe LUN of \(label(disk)) has grown to \(Units.bytes(grown)). To use the new space, run: apus disk grow \(label(disk))"
+                    "\n\nThe \(disk.backend == nil ? "LUN" : "disk") of \(label(disk)) has grown to \(Units.bytes(grown)). "
+                    + "To use the new space, run: apus disk grow \(label(disk))"
             }
             let deleted = disks.reduce(0) { $0 + ($1.deletedByteCount ?? 0) }
             guard deleted > 0 else { return text }
@@ -83,7 +89,7 @@ struct DiskCommand: AsyncParsableCommand {
             if case .clusterSharedVolume(_, let label) = disk.content { label } else { disk.id.rawValue }
         }
 
-        private static func content(_ content: DiskContent) -> String {
+        static func content(_ content: DiskContent) -> String {
             switch content {
             case .empty: "empty"
             case .clusterSharedVolume(_, let label): "volume \(label)"

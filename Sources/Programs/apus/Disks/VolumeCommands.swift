@@ -5,22 +5,80 @@ import NodeClient
 
 struct GrowVolume: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "grow", abstract: "Extend a volume after its LUN has grown.",
+        commandName: "grow", abstract: "Extend a volume.",
         discussion: """
-            Enlarge the LUN on the array first. This command rescans its paths and multipath map on all nodes, then extends the volume. \
-            VMs keep running.
+            For a local file or a Ceph image, specify --size. Enlarge a LUN or block device yourself first. This command rescans the \
+            disk on all nodes, then extends the volume. VMs keep running.
 
-            EXAMPLE
+            EXAMPLES
               apus disk grow csv1
+              apus disk grow ceph1 --size 4T
+            """)
+    @Argument(help: "The label or disk ID of the volume.") var volume: String
+    @Option(help: "Enlarge the local file or Ceph image to this size.", transform: AddVolume.parseSize) var size: UInt64?
+    @OptionGroup var connection: ConnectionOptions
+
+    func run(asking client: NodeClient) async throws {
+        let status = try await client.call(Endpoints.growVolume, body: GrowVolumeRequest(volume: volume, byteCount: size))
+        try show(status) {
+            "Volume \(volume) uses its whole \(status.backend == nil ? "LUN" : "disk"): \(Units.bytes(status.byteCount)), \(Units.bytes(status.freeByteCount ?? 0)) free."
+        }
+    }
+}
+
+struct ShowDisk: RemoteCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "show", abstract: "Show a disk with its backend and extents.",
+        discussion: """
+            EXAMPLE
+              apus disk show ceph1
             """)
     @Argument(help: "The label or disk ID of the volume.") var volume: String
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        let status = try await client.call(Endpoints.growVolume, body: VolumeRequest(volume: volume))
-        try show(status) {
-            "Volume \(volume) uses its whole LUN: \(Units.bytes(status.byteCount)), \(Units.bytes(status.freeByteCount ?? 0)) free."
+        let matches = try await client.disks().filter { $0.id.rawValue == volume || DiskCommand.List.label($0) == volume }
+        guard let disk = matches.first else { throw APIError(.notFound, "The node sees no volume or disk \(volume). See: apus disk list") }
+        guard matches.count == 1 else {
+            throw APIError(.refused, "Several disks have the label \(volume). Use the disk ID from: apus disk list")
         }
+        let fields: KeyValuePairs<String, String?> = [
+            "Disk:     ": disk.id.rawValue, "Content:  ": DiskCommand.List.content(disk.content), "State:    ": disk.volumeState?.rawValue,
+            "Size:     ": Units.bytes(disk.byteCount), "Free:     ": disk.freeByteCount.map(Units.bytes),
+            "Backend:  ": disk.backend?.description ?? "LUN \(disk.lun), \(disk.vendor) \(disk.product)",
+            "Monitors: ": disk.backend?.monitors?.joined(separator: " "), "User:     ": disk.backend?.user,
+        ]
+        let lines = fields.compactMap { name, value in value.map { name + $0 } }
+        try show(disk) { lines.joined(separator: "\n") + "\n\n" + DiskCommand.List.extentText([disk]) }
+    }
+}
+
+struct SetVolume: RemoteCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "set", abstract: "Change the monitors, user or key of a Ceph volume.",
+        discussion: """
+            The nodes test the new settings before they are saved. Settings that you omit keep their value.
+
+            EXAMPLES
+              apus disk set ceph1 --keyring new.keyring
+              apus disk set ceph1 --monitors mon4,mon5,mon6
+            """)
+    @Argument(help: "The label or disk ID of the volume.") var volume: String
+    @OptionGroup var ceph: CephOptions
+    @OptionGroup var connection: ConnectionOptions
+
+    func validate() throws {
+        if [ceph.config, ceph.monitors, ceph.keyring].allSatisfy({ $0 == nil }) {
+            throw ValidationError("Specify --config, --monitors or --keyring.")
+        }
+    }
+
+    func run(asking client: NodeClient) async throws {
+        let credentials = try ceph.keyring.map(ceph.credentials(in:))
+        let user = credentials?.user ?? ceph.user
+        let monitors = try ceph.monitors.map { [$0] } ?? ceph.config.map { try CephOptions.monitors(in: $0, for: user) }
+        let request = UpdateCephVolumeRequest(volume: volume, monitors: monitors, user: user, key: credentials?.key)
+        try show(try await client.call(Endpoints.updateCephVolume, body: request)) { "The Ceph settings of \(volume) were changed." }
     }
 }
 
@@ -83,10 +141,10 @@ struct ResumeVolume: RemoteCommand {
 
 struct RemoveVolume: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "remove", abstract: "Remove an empty volume from the cluster, so that you can unmap its LUN.",
+        commandName: "remove", abstract: "Remove an empty volume from the cluster.",
         discussion: """
-            All nodes release their SCSI reservations and close the disk. The LUN is not erased. You can also give the disk ID of a \
-            replaced witness.
+            All nodes release their SCSI reservations and close the disk. The LUN, file or Ceph image is not erased. You can also \
+            give the disk ID of a replaced witness.
 
             EXAMPLE
               apus disk remove csv1
@@ -97,6 +155,6 @@ struct RemoveVolume: RemoteCommand {
     func run(asking client: NodeClient) async throws {
         let request = VolumeRequest(volume: volume)
         try await client.call(Endpoints.removeVolume, body: request)
-        try show(request) { "\(volume) was removed from the cluster. You can now unmap its LUN." }
+        try show(request) { "\(volume) was removed from the cluster. You can now unmap its LUN, or delete its file or image." }
     }
 }

@@ -32,6 +32,12 @@ public struct LocalDisk: Hashable, Sendable, Codable {
 
     /// Describes a local disk.
     public init(node: NodeName, path: String) { (self.node, self.path) = (node, path) }
+
+    /// Why the path is invalid; nil if it is valid.
+    public var problem: String? {
+        if path.isOneLine, path.hasPrefix("/"), !path.hasSuffix("/") { return nil }
+        return "Specify the absolute path of a file or block device, such as /var/lib/apus-volumes/data.img."
+    }
 }
 
 /// An image in a Ceph cluster, with the credentials to open it.

@@ -25,7 +25,8 @@ public enum VolumeWarning: Hashable, Sendable, CustomStringConvertible {
         case .lunGrown(let volume): "The LUN of volume \(volume) has grown. To use the new space, run: apus disk grow \(volume)"
         case .lowSpace(let volume):
             "Volume \(volume) has less than 10% free space. A VM pauses when its thin disk cannot grow. "
-                + "Move disks to another volume, or enlarge the LUN and run: apus disk grow \(volume)"
+                + "Move disks to another volume, "
+                + "or enlarge the LUN and run: apus disk grow \(volume) (with --size for a file or Ceph image)"
         case .fewExtents(let volume, let limit):
             "Volume \(volume) uses more than 90% of its \(limit) extents. A VM pauses when its thin disk cannot grow. "
                 + "Move disks to another volume, which also merges their extents: apus vm move-disks"

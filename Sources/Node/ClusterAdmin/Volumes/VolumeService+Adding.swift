@@ -1,0 +1,157 @@
+import Ceph
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import EmulatedDisks
+import Executors
+import Foundation
+import NodeContext
+import NodeStorage
+import SharedDisks
+
+/// Adds local disks and Ceph images: create the disk, list it in the configuration, open it on all nodes, and format it.
+///
+/// A failure undoes the steps of that request. After a crash, the same request continues with what it finds.
+extension VolumeService {
+    private struct NewDisk {
+        var id: DiskID
+        var backend: DiskBackend
+        /// False for an existing image that the request expected to create: it can look empty and still belong to another system.
+        var mayFormat = true
+        /// Deletes the disk; nil unless this request has created it.
+        var discard: (@Sendable () async throws -> Void)?
+    }
+
+    package func addLocalVolume(_ request: AddLocalVolumeRequest) async throws(APIError) -> SharedDiskStatus {
+        if let problem = LocalDisk(node: node, path: request.path).problem { throw error(.invalid, problem) }
+        return try await addVolume(request.label, byteCount: request.byteCount) { [self] state in
+            if let problem = state.localDiskProblem { throw error(.refused, problem) }
+            let found = try await LocalDiskStore.identify(at: request.path)
+            try requireUnique(request.label, .local(LocalDisk(node: node, path: found?.path ?? request.path)), id: found?.id, in: state)
+            if let found { return NewDisk(id: found.id, backend: .local(LocalDisk(node: node, path: found.path))) }
+            let created = try await LocalDiskStore.create(at: request.path, byteCount: request.byteCount)
+            return NewDisk(id: created.id, backend: .local(LocalDisk(node: node, path: created.path))) {
+                try await LocalDiskStore.discard(created)
+            }
+        }
+    }
+
+    package func addCephVolume(_ request: AddCephVolumeRequest) async throws(APIError) -> SharedDiskStatus {
+        let image = request.image.normalized
+        if let problem = image.problem { throw error(.invalid, problem) }
+        return try await addVolume(request.label, byteCount: request.byteCount) { [self] state in
+            if let absent = state.nodes.values.filter({ $0.presence != .up }).map(\.name).min() {
+                throw error(.refused, "Cannot check that \(absent) can access Ceph, because it is down. Start or evict that node first.")
+            }
+            let client = try await CephClient.connect(to: image)
+            let found: DiskID?
+            do { found = try await client.imageInfo().id } catch {
+                guard error.code == ENOENT, request.byteCount != nil else { throw error }
+                found = nil
+            }
+            try requireUnique(request.label, .rbd(image), id: found, in: state)
+            if let found {
+                return NewDisk(id: found, backend: .rbd(image), mayFormat: request.byteCount == nil || state.backends?[found] != nil)
+            }
+            let created = try await client.createImage(byteCount: request.byteCount ?? 0)
+            return NewDisk(id: created.id, backend: .rbd(image)) { try await client.removeImage() }
+        }
+    }
+
+    /// - Parameter id: The ID of the disk, if it exists already.
+    private nonisolated func requireUnique(_ label: String, _ backend: DiskBackend, id: DiskID?, in state: ClusterState) throws(APIError) {
+        if state.volumes.contains(where: { $0.value == label && $0.key != id }) {
+            throw error(.refused, "Another volume already has the label \(label). Choose another label.")
+        }
+        if let other = state.disk(at: backend), other != id {
+            throw error(
+                .refused, "The cluster expects the disk \(other) at \(backend.location). Restore that disk, or choose another name.")
+        }
+        guard let id, let listed = state.backends?[id], listed != backend else { return }
+        let remedy = listed.rbd == nil ? "A copy of a disk cannot be added." : "To change its monitors or key, run: apus disk set \(id)"
+        throw error(.refused, "The cluster already has this disk as the \(BackendSummary(listed)). \(remedy)")
+    }
+
+    private func addVolume(
+        _ label: String, byteCount: UInt64?, prepare: @escaping @Sendable (ClusterState) async throws -> NewDisk
+    ) async throws(APIError) -> SharedDiskStatus {
+        guard (try? NodeName(label)) != nil else { throw error(.invalid, "\(VolumeError.invalidLabel(label))") }
+        if let byteCount { try requireValidSize(byteCount) }
+        do {
+            return try await toItsEnd { [self] in
+                try await backendChanges.run { () async throws in try await add(prepare(stateWithBackends()), label: label) }
+            }
+        } catch { throw translate(error, while: "Adding volume \(label)") }
+    }
+
+    /// Waits for a new cluster to raise its configuration level.
+    private func stateWithBackends() async throws(APIError) -> ClusterState {
+        let end = ContinuousClock.now + .seconds(30)
+        while let state = await registry.state, state.isYounger(than: .seconds(60), at: WallTime(Date())),
+            !state.hasLevel(ClusterState.backendLevel), ContinuousClock.now < end, await pause(for: .milliseconds(100))
+        {}
+        let state = try await state(to: "add a volume")
+        guard state.hasLevel(ClusterState.backendLevel) else {
+            throw error(.refused, "Cannot add the volume: a node runs an older version of Apus. Update all nodes first.")
+        }
+        return state
+    }
+
+    private func add(_ disk: NewDisk, label: String) async throws(APIError) -> SharedDiskStatus {
+        let failure = "Volume \(label) was not added."
+        var hasListed = false
+        do {
+            if let image = disk.backend.rbd { try await performOnAllNodes(.probe(disk: disk.id, image: image), failure: failure) }
+            if await registry.state?.backends?[disk.id] == nil {
+                try await registry.settle(.changeVolume(change: .addBackend(disk: disk.id, backend: disk.backend)), requestedBy: requester)
+                {
+                    $0.backends?[disk.id] != nil
+                }
+                hasListed = true
+            }
+            try await performOnAllNodes(.syncBackend(disk: disk.id), failure: failure)
+            return try await activate(disk, label: label)
+        } catch {
+            let cause = translate(error, while: "Adding volume \(label)")
+            do { try await rollBack(disk, hasListed: hasListed) } catch {
+                throw self.error(cause.code, "\(cause.message) The \(BackendSummary(disk.backend)) was kept: \(error)")
+            }
+            throw cause
+        }
+    }
+
+    /// Formats an empty disk, or adopts an empty volume. A volume with data stays unused until `apus cluster restore` takes it over.
+    private func activate(_ disk: NewDisk, label: String) async throws -> SharedDiskStatus {
+        let name = "The \(BackendSummary(disk.backend))"
+        var status = try await storage.disk(disk.id).status()
+        switch status.content {
+        case .empty:
+            guard disk.mayFormat else {
+                throw error(.refused, "\(name) already exists. Choose another name. If no other system uses the image, omit the size.")
+            }
+            status = try await allocator.initializeDisk(InitializeDiskRequest(disk: disk.id, label: label, force: false))
+        case .clusterSharedVolume(_, let found):
+            guard found == label else { throw error(.refused, "\(name) contains the volume \(found). To attach it, use that label.") }
+            let state = try await state(to: "add a volume")
+            guard state.disks[disk.id] == nil, status.extents.isEmpty, try await !isUsedByOtherCluster(disk.id, in: state) else {
+                return state.annotated(status)
+            }
+            try await registry.takeIntoUse(status, requestedBy: requester)
+        case .foreign(let found), .damaged(let found):
+            throw error(.refused, "\(name) is not empty (found: \(found)). Its data was not changed. Choose another disk.")
+        }
+        let state = try await awaitState { $0.disks[disk.id] != nil }
+        try await storage.waitForWriteAccess(to: [disk.id])
+        return state.annotated(status)
+    }
+
+    private func rollBack(_ disk: NewDisk, hasListed: Bool) async throws {
+        // The log rejects this if the disk has become a volume.
+        if hasListed { try await detach(disk.id) }
+        guard let discard = disk.discard else { return }
+        guard try await state(to: "delete the new disk").backends?[disk.id] == nil else {
+            throw error(.busy, "The configuration lists it. See: apus disk list")
+        }
+        try await discard()
+    }
+}
