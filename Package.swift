@@ -225,9 +225,9 @@ let package = Package(
         library(
             "Node/NodeStorage",
             [
-                "ClusterAPI", "ClusterModel", "ClusterRules", "DataPath", "DiskImages", "DurableFiles", "Executors", "Heartbeat", "ISCSI",
-                "KernelDisks", "MachineRules", "Membership", "NodeClient", "NodeContext", "NodeHost", "Processes", "QEMU", "Restic", "SCSI",
-                "SharedDisks", "VMDefinitions", crypto, logging, systemPackage,
+                "Ceph", "ClusterAPI", "ClusterModel", "ClusterRules", "DataPath", "DiskImages", "DurableFiles", "EmulatedDisks",
+                "Executors", "Heartbeat", "ISCSI", "KernelDisks", "MachineRules", "Membership", "NodeClient", "NodeContext", "NodeHost",
+                "Processes", "QEMU", "Restic", "SCSI", "SharedDisks", "VMDefinitions", crypto, logging, systemPackage,
             ]),
         library(
             "Node/NodeUsers",

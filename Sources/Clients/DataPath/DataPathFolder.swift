@@ -8,6 +8,23 @@ public struct DataPathFolder: Hashable, Sendable {
     public init(runtime: String) { path = runtime + "/diskd" }
     public init(path: String) { self.path = path }
 
+    /// The directory of the data path of a backend disk. Its name has a hash of the ID, because a socket path is limited to 107 bytes.
+    public init(runtime: String, backend disk: DiskID) {
+        // FNV-1a. Later versions must compute the same name, because running VMs reconnect to the socket.
+        let hash = disk.rawValue.utf8.reduce(0xcbf2_9ce4_8422_2325 as UInt64) { ($0 ^ UInt64($1)) &* 0x100_0000_01b3 }
+        path = runtime + "/diskd-" + String(hash | 1 << 63, radix: 16).suffix(12)
+    }
+
+    /// The existing directories of backend disks.
+    public static func backends(runtime: String) throws -> [DataPathFolder] {
+        guard FileManager.default.fileExists(atPath: runtime) else { return [] }
+        return try FileManager.default.contentsOfDirectory(atPath: runtime).filter { $0.hasPrefix("diskd-") }
+            .map { DataPathFolder(path: runtime + "/" + $0) }
+    }
+
+    /// Describes the backend disk to `apus-diskd`. Only root can read it.
+    public var backendFile: String { path + "/backend.json" }
+
     /// For root: what ``DataPathSession`` speaks to.
     public var controlSocket: String { path + "/control.sock" }
     /// For machines: NBD. Each opens what is exported for its user.

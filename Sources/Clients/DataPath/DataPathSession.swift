@@ -47,7 +47,7 @@ public final class DataPathSession: SCSITransport {
     public var loss: String? {
         if let loss = line.loss { return loss }
         guard let status = line.status, status.session != number else { return nil }
-        return status.problem ?? "the data path (apus-diskd) started a new iSCSI session"
+        return status.problem ?? "the data path (apus-diskd) started a new session"
     }
 
     /// Has machines served from these disks.
@@ -123,7 +123,7 @@ public enum DataPathError: Error, Hashable, CustomStringConvertible {
     public var description: String {
         switch self {
         case .socket(let path, let problem): "The data path (apus-diskd) of this node cannot be reached at \(path): \(problem)."
-        case .notConnected(let target, let reason): "There is no iSCSI session to \(target): \(reason)\(reason.hasSuffix(".") ? "" : ".")"
+        case .notConnected(let target, let reason): "There is no session to \(target): \(reason)\(reason.hasSuffix(".") ? "" : ".")"
         }
     }
 }

@@ -63,7 +63,8 @@ actor HeartbeatMonitor: StorageHeartbeats {
 
     private func watch(_ disk: DiskID) async {
         defer { active.remove(disk) }
-        var timeout = HeartbeatTimeout(usesKernelDisks: storage.usesKernelDisks)
+        let isBackend = await context.engine.view?.state.backends?[disk] != nil
+        var timeout = HeartbeatTimeout(usesKernelDisks: storage.usesKernelDisks, isBackend: isBackend)
         while watched[disk] != nil {
             let start = BootClock.now
             await read(disk, timeout: timeout.current)
@@ -74,7 +75,7 @@ actor HeartbeatMonitor: StorageHeartbeats {
     }
 
     private func read(_ disk: DiskID, timeout: Duration) async {
-        guard storage.usesKernelDisks, let device = await storage.connectedDisk(disk) else {
+        guard storage.usesKernelDisks(for: disk), let device = await storage.connectedDisk(disk) else {
             return await read(disk, through: nil, timeout: timeout)
         }
         await device.transport.withPathFallback(to: device.lun, every: HeartbeatTiming.interval) {

@@ -12,7 +12,9 @@ import Watchdog
 /// when their lease expires while the node service cannot pause them.
 public actor HeartbeatAgent {
     private let directory: HeartbeatDirectory
-    private let disks: HeartbeatDisks
+    private let sanDisks: HeartbeatDisks
+    /// Each backend disk has its own session, which ends with its entry.
+    private var backendDisks: [DiskID: HeartbeatDisks] = [:]
     private let usesKernelDisks: Bool
     private let incarnation = UInt64.random(in: 1 ... .max)
     private var assignment: HeartbeatAssignment
@@ -41,7 +43,7 @@ public actor HeartbeatAgent {
         self.directory = directory
         self.assignment = assignment
         self.usesKernelDisks = usesKernelDisks
-        disks = HeartbeatDisks(dataPath: usesKernelDisks ? nil : DataPathFolder(runtime: runtime))
+        sanDisks = HeartbeatDisks(dataPath: usesKernelDisks ? nil : DataPathFolder(runtime: runtime))
     }
 
     /// Runs until the node service removes the assignment.
@@ -52,7 +54,7 @@ public actor HeartbeatAgent {
             while readAssignment() {
                 applyTimeout()
                 for volume in assignment.volumes where active.insert(volume.disk).inserted {
-                    group.addTask { await self.writeHeartbeats(to: volume.disk) }
+                    group.addTask { await self.writeHeartbeats(to: volume.disk, isBackend: volume.isBackend == true) }
                 }
                 guardGuests()
                 let remaining = leaseEnd.map { $0 - BootClock.now } ?? .zero
@@ -92,9 +94,15 @@ public actor HeartbeatAgent {
 
     // MARK: Heartbeats
 
-    private func writeHeartbeats(to disk: DiskID) async {
-        defer { active.remove(disk) }
-        var timeout = HeartbeatTimeout(usesKernelDisks: usesKernelDisks)
+    private func disks(for volume: DiskID) -> HeartbeatDisks { backendDisks[volume] ?? sanDisks }
+
+    private func writeHeartbeats(to disk: DiskID, isBackend: Bool) async {
+        if isBackend { backendDisks[disk] = HeartbeatDisks(dataPath: DataPathFolder(runtime: directory.runtime, backend: disk)) }
+        defer {
+            active.remove(disk)
+            backendDisks[disk] = nil
+        }
+        var timeout = HeartbeatTimeout(usesKernelDisks: usesKernelDisks, isBackend: isBackend)
         while let volume = assignment.volumes.first(where: { $0.disk == disk }) {
             let start = BootClock.now
             do {
@@ -106,12 +114,12 @@ public actor HeartbeatAgent {
             timeout.noteRound(took: duration)
             guard await pause(for: max(HeartbeatTiming.interval - duration, .milliseconds(10))) else { return }
         }
-        await disks.close(disk)
+        await disks(for: disk).close(disk)
     }
 
     private func writeHeartbeat(to volume: HeartbeatAssignment.Volume, timeout: Duration) async throws {
-        let disk = try await disks.disk(of: volume)
-        guard usesKernelDisks else { return try await writeHeartbeat(to: volume, on: disk, timeout: timeout) }
+        let disk = try await disks(for: volume.disk).disk(of: volume)
+        guard usesKernelDisks, volume.isBackend != true else { return try await writeHeartbeat(to: volume, on: disk, timeout: timeout) }
         try await disk.transport.withPathFallback(to: disk.lun, every: HeartbeatTiming.interval) {
             try await self.writeHeartbeat(to: volume, on: disk, timeout: timeout)
         } fallback: { path in
@@ -147,7 +155,7 @@ public actor HeartbeatAgent {
         guard let access = volume.access else { throw HeartbeatError("this node is not registered yet") }
         // A write succeeds without a registration where the reservation was lost. The other nodes must not take it for a sign of life.
         if !isListed(access, on: disk.id) { try await requireRegistration(access, on: disk, timeout: timeout) }
-        guard await disks.servesGuests(on: disk.id) else {
+        guard await disks(for: disk.id).servesGuests(on: disk.id) else {
             try await requireRegistration(access, on: disk, timeout: timeout)
             throw HeartbeatError("apus-diskd does not serve VM I/O on this volume")
         }

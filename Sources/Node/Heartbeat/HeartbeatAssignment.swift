@@ -15,14 +15,17 @@ public struct HeartbeatAssignment: Hashable, Sendable, Codable {
         public var access: Access?
         /// Whether VMs of this node are on it. If not, it may be erased while this node is away.
         public var isInUse: Bool
+        /// True for a backend disk, which has its own `apus-diskd`; nil for a disk on the SAN.
+        public var isBackend: Bool?
 
         /// Creates an entry.
-        public init(disk: DiskID, id: UUID, lun: UInt16?, access: Access?, isInUse: Bool) {
+        public init(disk: DiskID, id: UUID, lun: UInt16?, access: Access?, isInUse: Bool, isBackend: Bool = false) {
             self.disk = disk
             self.id = id
             self.lun = lun
             self.access = access
             self.isInUse = isInUse
+            self.isBackend = isBackend ? true : nil
         }
     }
 

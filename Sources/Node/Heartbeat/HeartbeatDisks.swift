@@ -5,7 +5,7 @@ import KernelDisks
 import SCSI
 import SharedDisks
 
-/// Opens volumes by the path that the node's guests use: through `apus-diskd`, or through the kernel's block devices.
+/// Opens the volumes of one data path as the node's guests do: through `apus-diskd`, or through the kernel's block devices.
 actor HeartbeatDisks {
     /// nil with kernel disks.
     private let dataPath: DataPathFolder?
@@ -41,7 +41,7 @@ actor HeartbeatDisks {
         guard let dataPath else { return kernel }
         if let session, session.loss == nil { return session }
         (session, disks) = (nil, [:])
-        let new = try await DataPathSession.open(dataPath, name: "the SAN", within: .seconds(1))
+        let new = try await DataPathSession.open(dataPath, name: "the storage", within: .seconds(1))
         session = new
         return new
     }
@@ -51,14 +51,14 @@ actor HeartbeatDisks {
 public struct HeartbeatTimeout: Sendable {
     /// A LUN reset can drop a command without an answer. It is repeated well within the lease.
     private static let shortest = Duration.milliseconds(700)
-    private let usesKernelDisks: Bool
+    private let isFixed: Bool
     private var adaptive = shortest
 
-    /// - Parameter usesKernelDisks: The kernel repeats commands itself, and each abandoned one would keep a thread blocked.
-    public init(usesKernelDisks: Bool) { self.usesKernelDisks = usesKernelDisks }
+    /// The kernel and the backends lose no commands, and cannot abort them. With a short timeout, abandoned commands would pile up.
+    public init(usesKernelDisks: Bool, isBackend: Bool = false) { isFixed = usesKernelDisks || isBackend }
 
     /// The timeout for the next command.
-    public var current: Duration { usesKernelDisks ? DiskPatience.change : adaptive }
+    public var current: Duration { isFixed ? DiskPatience.change : adaptive }
 
     /// Grows the timeout while the array is slow, so that commands do not pile up there.
     public mutating func noteRound(took duration: Duration) { adaptive = min(max(duration * 2, Self.shortest), DiskPatience.question) }

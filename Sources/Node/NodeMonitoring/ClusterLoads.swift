@@ -49,7 +49,7 @@ actor ClusterLoads: NodeComponent {
     /// Until cancelled.
     func measureForever() async {
         while !Task.isCancelled {
-            await meter.measure(machines.measuredMachines, storage.dataPath?.status?.exports)
+            await meter.measure(machines.measuredMachines, storage.status?.exports)
             await keep()
             await pause(about: LoadMeter.interval)
         }

@@ -70,7 +70,7 @@ package struct MonitoringService: NodeComponent {
         metrics.machines = try await machines.ownMachines().filter { $0.state != .incoming }
         metrics.replicas = await replicas()
         metrics.isKVMWorking = hypervisor.status.isKVMWorking
-        metrics.dataPath = storage.dataPath?.status
+        metrics.dataPath = storage.status
         metrics.volumes = state?.volumes ?? [:]
         metrics.migrations = machines.migrationHistory.endings
         metrics.lastBlackoutMilliseconds = machines.migrationHistory.records().lazy.compactMap(\.blackoutMilliseconds).first

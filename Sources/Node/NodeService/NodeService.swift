@@ -70,7 +70,7 @@ public struct NodeService: Service {
         let registry: any MachineRegistry
         var access: VolumeAccess?
         if let context {
-            // Without `san:` in node.yaml, the host's kernel provides the disks.
+            // Without `san:` in node.yaml, the host's kernel provides the SAN's disks, if there are any.
             let dataPath: any DiskPath =
                 if let san = configuration.san {
                     try DataPathProcess(san, node: node, runtime: runtime, host: host, logger: logger)
@@ -78,7 +78,8 @@ public struct NodeService: Service {
                     KernelDiskPath(logger: logger)
                 }
             storage = StorageAccess(
-                configuration: configuration.san, node: node, authority: .configuration, dataPath: dataPath, logger: logger)
+                configuration: configuration.san, node: node, authority: .configuration, dataPath: dataPath,
+                backends: try BackendPaths(node: node, runtime: runtime, context: context, host: host, logger: logger), logger: logger)
             registry = ReplicatedOwnership(node: node, context: context, storage: storage, logger: logger)
             await storage.leases.attach(to: registry)
             access = VolumeAccess(context: context, storage: storage, watchdog: watchdog, logger: logger)
@@ -87,7 +88,7 @@ public struct NodeService: Service {
             registry = DiskOwnership(node: node, storage: storage)
         }
         environment = NodeEnvironment(configuration: configuration, registry: registry, peers: peers, logger: logger)
-        storage.dataPath?.tell { [gate = environment.gate] in gate.changes.put(()) }
+        storage.onFenceChange { [gate = environment.gate] in gate.changes.put(()) }
         networks = HostNetworks(configuration: configuration, registry: registry, logger: logger)
         let siteState = SiteState()
         machines = try MachineService(

@@ -24,7 +24,7 @@ public struct HostEvidence: Hashable, Sendable, Codable {
             ("node.yaml", "cat /etc/apus/node.yaml"),
             ("service-log", "journalctl --no-pager -u apusd -u corosync --since '-\(max(1, days)) days' | tail -c 60000"),
             ("kernel-log", "journalctl --no-pager -k --since '-\(max(1, days)) days' | tail -c 60000"),
-            ("data-path-log", "tail -c 60000 /run/apus/diskd/apus-diskd.log"),
+            ("data-path-log", "set -- /run/apus/diskd*/apus-diskd.log; tail -v -c $((60000 / $# - 64)) \"$@\""),
             ("machine-logs", "tail -n 50 /run/apus/machines/*/qemu.log | tail -c 60000"),
             ("corosync", "corosync-quorumtool -s; corosync-cfgtool -s; cat /etc/corosync/corosync.conf"),
             (

@@ -15,7 +15,7 @@ extension DataPathSession: ServingSession {
     package func quiesce(_ extents: [Extent], at lun: LogicalUnitNumber) async throws(SCSITransportError) { try await quiesce(extents) }
 }
 
-/// `apus-diskd` of this node: started when it does not run, and left running when this service ends.
+/// One `apus-diskd` of this node: started when it does not run, and left running when this service ends.
 package struct DataPathProcess: DiskPath {
     let folder: DataPathFolder
     private let program: String
@@ -34,6 +34,18 @@ package struct DataPathProcess: DiskPath {
         ]
         if let user = san.user, let file = san.secretFile { arguments += ["--user", user, "--secret-file", file] }
         self.arguments = arguments
+        self.logger = logger
+    }
+
+    /// The process of a backend disk, which ``DataPathFolder/backendFile`` describes.
+    init(backendIn folder: DataPathFolder, name: String, host: HostCapabilities, logger: Logger) throws {
+        self.folder = folder
+        program = try DetachedProgram.path(besideThisOne: "apus-diskd")
+        targetName = name
+        arguments = [
+            "--folder", folder.path, "--backend", folder.backendFile, "--machine-user", "\(host.machineUser.userID)", "--machine-ids",
+            "\(host.users.range)",
+        ]
         self.logger = logger
     }
 
@@ -82,7 +94,7 @@ package struct DataPathProcess: DiskPath {
     private func start() throws {
         try folder.create()
         try DetachedProgram.start(program, arguments, log: folder.log, record: folder.processRecord)
-        logger.notice("the data path was started", metadata: ["program": "\(program)"])
+        logger.notice("the data path was started", metadata: ["program": "\(program)", "target": "\(targetName)"])
     }
 }
 

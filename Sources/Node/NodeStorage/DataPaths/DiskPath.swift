@@ -1,9 +1,17 @@
 import ClusterModel
 import DataPath
+import EmulatedDisks
 import Foundation
 import ISCSI
 import QEMU
 import SCSI
+
+/// Identifies one of the data paths of a node. LUN numbers and session numbers are unique only within a path.
+package enum DataPathID: Hashable, Sendable, Comparable {
+    /// Kernel disks, or the iSCSI target in `node.yaml`.
+    case san
+    case backend(DiskID)
+}
 
 /// A session to the SAN, which may die.
 package protocol SANSession: SCSITransport {
@@ -12,6 +20,7 @@ package protocol SANSession: SCSITransport {
     func close() async
 }
 extension ISCSISession: SANSession {}
+extension EmulatedSession: SANSession {}
 
 /// One through which machines are served, too.
 package protocol ServingSession: SANSession {
@@ -54,9 +63,4 @@ package protocol DiskPath: Sendable {
     func awaitSilence(
         besides machines: Set<UUID>, at disks: [LogicalUnitNumber], within limit: Duration
     ) async -> [LogicalUnitNumber: String]
-}
-
-extension DiskPath {
-    /// Whether this node was fenced: its machines may run elsewhere by now.
-    package var isNodeFenced: Bool { status?.isNodeFenced ?? false }
 }

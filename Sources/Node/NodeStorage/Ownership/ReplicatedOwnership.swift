@@ -369,7 +369,7 @@ package struct ReplicatedOwnership: MachineRegistry {
     private func takeIntoUse(_ machine: VirtualMachine) async throws {
         let known = await engine.view?.state.disks ?? [:]
         for id in machine.neededDisks where known[id] == nil {
-            guard case .clusterSharedVolume(let volume, let label)? = try await storage.inventory().first(where: { $0.id == id })?.content
+            guard case .clusterSharedVolume(let volume, let label)? = try await storage.findStatus(of: id)?.content
             else { continue }
             let disk = ClusterDisk(id: id, use: .clusterSharedVolume(id: volume, label: label), addedAt: WallTime(Date()))
             try await settle(.addDisk(disk: disk), requestedBy: nil) { $0.disks[id] != nil }

@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import ClusterRules
+import Executors
 import Foundation
 import Logging
 import Membership
@@ -17,7 +18,21 @@ extension VolumeAccess {
     ///
     /// - Returns: Why some are not, by their labels.
     package func reserve() async throws -> [String: String] {
-        guard let place = try await place(), isRegistered(through: place) else { return [:] }
+        let paths = await volumePaths()
+        let outcomes = await paths.mapAtOnce { path in
+            await Result { () async throws -> [String: String] in
+                // The leader's other duties must not wait for the login of one path.
+                if paths.count > 1, await self.storage.connections[path]?.current == nil { return [:] }
+                return try await self.reserve(on: path)
+            }
+        }
+        return try outcomes.values.reduce(into: [:]) { $0.merge(try $1.get()) { $1 } }
+    }
+
+    private func reserve(on path: DataPathID) async throws -> [String: String] {
+        // No other node can write to a local disk.
+        if case .backend(let disk) = path, storage.backend(of: disk)?.local != nil { return [:] }
+        guard let place = try await place(on: path), isRegistered(through: place) else { return [:] }
         return await atEach(place.disks, place) { [errands] disk in
             try await errands.run(.reserve(disk.id), waiting: Self.waiting, sinceBegin: true) { try await self.reserve(disk, place) }
         }
@@ -60,23 +75,29 @@ extension VolumeAccess {
     /// - Throws: ``NoWayToVolumes`` when another node has to do it; ``FenceFailure`` when it is not proven on every one of them now. What has been begun
     ///   goes on.
     package func fence(_ order: FenceOrder) async throws -> String {
-        let found: Place?
-        do { found = try await place() } catch { throw NoWayToVolumes("\(error)") }
-        guard let place = found else { throw FenceFailure("This node has no quorum.") }
-        guard isRegistered(through: place) else { throw NoWayToVolumes("This node has just lost its session to the SAN.") }
+        var places: [DataPathID: Place] = [:]
+        for path in await volumePaths(of: order.disks).sorted() { places[path] = try await placeToFence(on: path) }
+        // The newest state includes a volume that was added in the meantime.
+        guard let place = places.values.max(by: { $0.state.appliedIndex < $1.state.appliedIndex }) else {
+            preconditionFailure("volumePaths(of:) returned no path")
+        }
         let volumes = place.state.volumes.keys.filter { order.disks?.contains($0) ?? true }
-        if let missing = volumes.filter({ id in !place.disks.contains { $0.id == id } }).min() {
+        if let missing = Set(volumes).subtracting(places.values.flatMap(\.disks).map(\.id)).min() {
             throw NoWayToVolumes("\(place.state.name(of: place.node)) does not see the volume \(place.name(missing)).")
         }
         let (node, loss) = (order.node, order.loss)
-        guard let victim = place.state.nodes[node], victim.lossIndex == loss, (victim.presence == .up) == order.isUp else {
-            throw FenceFailure("\(place.state.name(of: place.node)) has a different state recorded for \(place.state.name(of: node)).")
+        for place in places.values {
+            guard let victim = place.state.nodes[node], victim.lossIndex == loss, (victim.presence == .up) == order.isUp else {
+                throw FenceFailure("\(place.state.name(of: place.node)) has a different state recorded for \(place.state.name(of: node)).")
+            }
         }
-        let problems = await atEach(place.disks.filter { volumes.contains($0.id) }, place) { [errands] disk in
-            let victim = Victim(node: node, disk: disk.id, loss: loss)
-            try await errands.run(.fence(victim), waiting: Self.fencing) { try await self.fence(victim, from: disk, place) }
-        }
-        guard problems.isEmpty else { throw FenceFailure(problems.values.sorted().joined(separator: " ")) }
+        let problems = await places.mapAtOnce { [errands] place in
+            await self.atEach(place.disks.filter { volumes.contains($0.id) }, place) { disk in
+                let victim = Victim(node: node, disk: disk.id, loss: loss)
+                try await errands.run(.fence(victim), waiting: Self.fencing) { try await self.fence(victim, from: disk, place) }
+            }
+        }.values.flatMap(\.values)
+        guard problems.isEmpty else { throw FenceFailure(problems.sorted().joined(separator: " ")) }
         let labels = volumes.map { place.name($0) }.sorted().joined(separator: ", ")
         let removed = volumes.reduce(into: Set<ReservationKey>()) {
             $0.formUnion(fences[Victim(node: node, disk: $1, loss: loss)]?.removed ?? [])
@@ -85,6 +106,16 @@ extension VolumeAccess {
         if labels.isEmpty { return "The cluster has no volume." }
         return keys.isEmpty
             ? "The node is not registered with \(labels)." : "The registration \(keys) of the node was removed from \(labels)."
+    }
+
+    private func placeToFence(on path: DataPathID) async throws -> Place {
+        let found: Place?
+        do { found = try await place(on: path) } catch { throw NoWayToVolumes("\(error)") }
+        guard let place = found else { throw FenceFailure("This node has no quorum.") }
+        guard isRegistered(through: place) else {
+            throw NoWayToVolumes("This node has just lost its session to \(path == .san ? "the SAN" : place.session.name).")
+        }
+        return place
     }
 
     private func fence(_ victim: Victim, from disk: SharedDisk, _ place: Place) async throws {

@@ -26,14 +26,18 @@ extension VolumeAccess {
     /// - Throws: ``FenceFailure`` when another cluster is registered there, or the former one registers again. Then this node's registrations are
     ///   gone, and the former cluster reserves the volumes anew.
     package func takeOver(_ volumes: [DiskID: String], from former: UUID) async throws -> [String: String] {
-        guard let member = context.member, let link = try await storage.servedLink() else {
-            throw FenceFailure("This node is not a cluster member, or cannot access the volumes.")
-        }
+        guard let member = context.member else { throw FenceFailure("This node is not a cluster member.") }
         var done: [String: String] = [:]
         var taken: [Taken] = []
         do {
-            for disk in link.inventory.items.map(\.disk) {
-                guard let label = volumes[disk.id] else { continue }
+            for (id, label) in volumes.sorted(by: { $0.key < $1.key }) {
+                guard let link = try await storage.servedLink(of: id), let disk = link.inventory.disk(id) else {
+                    throw FenceFailure("This node cannot access the volume \(label).")
+                }
+                guard storage.backend(of: id)?.local == nil else {
+                    done[label] = "a local disk needs no fencing"
+                    continue
+                }
                 let reservations = PersistentReservations(
                     disk.lun, of: link.session, disk: disk.id.description, survivePowerLoss: link.session.keepsRegistrations)
                 done[label] = try await takeOver(label, reservations, from: former, for: member, &taken)

@@ -22,7 +22,10 @@ package actor VolumeAccess {
     let storage: StorageAccess
     let logger: Logger
     private let watchdog: WatchdogProcess
-    private var registration = Registration()
+    private var pathRegistrations: [DataPathID: Registration] = [:]
+    private let rounds = PathRounds()
+    /// Lets one path at a time end the VMs that belong to other nodes.
+    private let clearingGate = SerialGate()
     /// Why this node does not register at some volumes yet.
     private var held: [DiskID: String] = [:]
     private var barriers: PassedBarriers
@@ -71,7 +74,14 @@ package actor VolumeAccess {
         barriers = PassedBarriers(file: context.folder.path + "/volume-barriers")
     }
 
+    private subscript(path: DataPathID) -> Registration {
+        get { pathRegistrations[path] ?? Registration() }
+        set { pathRegistrations[path] = newValue }
+    }
+
+    /// The session of one data path, with the cluster's volumes on it.
     struct Place {
+        var path: DataPathID
         var session: any ServingSession
         var disks: [SharedDisk]
         var cluster: UUID
@@ -91,45 +101,63 @@ package actor VolumeAccess {
     }
 
     /// - Returns: Nil while this node must not write: it is no member that is up in an open epoch.
-    func place() async throws -> Place? {
+    func place(on path: DataPathID) async throws -> Place? {
         guard let member = context.member, let view = await context.engine.view, view.standing.isCurrent,
-            view.state.nodes[member.nodeID]?.presence == .up, let link = try await storage.servedLink()
+            view.state.nodes[member.nodeID]?.presence == .up, let link = try await storage.servedLink(on: path)
         else { return nil }
         let volumes = view.state.volumes
         let disks = link.inventory.items.map(\.disk).filter { volumes[$0.id] != nil }
-        return Place(session: link.session, disks: disks, cluster: member.clusterID, node: member.nodeID, state: view.state)
+        return Place(path: path, session: link.session, disks: disks, cluster: member.clusterID, node: member.nodeID, state: view.state)
     }
+
+    /// The data paths that have volumes of the cluster; the SAN's if there are none.
+    ///
+    /// - Parameter disks: Limits the volumes; nil for all.
+    func volumePaths(of disks: [DiskID]? = nil) async -> Set<DataPathID> {
+        let volumes = await context.engine.view?.state.volumes ?? [:]
+        let paths = await storage.pathIDs(of: volumes.keys.filter { disks?.contains($0) ?? true })
+        return paths.isEmpty ? [.san] : paths
+    }
+
+    /// The paths that need registration and admission. The SAN's needs one more admission after its last volume was removed.
+    private func activePaths() async -> Set<DataPathID> { await volumePaths().union(self[.san].served.isEmpty ? [] : [.san]) }
 
     // MARK: This node
 
     /// Whether what is known of registrations is of this session.
-    func isRegistered(through place: Place) -> Bool { registration.session == place.session.number }
-    func key(at disk: DiskID) -> NodeReservationKey? { registration.keys[disk] }
+    func isRegistered(through place: Place) -> Bool { self[place.path].session == place.session.number }
+    func key(at disk: DiskID) -> NodeReservationKey? { self[storage.pathID(of: disk)].keys[disk] }
 
     /// What lets this node's VMs write to a volume; nil unless this service has admitted them.
     package func access(to disk: DiskID) -> HeartbeatAssignment.Access? {
+        let registration = self[storage.pathID(of: disk)]
         guard let served = registration.served[disk] else { return nil }
         return served.map { .registered(key: $0.rawValue) } ?? (registration.unreservable.contains(disk) ? .unreserved : nil)
     }
 
-    /// The volumes that the data path serves through its current session.
+    /// The volumes that the data paths serve through their current sessions.
     func registrations() -> [DiskID: VolumeCondition.Access] {
-        guard let status = storage.dataPath?.status, status.session == registration.session else { return [:] }
-        return status.disks.filter { $0.state == .served }.reduce(into: [:]) { result, disk in
-            guard let access = access(to: disk.disk) else { return }
-            if let missing = registration.missing[disk.disk], access == .registered(key: missing.rawValue) { return }
-            result[disk.disk] = access == .unreserved || registration.foreign.contains(disk.disk) ? .unreserved : .registered
+        var result: [DiskID: VolumeCondition.Access] = [:]
+        for (id, path) in storage.paths {
+            guard let status = path.status, status.session == self[id].session else { continue }
+            for disk in status.disks where disk.state == .served {
+                guard let access = access(to: disk.disk) else { continue }
+                if let missing = self[id].missing[disk.disk], access == .registered(key: missing.rawValue) { continue }
+                result[disk.disk] = access == .unreserved || self[id].foreign.contains(disk.disk) ? .unreserved : .registered
+            }
         }
+        return result
     }
 
     /// Checks that the array still has this node's key, and that no other system holds the reservation.
     func checkReservation(on disk: SharedDisk) async throws {
-        guard let key = registration.keys[disk.id], let cluster = context.member?.clusterID else { return }
+        let path = storage.pathID(of: disk.id)
+        guard let key = self[path].keys[disk.id], let cluster = context.member?.clusterID else { return }
         let reservations = PersistentReservations(disk.lun, of: disk.transport, disk: disk.id.description)
         let isForeign = try await reservations.isHeld(outside: cluster)
         let found = try await reservations.keys(until: .now + DiskPatience.question)
-        if isForeign { registration.foreign.insert(disk.id) } else { registration.foreign.remove(disk.id) }
-        registration.missing[disk.id] = found.isTruncated || found.keys.contains(ReservationKey(key)) ? nil : key
+        if isForeign { self[path].foreign.insert(disk.id) } else { self[path].foreign.remove(disk.id) }
+        self[path].missing[disk.id] = found.isTruncated || found.keys.contains(ReservationKey(key)) ? nil : key
     }
 
     /// Ends this host's pending writes to extents that it has closed.
@@ -139,7 +167,7 @@ package actor VolumeAccess {
         for (id, extents) in Dictionary(grouping: extents, by: \.disk) {
             // The registration ends the writes from before a reboot.
             guard let disk = await storage.connectedDisk(id), let session = disk.transport as? any ServingSession,
-                session.number == registration.session, access(to: id) != nil
+                session.number == self[storage.pathID(of: id)].session, access(to: id) != nil
             else { return false }
             do { try await session.quiesce(extents, at: disk.lun) } catch {
                 logger.debug("waiting for pending writes before releasing space", metadata: ["disk": "\(id)", "reason": "\(error)"])
@@ -152,16 +180,16 @@ package actor VolumeAccess {
     /// Those where this node is not registered, as far as it knows.
     private func missingRegistrations(_ place: Place) -> [SharedDisk] {
         if !isRegistered(through: place) {
-            registration = Registration(session: place.session.number)
+            self[place.path] = Registration(session: place.session.number)
             // What the process before this one registered stands as long as the data path does.
             for disk in place.session.status.disks {
                 if let key = disk.key, place.isKey(ReservationKey(rawValue: key), of: place.node) {
-                    registration.keys[disk.disk] = NodeReservationKey(rawValue: key)
+                    self[place.path].keys[disk.disk] = NodeReservationKey(rawValue: key)
                 }
             }
         }
-        for disk in place.session.status.disks where disk.state == .refused { registration.keys[disk.disk] = nil }
-        return place.disks.filter { registration.keys[$0.id] == nil && !registration.unreservable.contains($0.id) }
+        for disk in place.session.status.disks where disk.state == .refused { self[place.path].keys[disk.disk] = nil }
+        return place.disks.filter { self[place.path].keys[$0.id] == nil && !self[place.path].unreservable.contains($0.id) }
     }
 
     /// Verifies this node's keys at idle disks after each failure of the node, and when the periodic check misses one.
@@ -174,12 +202,13 @@ package actor VolumeAccess {
         let idle = Set(place.session.status.disks.filter { $0.state == .served && $0.openCount == 0 }.map(\.disk))
         let end = ContinuousClock.now + Self.waiting
         for disk in place.disks where idle.contains(disk.id) && ContinuousClock.now < end {
-            guard let key = registration.keys[disk.id], registration.verifiedLoss[disk.id] != loss || registration.missing[disk.id] == key
+            guard let key = self[place.path].keys[disk.id],
+                self[place.path].verifiedLoss[disk.id] != loss || self[place.path].missing[disk.id] == key
             else { continue }
             // A disk that does not respond is read again in the next round.
-            guard let found = try? await place.reservations(disk).keys(until: end), registration.keys[disk.id] == key else { continue }
-            registration.verifiedLoss[disk.id] = loss
-            if !found.isTruncated, !found.keys.contains(ReservationKey(key)) { registration.keys[disk.id] = nil }
+            guard let found = try? await place.reservations(disk).keys(until: end), self[place.path].keys[disk.id] == key else { continue }
+            self[place.path].verifiedLoss[disk.id] = loss
+            if !found.isTruncated, !found.keys.contains(ReservationKey(key)) { self[place.path].keys[disk.id] = nil }
         }
     }
 
@@ -190,9 +219,16 @@ package actor VolumeAccess {
     ///   - clearing: Ends what is not this node's to run any more, and takes its disks away. Called before a registration, under which it could write.
     ///     Returns the machines whose disks may be open here, by their identifiers.
     package func register(
-        exceptFor ownSessions: @Sendable () async -> Set<DiskID>, after clearing: @Sendable () async throws -> Set<UUID>
+        exceptFor ownSessions: @escaping @Sendable () async -> Set<DiskID>, after clearing: @escaping @Sendable () async throws -> Set<UUID>
     ) async throws {
-        guard let place = try await place() else { return }
+        try await rounds.run(.register, on: activePaths()) { try await self.register(on: $0, exceptFor: ownSessions, after: clearing) }
+    }
+
+    private func register(
+        on path: DataPathID, exceptFor ownSessions: @Sendable () async -> Set<DiskID>,
+        after clearing: @Sendable () async throws -> Set<UUID>
+    ) async throws {
+        guard let place = try await place(on: path) else { return }
         await dropRemovedKeys(place)
         var missing = missingRegistrations(place)
         guard !missing.isEmpty else { return }
@@ -202,9 +238,9 @@ package actor VolumeAccess {
         for disk in missing {
             // One that does not answer now may have them.
             let isReservable = try? await Self.areSupported(place.reservations(disk), until: .now + Self.waiting)
-            if isReservable == false { registration.unreservable.insert(disk.id) }
+            if isReservable == false { self[place.path].unreservable.insert(disk.id) }
         }
-        missing.removeAll { registration.unreservable.contains($0.id) }
+        missing.removeAll { self[place.path].unreservable.contains($0.id) }
         guard !missing.isEmpty else { return }
         // Where machines may have sent something through this session.
         let used = Set(place.session.status.disks.filter { $0.state != .held }.map(\.disk))
@@ -212,20 +248,20 @@ package actor VolumeAccess {
         var problems: [String: String] = [:]
         for step in RegistrationStep.allCases {
             switch step {
-            case .endForeign: mayBeOpen = try await clearing()
+            case .endForeign: mayBeOpen = try await clearingGate.run(clearing)
             case .awaitSilence:
                 let busy = await awaitSilence(besides: mayBeOpen, at: missing, place)
                 missing.removeAll { busy.contains($0.id) }
             case .holdWrites:
                 try await place.session.hold(missing.map(\.id))
-                registration.served = [:]
+                self[place.path].served = [:]
             case .register:
-                problems = await atEach(missing.filter { registration.unconfirmed[$0.id] == nil }, place) { [errands] disk in
+                problems = await atEach(missing.filter { self[place.path].unconfirmed[$0.id] == nil }, place) { [errands] disk in
                     try await errands.run(.register(disk.id), waiting: Self.waiting, sinceBegin: true) {
                         try await self.register(at: disk, isUsed: used.contains(disk.id), place)
                     }
                 }
-            case .confirm: try await confirm(registration.unconfirmed.filter { disk, _ in missing.contains { $0.id == disk } }, place)
+            case .confirm: try await confirm(self[place.path].unconfirmed.filter { disk, _ in missing.contains { $0.id == disk } }, place)
             }
         }
         if let problem = problems.values.min() { throw FenceFailure(problem) }
@@ -236,7 +272,7 @@ package actor VolumeAccess {
     ///
     /// - Returns: Volumes to which something is still under way. This node must not register there yet.
     private func awaitSilence(besides machines: Set<UUID>, at disks: [SharedDisk], _ place: Place) async -> Set<DiskID> {
-        guard let dataPath = storage.dataPath else { return [] }
+        guard let dataPath = storage.paths[place.path] else { return [] }
         let revoked = await storage.leases.revokeUnprotected()
         var busy = await dataPath.awaitSilence(besides: machines, at: disks.map(\.lun), within: Self.waiting)
         for disk in disks where revoked.contains(disk.id) { busy[disk.lun] = "an interrupted operation still has I/O in progress" }
@@ -246,7 +282,7 @@ package actor VolumeAccess {
                 "waiting for pending requests to complete before registering with a volume",
                 metadata: ["volume": "\(place.name(disk))", "reason": "\(reason)"])
         }
-        held = reasons
+        held = held.filter { storage.pathID(of: $0.key) != place.path }.merging(reasons) { $1 }
         return Set(reasons.keys)
     }
 
@@ -269,8 +305,8 @@ package actor VolumeAccess {
         guard !keys.isEmpty else { return }
         let order = ClusterCommand.recordReconciliation(node: place.node, findings: [])
         let isConfirmed = if case .applied = await context.engine.order(order, requestedBy: nil) { true } else { false }
-        let now = try await self.place()
-        for disk in keys.keys { registration.unconfirmed[disk] = nil }
+        let now = try await self.place(on: place.path)
+        for disk in keys.keys { self[place.path].unconfirmed[disk] = nil }
         guard isConfirmed, now?.session.number == place.session.number else {
             for disk in place.disks {
                 guard let key = keys[disk.id] else { continue }
@@ -278,7 +314,7 @@ package actor VolumeAccess {
             }
             return
         }
-        registration.keys.merge(keys) { _, new in new }
+        self[place.path].keys.merge(keys) { _, new in new }
         logger.notice(
             "registered with the volumes",
             metadata: [
@@ -316,7 +352,7 @@ package actor VolumeAccess {
             try await reservations.registerAnew(ReservationKey(key), until: end)
         }
         try barriers.note(disk.id, isPassed: true)
-        if isRegistered(through: place) { registration.unconfirmed[disk.id] = key }
+        if isRegistered(through: place) { self[place.path].unconfirmed[disk.id] = key }
     }
 
     /// Machines may be running under the old key. If this node stands still here and is fenced meanwhile, the disk refuses the new one.
@@ -336,36 +372,42 @@ package actor VolumeAccess {
     /// Has the machines served that are here.
     ///
     /// - Parameter clearing: As for ``register(exceptFor:after:)``.
-    package func serve(after clearing: @Sendable () async throws -> Set<UUID>) async throws {
-        guard let place = try await place(), isRegistered(through: place) else { return }
+    package func serve(after clearing: @escaping @Sendable () async throws -> Set<UUID>) async throws {
+        try await rounds.run(.admit, on: activePaths()) { try await self.serve(on: $0, after: clearing) }
+    }
+
+    private func serve(on path: DataPathID, after clearing: @Sendable () async throws -> Set<UUID>) async throws {
+        guard let place = try await place(on: path), isRegistered(through: place) else { return }
         // A host that was reset and is back before it was missed: the others count on a watchdog that is not armed yet.
         guard place.state.nodes[place.node]?.watchdogSeconds == nil || watchdog.armedSeconds != nil else { return }
-        let served = Dictionary(uniqueKeysWithValues: place.disks.map { ($0.id, registration.keys[$0.id]) })
-        let refused = place.session.status.disks.contains { $0.state == .refused && registration.keys[$0.disk] != nil }
-        guard served != registration.served || refused else { return }
+        // VMs wait at a backend disk until the registration has fenced the previous session, whose writes they repeat.
+        guard path == .san || place.disks.allSatisfy({ key(at: $0.id) != nil || self[path].unreservable.contains($0.id) }) else { return }
+        let served = Dictionary(uniqueKeysWithValues: place.disks.map { ($0.id, self[place.path].keys[$0.id]) })
+        let refused = place.session.status.disks.contains { $0.state == .refused && self[place.path].keys[$0.disk] != nil }
+        guard served != self[place.path].served || refused else { return }
         for step in AdmissionStep.allCases {
             switch step {
-            case .endForeign: _ = try await clearing()
-            case .serve: try await place.session.admit(place.disks.map { DataPathUnit($0, key: registration.keys[$0.id]?.rawValue) })
+            case .endForeign: _ = try await clearingGate.run(clearing)
+            case .serve: try await place.session.admit(place.disks.map { DataPathUnit($0, key: self[place.path].keys[$0.id]?.rawValue) })
             }
         }
-        registration.served = served
+        self[place.path].served = served
     }
 
     /// Stops serving a disk that has left the cluster, and removes this node's registration there.
     package func release(_ disk: SharedDisk) async throws {
-        guard let place = try await place() else { throw FenceFailure("This node has no quorum.") }
+        guard let place = try await place(on: storage.pathID(of: disk.id)) else { throw FenceFailure("This node has no quorum.") }
         guard place.state.disks[disk.id] == nil else { throw FenceFailure("The cluster still uses \(place.name(disk.id)).") }
         try await place.session.hold([disk.id])
-        try await (storage.dataPath as? KernelDiskPath)?.release(disk.id, at: disk.lun)
-        registration.unreservable.remove(disk.id)
-        guard let key = registration.keys.removeValue(forKey: disk.id) else { return }
+        try await (storage.path(of: disk.id) as? KernelDiskPath)?.release(disk.id, at: disk.lun)
+        self[place.path].unreservable.remove(disk.id)
+        guard let key = self[place.path].keys.removeValue(forKey: disk.id) else { return }
         try await place.reservations(disk).unregister(ReservationKey(key), until: .now + DiskPatience.change)
     }
 
     /// Removes the registrations that absent nodes and earlier sessions have left at a disk that has left the cluster.
     package func clearRegistrations(at disk: SharedDisk) async throws {
-        guard let place = try await place() else { throw FenceFailure("This node has no quorum.") }
+        guard let place = try await place(on: storage.pathID(of: disk.id)) else { throw FenceFailure("This node has no quorum.") }
         guard place.state.disks[disk.id] == nil else { throw FenceFailure("The cluster still uses \(place.name(disk.id)).") }
         let (reservations, end) = (place.reservations(disk), ContinuousClock.now + DiskPatience.change)
         guard try await Self.areSupported(reservations, until: end) else { return }

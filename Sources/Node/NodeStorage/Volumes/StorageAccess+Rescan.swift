@@ -10,7 +10,7 @@ extension StorageAccess {
     @discardableResult
     package func rescan(_ id: DiskID) async throws -> SharedDisk {
         var found = try await disk(id)
-        guard found.byteCount < found.arrayByteCount, let kernel = dataPath as? KernelDiskPath else { return found }
+        guard found.byteCount < found.arrayByteCount, let kernel = path(of: id) as? KernelDiskPath else { return found }
         try await kernel.session.rescan(found.lun)
         // NVMe controllers rescan in the background.
         let end = ContinuousClock.now + .seconds(10)
@@ -24,7 +24,8 @@ extension StorageAccess {
 
     /// Rescans a disk if some of the extents lie beyond its known end: the volume has grown while this node was away.
     func rescanIfNeeded(_ id: DiskID, for extents: [Extent]) async throws {
-        guard let known = connectedDisk(id), extents.contains(where: { $0.disk == id && $0.byteOffset + $0.byteCount > known.byteCount })
+        guard let known = await connectedDisk(id),
+            extents.contains(where: { $0.disk == id && $0.byteOffset + $0.byteCount > known.byteCount })
         else { return }
         try await rescan(id)
     }
@@ -50,7 +51,11 @@ extension StorageAccess {
     /// What every volume says that this node sees.
     package func readings() async throws -> [VolumeReading] {
         var readings: [VolumeReading] = []
-        for (_, volume) in try await surveyAgain().volumes.sorted(by: { $0.key < $1.key }) { readings.append(try await volume.reading()) }
+        var volumes: [DiskID: ClusterSharedVolume] = [:]
+        await backends?.addMissing()
+        // A restore must not skip the VMs on a slow path.
+        for connection in connections.values { volumes.merge(try await connection.surveyAgain().volumes) { $1 } }
+        for (_, volume) in volumes.sorted(by: { $0.key < $1.key }) { readings.append(try await volume.reading()) }
         return readings
     }
 }

@@ -62,11 +62,19 @@ extension StorageAccess {
 
     /// - Parameter label: nil for the one with the most room.
     package func volume(labelled label: String?, in registry: any MachineRegistry) async throws -> ClusterSharedVolume {
-        let found = try await surveyAgain()
-        let known = await registry.state?.disks ?? [:]
+        let state = await registry.state
+        let (known, labels) = (state?.disks ?? [:], state?.volumes ?? [:])
+        let surveys: [(link: PathConnection.Link, isStalled: Bool)]
+        if let id = labels.first(where: { $0.value == label })?.key {
+            let link = try await connection(of: id).surveyAgain()
+            surveys = [(link, false)]
+        } else {
+            surveys = try await surveyAllPaths()
+        }
+        let volumes = surveys.flatMap(\.link.volumes.values)
         if let label {
-            guard let volume = found.volumes.values.first(where: { $0.label == label }) else {
-                let known = found.volumes.values.map(\.label).sorted().joined(separator: ", ")
+            guard let volume = volumes.first(where: { $0.label == label }) else {
+                let known = volumes.map(\.label).sorted().joined(separator: ", ")
                 throw APIError(.notFound, "There is no volume \(label). Available volumes: \(known.isEmpty ? "none" : known).", node: name)
             }
             guard known[volume.disk.id]?.isDraining != true else {
@@ -76,18 +84,31 @@ extension StorageAccess {
             return volume
         }
         let draining = Set(known.filter { $0.value.isDraining == true }.keys)
-        let candidates = found.inventory.statuses.filter { draining.isEmpty || known[$0.id] != nil && !draining.contains($0.id) }
-        guard let id = Self.roomiest(candidates, inUse: Set(known.keys)), let volume = found.volumes[id] else {
+        // While the cluster's own volumes are unreachable, another path can still show those of another cluster.
+        let hasOtherPaths = connections.count > 1 && !labels.isEmpty
+        func best(_ links: [PathConnection.Link]) -> DiskID? {
+            let candidates = links.flatMap(\.inventory.statuses).filter {
+                known[$0.id] == nil ? draining.isEmpty && !hasOtherPaths : !draining.contains($0.id)
+            }
+            return Self.roomiest(candidates, inUse: Set(known.keys))
+        }
+        let id = best(surveys.filter { !$0.isStalled }.map(\.link)) ?? best(surveys.map(\.link))
+        guard let volume = volumes.first(where: { $0.disk.id == id }) else {
+            if hasOtherPaths, !draining.isSuperset(of: labels.keys) {
+                throw APIError(.unreachable, "\(name) cannot access a volume that accepts new data. See: apus cluster status", node: name)
+            }
             guard draining.isEmpty else {
                 throw APIError(
-                    .refused, "All volumes are being drained. Add one with `apus disk init`, or run `apus disk resume`.", node: name)
+                    .refused, "All volumes are being drained. Add one with `apus disk init` or `apus disk add`, or run `apus disk resume`.",
+                    node: name)
             }
             throw APIError(
                 .refused,
-                "The cluster has no volume yet. List the shared disks with `apus disk list`, then run: "
-                    + "apus disk init DISK --label NAME",
+                "The cluster has no volume yet. Add a local disk or a Ceph image with `apus disk add`. On a SAN, list the shared disks "
+                    + "with `apus disk list`, then run: apus disk init DISK --label NAME",
                 node: name)
         }
+        if hasOtherPaths { try await waitForWriteAccess(onPathsOf: [volume.disk.id]) }
         return volume
     }
 

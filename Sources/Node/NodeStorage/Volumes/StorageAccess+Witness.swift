@@ -33,6 +33,9 @@ extension StorageAccess: WitnessPreparation {
     }
 
     private func initialize(_ id: DiskID, cluster: UUID, name: ClusterName, number: UInt64, force: Bool) async throws(APIError) {
+        if let backend = backend(of: id) {
+            throw APIError(.refused, "\(backend.location) cannot be the witness. Use a LUN on a SAN, or a file share.")
+        }
         do {
             let disk = try await disk(id)
             // A cluster that is gone may have left its reservation, which outlives its nodes.
@@ -56,7 +59,7 @@ extension StorageAccess: WitnessPreparation {
     /// would find itself excluded.
     func endReservations(on disk: SharedDisk, cluster: UUID) async throws {
         guard let node = NodeID(rawValue: .max) else { return }
-        let reservations = PersistentReservations(disk.lun, of: try await transport(), disk: disk.id.description)
+        let reservations = PersistentReservations(disk.lun, of: disk.transport, disk: disk.id.description)
         let end = ContinuousClock.now + DiskPatience.change
         guard try await !reservations.keys(until: end).keys.isEmpty else { return }
         // Only a registered nexus may clear (SPC-4 5.12.11.2.7); the key goes with all others.

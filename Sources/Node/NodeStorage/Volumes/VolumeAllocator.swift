@@ -39,7 +39,7 @@ package struct VolumeAllocator: NodeComponent {
 
     package func allocate(_ request: AllocationRequest) async throws(APIError) -> VirtualMachine {
         try await requireQuorum(to: "write volume metadata")
-        try await waitForWriteAccess()
+        try await waitForWriteAccess { $0.volumeIDs(labeled: request.volume) }
         guard peers.isCoordinator else { return try await coordinator().call(Endpoints.allocate, body: request) }
         do { return try await toItsEnd { try await storage.allocate(request, in: registry) } } catch {
             throw translate(error, while: "Allocating space for \(request.definition.name)")
@@ -57,7 +57,7 @@ package struct VolumeAllocator: NodeComponent {
         {
             throw error(.refused, "\(machine.name) still has space allocated. Delete it with: apus vm delete \(machine.name)")
         }
-        try await waitForWriteAccess()
+        try await waitForWriteAccess { _ in machine.disks }
         do { try await toItsEnd { try await storage.release(machine, in: registry) } } catch {
             throw translate(error, while: "Freeing the space of \(machine.name)")
         }
@@ -67,9 +67,9 @@ package struct VolumeAllocator: NodeComponent {
     package func change(_ order: RoomOrder) async throws(APIError) -> RoomGrant {
         try await requireQuorum(to: "write volume metadata")
         switch order {
-        case .makeImage, .move: try await waitForWriteAccess()
+        case .makeImage, .move: try await waitForWriteAccess(to: order.volumes)
         // A node without access to the SAN must still be able to forward the other requests.
-        default: if peers.isCoordinator { try await waitForWriteAccess() }
+        default: if peers.isCoordinator { try await waitForWriteAccess(to: order.volumes) }
         }
         guard peers.isCoordinator else { return try await coordinator().call(Endpoints.changeRoom, body: order) }
         do { return try await toItsEnd { try await storage.carryOut(order, in: registry) } } catch {
@@ -78,10 +78,14 @@ package struct VolumeAllocator: NodeComponent {
     }
 
     /// The coordinator needs write access for the volume metadata, and the requesting node for the new space.
-    private func waitForWriteAccess() async throws(APIError) {
+    ///
+    /// - Parameter affected: The volumes that the request changes, if they are known. Other data paths must not delay it.
+    private func waitForWriteAccess(to affected: (ClusterState) -> [DiskID]) async throws(APIError) {
         // Nodes register only with the volumes of the cluster, and the first allocation can add one.
-        guard await registry.state?.volumes.isEmpty == false else { return }
-        do { try await toItsEnd { try await storage.waitForWriteAccess() } } catch {
+        guard let state = await registry.state else { return }
+        let all = Array(state.volumes.keys)
+        let volumes = await storage.pathIDs(of: all).count > 1 ? affected(state).filter(all.contains) : all
+        do { try await toItsEnd { try await storage.waitForWriteAccess(onPathsOf: volumes) } } catch {
             throw translate(error, while: "Connecting to the shared disks")
         }
     }
@@ -120,6 +124,30 @@ package struct VolumeAllocator: NodeComponent {
             try await change(order)
             logger.notice("removed \(what)", metadata: ["name": "\(name)"])
         } catch { logger.info("cannot remove \(what) yet", metadata: ["name": "\(name)", "reason": "\(error)"]) }
+    }
+}
+
+extension ClusterState {
+    fileprivate func volumeIDs(labeled label: String?) -> [DiskID] { volumes.filter { $0.value == label }.map(\.key) }
+}
+
+extension RoomOrder {
+    /// The volumes whose metadata the request changes; empty if the coordinator chooses the volume.
+    fileprivate func volumes(in state: ClusterState) -> [DiskID] {
+        switch self {
+        case .extend(let name, let disks):
+            guard let machine = state.machines[name]?.machine else { return [] }
+            return disks.keys.map { machine.extents[$0]?.disk ?? machine.ownershipSlot.disk }
+        case .tidy(let name): return state.machines[name]?.machine.disks ?? []
+        case .move(_, _, let label, _), .beginTransfer(_, _, _, let label): return state.volumeIDs(labeled: label)
+        case .makeImage(_, _, let label, _): return state.volumeIDs(labeled: label)
+        case .removeImage(let name): return state.images?[name].map { [$0.extent.disk] } ?? []
+        case .discard(let id): return state.storedVM(id)?.machine.disks ?? []
+        case .grow(let disk): return [disk]
+        case .moveOwnership(let id, let label):
+            return state.volumeIDs(labeled: label) + (state.storedVM(id).map { [$0.machine.ownershipSlot.disk] } ?? [])
+        case .endTransfer(let id): return state.transfer(id)?.extents.map(\.extent.disk) ?? []
+        }
     }
 }
 

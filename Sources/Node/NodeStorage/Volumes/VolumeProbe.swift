@@ -93,7 +93,7 @@ package actor VolumeProbe {
     }
 
     private func readPaths(of id: DiskID) async {
-        guard storage.usesKernelDisks, let lun = await storage.connectedDisk(id)?.lun else { return }
+        guard storage.usesKernelDisks(for: id), let lun = await storage.connectedDisk(id)?.lun else { return }
         paths[id] = Self.merge(storage.kernelDisk(lun.number)?.pathStates() ?? [:], into: paths[id] ?? [:])
     }
 

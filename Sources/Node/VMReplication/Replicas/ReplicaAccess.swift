@@ -197,7 +197,10 @@ actor ReplicaAccess: SitePart {
         if let session { return session }
         await closing?.value
         let disks = try await disks()
-        let link = try await storage.servedLink()
+        var sessions: [any ServingSession] = []
+        for volume in try await replicas.entry(id).machine.disks {
+            if let link = try await storage.servedLink(of: volume) { sessions.append(link.session) }
+        }
         let (stores, opened) = AsyncStream.makeStream(of: RecoveryPointStore.self)
         let (lifetime, end) = AsyncStream.makeStream(of: Void.self)
         let task = Task {
@@ -212,7 +215,8 @@ actor ReplicaAccess: SitePart {
             try await task.value
         }
         for await store in stores {
-            let new = Session(store: store, disks: disks, isDisconnected: { link?.session.loss != nil }, close: close)
+            let new = Session(
+                store: store, disks: disks, isDisconnected: { [sessions] in sessions.contains { $0.loss != nil } }, close: close)
             session = new
             return new
         }

@@ -94,7 +94,7 @@ actor ClusterFollower: MachinePart {
         let view = await registry.view
         // Without an engine nothing is known of quorum, which is not for long the same as having it.
         var facts = PartitionFacts(view?.standing ?? MembershipStanding())
-        facts.isFenced = storage.dataPath?.isNodeFenced ?? false
+        facts.isFenced = storage.isNodeFenced
         if !facts.isOpen { facts.lease = tools.heartbeat.lease }
         if let view, view.state.identity != nil { secondsUntilStop = view.state.pauseLimitSeconds }
         let before = standing.phase
@@ -351,10 +351,10 @@ actor ClusterFollower: MachinePart {
     }
 
     private func reportSilentVolumes(_ id: NodeID, _ state: ClusterState) async {
-        guard let status = storage.dataPath?.status else { return }
-        for disk in status.disks {
+        for disk in storage.status?.disks ?? [] {
+            let problem = storage.path(of: disk.disk)?.status?.problem
             var volumes = silentVolumes
-            guard let note = volumes.news(disk, problem: status.problem, of: id, in: state, at: .now) else { continue }
+            guard let note = volumes.news(disk, problem: problem, of: id, in: state, at: .now) else { continue }
             if case .applied = await registry.order(.noteEvent(note: note)) { silentVolumes = volumes }
         }
     }

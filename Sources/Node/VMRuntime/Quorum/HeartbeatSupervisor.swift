@@ -88,7 +88,7 @@ actor HeartbeatSupervisor: MachinePart {
             entries.append(
                 .init(
                     disk: disk, id: id, lun: await storage.connectedDisk(disk)?.lun.rawValue ?? last?.lun,
-                    access: await volumes.access(to: disk) ?? last?.access, isInUse: isInUse))
+                    access: await volumes.access(to: disk) ?? last?.access, isInUse: isInUse, isBackend: state.backends?[disk] != nil))
         }
         return HeartbeatAssignment(
             cluster: member.clusterID, node: own.id, volumes: entries, lastLoss: own.lossIndex ?? 0,

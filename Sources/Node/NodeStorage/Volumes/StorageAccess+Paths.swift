@@ -1,0 +1,135 @@
+import Ceph
+import ClusterAPI
+import ClusterModel
+import DataPath
+import EmulatedDisks
+import Executors
+import ISCSI
+import SharedDisks
+
+/// Maps disks to data paths, and combines the state of all paths.
+extension StorageAccess {
+    /// A session that also serves VMs, with its disks.
+    package typealias ServedLink = (session: any ServingSession, inventory: SharedDiskInventory)
+
+    /// The backend of a disk that this node opens; nil for a disk on the SAN.
+    package nonisolated func backend(of disk: DiskID) -> DiskBackend? { backends?.entries[disk]?.backend }
+
+    /// Identifies the data path of a disk. An unknown disk is expected on the SAN.
+    package nonisolated func pathID(of disk: DiskID) -> DataPathID { backend(of: disk) == nil ? .san : .backend(disk) }
+
+    /// The data path of a disk; nil with a fixed list of nodes.
+    package nonisolated func path(of disk: DiskID) -> (any DiskPath)? { backends?.entries[disk]?.path ?? dataPath }
+
+    /// Whether a disk is a SAN disk that the host's kernel provides.
+    package nonisolated func usesKernelDisks(for disk: DiskID) -> Bool { usesKernelDisks && backend(of: disk) == nil }
+
+    nonisolated var paths: [DataPathID: any DiskPath] {
+        (backends?.entries ?? [:]).reduce(into: dataPath.map { [.san: $0] } ?? [:]) { $0[.backend($1.key)] = $1.value.path }
+    }
+
+    nonisolated var connections: [DataPathID: PathConnection] {
+        (backends?.entries ?? [:]).reduce(into: [.san: san]) { $0[.backend($1.key)] = $1.value.connection }
+    }
+
+    /// The connection for a disk, also if the disk was just added to the configuration.
+    func connection(of disk: DiskID) async -> PathConnection {
+        if backend(of: disk) == nil, await connectedDisk(disk) == nil { await backends?.addMissing() }
+        return backends?.entries[disk]?.connection ?? san
+    }
+
+    /// The paths of some disks, also of those that were just added to the configuration.
+    func pathIDs(of disks: [DiskID]) async -> Set<DataPathID> {
+        await backends?.addMissing()
+        return Set(disks.map(pathID))
+    }
+
+    // MARK: Status
+
+    /// The disks and exports of all paths, with the session and the problem of the SAN; nil until a path has reported.
+    package nonisolated var status: DataPathStatus? {
+        (backends?.entries ?? [:]).sorted { $0.key < $1.key }.compactMap(\.value.path.status).reduce(dataPath?.status) { merged, next in
+            var merged = merged ?? DataPathStatus()
+            merged.disks += next.disks
+            merged.exports = (merged.exports ?? []) + (next.exports ?? [])
+            return merged
+        }
+    }
+
+    /// Whether this node was fenced from all disks that its VMs use, on all paths. The VMs may then run on other nodes.
+    package nonisolated var isNodeFenced: Bool { status?.isNodeFenced ?? false }
+
+    /// Calls the listener when ``isNodeFenced`` may have changed. The listener must not block.
+    package nonisolated func onFenceChange(_ listener: @escaping @Sendable () -> Void) {
+        dataPath?.tell(listener)
+        backends?.onFenceChange(listener)
+    }
+
+    // MARK: Sessions
+
+    /// The session that serves a disk; nil with a fixed list of nodes.
+    package func servedLink(of disk: DiskID) async throws -> ServedLink? { try await servedLink(on: connection(of: disk).id) }
+
+    /// The session of a path; nil with a fixed list of nodes, or if the path was removed.
+    func servedLink(on path: DataPathID) async throws -> ServedLink? {
+        guard dataPath != nil, let link = try await connections[path]?.connected() else { return nil }
+        return (link.session as? any ServingSession).map { ($0, link.inventory) }
+    }
+
+    /// Opens a private session to a disk. For a backend disk, each session is a new nexus, whatever its identity.
+    package func session(
+        for disk: DiskID, as identity: ISCSISessionIdentity = ISCSISessionIdentity(), silenceLimit: Duration = .seconds(5),
+        within limit: Duration
+    ) async throws -> any SANSession {
+        await backends?.addMissing()
+        guard let backend = backend(of: disk) else { return try await session(as: identity, silenceLimit: silenceLimit, within: limit) }
+        return try await EmulatedSession.open(name: backend.location, within: limit) {
+            switch backend {
+            case .local(let local): return try LocalBackend(path: local.path, id: disk, isExclusive: false)
+            case .rbd(let image): return try RBDBackend(image: image, id: disk)
+            }
+        }
+    }
+
+    /// Surveys all paths concurrently. It waits for a stalled path, and fails with it, only if no other path has a disk.
+    ///
+    /// - Returns: The paths that have a session, starting with the SAN. A stalled path has the result of its last survey.
+    func surveyAllPaths() async throws -> [(link: PathConnection.Link, isStalled: Bool)] {
+        await backends?.addMissing()
+        let connections = connections
+        let responsive =
+            connections.count > 1 ? await connections.mapAtOnce { await $0.surveyUnlessStalled() }.compactMapValues(\.self) : [:]
+        let hasDisks = responsive.values.contains { !$0.inventory.items.isEmpty }
+        var result: [(link: PathConnection.Link, isStalled: Bool)] = []
+        for (id, connection) in connections.sorted(by: { $0.key < $1.key }) {
+            if let link = responsive[id] {
+                result.append((link, false))
+            } else if let link = hasDisks ? await connection.current : try await connection.surveyAgain() {
+                result.append((link, hasDisks))
+            }
+        }
+        return result
+    }
+
+    // MARK: Backend disks
+
+    /// Applies the configured backend disks now, and waits for the processes of removed disks to exit.
+    package func updateBackends() async { await backends?.update() }
+
+    /// Waits until this node can read a backend disk that was just added to the configuration.
+    ///
+    /// - Throws: The last failure, after the timeout.
+    @discardableResult
+    package func awaitBackend(_ id: DiskID, within timeout: Duration = .seconds(20)) async throws -> SharedDisk {
+        let deadline = ContinuousClock.now + timeout
+        while true {
+            await updateBackends()
+            do {
+                guard backend(of: id) != nil else {
+                    throw APIError(.notFound, "\(name) has no data path for the disk \(id). See: journalctl -u apusd", node: name)
+                }
+                return try await disk(id)
+            } catch { guard ContinuousClock.now < deadline, await pause(for: .milliseconds(200)) else { throw error } }
+        }
+    }
+}
