@@ -94,6 +94,7 @@ let package = Package(
         .systemLibrary(name: "CZlib", path: "Sources/Clients/C/CZlib", providers: [.apt(["zlib1g-dev"])]),
         .target(name: "CPAM", path: "Sources/Clients/C/CPAM", linkerSettings: [.linkedLibrary("pam")]),
         .target(name: "CBlockDevice", path: "Sources/Clients/C/CBlockDevice"),
+        .target(name: "CLocalDisk", path: "Sources/Clients/C/CLocalDisk"),
         .target(name: "CPacketSocket", path: "Sources/Clients/C/CPacketSocket"),
         .target(name: "CProcess", path: "Sources/Clients/C/CProcess"),
 
@@ -110,7 +111,7 @@ let package = Package(
         library("Clients/ISCSI", ["CISCSI", "SCSI"]),
         library("Clients/Ceph", ["CCeph", "ClusterModel", "EmulatedDisks", "ReservationRules", "SCSI"]),
         library("Clients/KernelDisks", ["CBlockDevice", "Processes", "SCSI"]),
-        library("Clients/EmulatedDisks", ["ClusterModel", "DurableFiles", "Executors", "SCSI"]),
+        library("Clients/EmulatedDisks", ["CLocalDisk", "ClusterModel", "DurableFiles", "SCSI"]),
         library("Clients/FenceAgents", ["ClusterModel", "Processes"]),
         // What is told outside of the cluster: webhooks and mail.
         library(
@@ -322,7 +323,8 @@ let package = Package(
                 lifecycle, logging,
                 .product(name: "UnixSignals", package: "swift-service-lifecycle"),
             ]),
-        program("Sources/Programs/apus-diskd", ["ClusterModel", "DataPath", "DataPathServer", "ISCSI", argumentParser]),
+        program(
+            "Sources/Programs/apus-diskd", ["Ceph", "ClusterModel", "DataPath", "DataPathServer", "EmulatedDisks", "ISCSI", argumentParser]),
         program("Sources/Programs/apus-heartbeat", ["ClusterModel", "Heartbeat", argumentParser]),
         program("Sources/Programs/apus-relay", ["ClusterModel", "MemoryRelay", argumentParser]),
         program("Sources/Programs/apus-watchdog", ["ClusterModel", "Watchdog", argumentParser]),
@@ -363,7 +365,12 @@ let package = Package(
         tests("NotificationsTests", ["ClusterModel", "Notifications", subprocess]),
         tests("NBDTests", ["NBD"]),
         tests("NBDClientTests", ["NBDClient", "Processes"]),
-        tests("DataPathServerTests", ["ClusterModel", "DataPath", "DataPathServer", "ISCSI", "NBD", "SCSI", "UnixSockets"]),
+        tests(
+            "DataPathServerTests",
+            [
+                "ClusterModel", "DataPath", "DataPathServer", "EmulatedDisks", "ISCSI", "NBD", "SCSI", "SeededRandom", "SharedDisks",
+                "UnixSockets",
+            ]),
         tests("MemoryRelayTests", ["MemoryRelay", "NodeIdentity", "SeededRandom", "UnixSockets"]),
         tests("CloudInitSeedTests", ["CloudInitSeed", "ClusterModel", subprocess]),
         tests("DiskImagesTests", ["Checksums", "DiskImages", subprocess]),

@@ -1,0 +1,84 @@
+#define _GNU_SOURCE
+#include "CLocalDisk.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/fs.h>
+#include <linux/loop.h>
+#include <linux/magic.h>
+#include <stdio.h>
+#include <sys/eventfd.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <sys/statfs.h>
+#include <sys/sysmacros.h>
+#include <sys/uio.h>
+#include <unistd.h>
+
+int clocal_get_status(const char *path, struct clocal_status *status) {
+    struct stat found;
+    if (stat(path, &found) < 0) return -1;
+    *status = (struct clocal_status){S_ISREG(found.st_mode), S_ISBLK(found.st_mode), major(found.st_rdev), minor(found.st_rdev)};
+    return 0;
+}
+
+int clocal_get_file_system(const char *path, uint64_t *available_bytes, bool *is_in_memory) {
+    struct statfs found;
+    if (statfs(path, &found) < 0) return -1;
+    *available_bytes = (uint64_t)found.f_bavail * found.f_frsize;
+    *is_in_memory = found.f_type == TMPFS_MAGIC || found.f_type == RAMFS_MAGIC;
+    return 0;
+}
+
+int clocal_set_direct(int descriptor, bool is_direct) { return fcntl(descriptor, F_SETFL, is_direct ? O_DIRECT : 0); }
+
+int clocal_lock(int descriptor) {
+    struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
+    return fcntl(descriptor, F_OFD_SETLK, &lock);
+}
+
+int clocal_allocate(int descriptor, uint64_t offset, uint64_t length) {
+    return TEMP_FAILURE_RETRY(fallocate(descriptor, 0, (off_t)offset, (off_t)length));
+}
+
+int clocal_zero(int descriptor, uint64_t offset, uint64_t length) {
+    return TEMP_FAILURE_RETRY(fallocate(descriptor, FALLOC_FL_ZERO_RANGE | FALLOC_FL_KEEP_SIZE, (off_t)offset, (off_t)length));
+}
+
+int clocal_disable_copy_on_write(int descriptor) {
+    int flags = 0;
+    if (ioctl(descriptor, FS_IOC_GETFLAGS, &flags) < 0) return -1;
+    flags |= FS_NOCOW_FL;
+    return ioctl(descriptor, FS_IOC_SETFLAGS, &flags);
+}
+
+ssize_t clocal_write(int descriptor, const void *data, size_t length, uint64_t offset, bool is_durable) {
+    struct iovec vector = {(void *)data, length};
+    return pwritev2(descriptor, &vector, 1, (off_t)offset, is_durable ? RWF_DSYNC : 0);
+}
+
+int clocal_event(void) { return eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK); }
+
+static void close_keeping_errno(int descriptor) {
+    int code = errno;
+    close(descriptor);
+    errno = code;
+}
+
+int clocal_attach_loop(int file, uint32_t block_size, int *number) {
+    int control = open("/dev/loop-control", O_RDWR | O_CLOEXEC);
+    if (control < 0) return -1;
+    *number = ioctl(control, LOOP_CTL_GET_FREE);
+    close_keeping_errno(control);
+    if (*number < 0) return -1;
+    char path[32];
+    snprintf(path, sizeof path, "/dev/loop%d", *number);
+    int loop = open(path, O_RDWR | O_CLOEXEC);
+    if (loop < 0) return -1;
+    struct loop_config config = {.fd = (uint32_t)file, .block_size = block_size, .info.lo_flags = LO_FLAGS_AUTOCLEAR | LO_FLAGS_DIRECT_IO};
+    if (ioctl(loop, LOOP_CONFIGURE, &config) == 0) return loop;
+    close_keeping_errno(loop);
+    return -1;
+}
+
+int clocal_resize_loop(int loop) { return ioctl(loop, LOOP_SET_CAPACITY, 0); }
