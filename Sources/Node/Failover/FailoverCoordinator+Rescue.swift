@@ -19,7 +19,13 @@ extension FailoverCoordinator {
             let machines = runningVMs.machines(on: node, in: state)
             let missing = Set(machines.flatMap { $0.machine.namedExtents.map(\.extent.disk) }).subtracting(disks)
             // Where nobody sees it there is nowhere to go.
-            let elsewhere = missing.filter { disk in seen.contains { $0.key != node && $0.value.contains(disk) } }
+            let elsewhere = missing.filter { disk in
+                facts.contains { other, facts in
+                    // An idle session to Ceph survives an outage of the whole Ceph cluster.
+                    let hasFailed = facts.condition?.volumes.contains { $0.disk == disk && $0.access == .failed } == true
+                    return other != node && facts.disks.contains(disk) && !(hasFailed && state.backends?[disk] != nil)
+                }
+            }
             guard misses.persist(!elsewhere.isEmpty, of: .disks, at: node) else { continue }
             await rescue(
                 machines.filter { !elsewhere.isDisjoint(with: $0.machine.namedExtents.map(\.extent.disk)) }, from: node, elsewhere, facts,
