@@ -1,4 +1,4 @@
-import ISCSI
+import SCSI
 
 /// The end of a command that the target does not answer, so that it may be sent again: ABORT TASK, until nothing of it can land any more.
 ///

@@ -1,7 +1,6 @@
 import ClusterModel
 import DataPath
 import Foundation
-import ISCSI
 import SCSI
 
 /// The node service: its own commands go through the same session as the machines'.
@@ -81,7 +80,7 @@ final class ControlConnection {
             carryOut(number, request, data)
         }
     }
-    private var lost: String { link.problem ?? "the data path (apus-diskd) started a new iSCSI session" }
+    private var lost: String { link.problem ?? "the data path (apus-diskd) started a new session" }
 
     private func carryOut(_ number: UInt64, _ request: DataPathRequest, _ data: [UInt8]) {
         switch request {

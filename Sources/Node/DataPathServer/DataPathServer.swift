@@ -1,9 +1,10 @@
 import ClusterModel
 import DataPath
+import EmulatedDisks
 import Foundation
 import ISCSI
 
-/// The data path of a node: one thread that polls the machines' sockets, the node service's and the session to the SAN, and so needs no locks.
+/// The data path of a node: one thread that polls the machines' sockets, the node service's and the session to the storage, and so needs no locks.
 ///
 /// It decides nothing. Through a new session it serves machines only after the node service has admitted them, and it stops at once when the node's
 /// registration is gone. Machines whose requests wait see a slow disk.
@@ -33,12 +34,23 @@ public final class DataPathServer {
     public convenience init(
         folder: DataPathFolder, target: ISCSITarget, identity: ISCSISessionIdentity, machineUser: uid_t, machineIDs: UserIDRange
     ) throws {
-        let link = SessionLink(to: target) { () throws(ISCSIError) -> any TargetConnection in
+        let link = SessionLink(to: "\(target.name) at \(target.portal)") { () throws -> any TargetConnection in
             let connection = try SessionConnection(
                 to: target, as: identity, silenceLimit: .seconds(3), answerLimit: SessionLink.answerLimit)
             connection.minimumTimeout = { folder.sessionTimeout }
             return connection
         }
+        try self.init(folder: folder, link: link, machineUser: machineUser, machineIDs: machineIDs)
+    }
+
+    /// Serves one backend disk.
+    ///
+    /// - Parameter connect: Opens a new client for each session. It runs on a separate thread, and may block.
+    public convenience init(
+        folder: DataPathFolder, name: String, machineUser: uid_t, machineIDs: UserIDRange,
+        connect: @escaping @Sendable () throws -> any BlockBackend
+    ) throws {
+        let link = SessionLink(to: name, connect: { try BackendConnection(connect: connect) })
         try self.init(folder: folder, link: link, machineUser: machineUser, machineIDs: machineIDs)
     }
 

@@ -1,6 +1,5 @@
 import ClusterModel
 import DataPath
-import ISCSI
 import NBD
 import SCSI
 
@@ -354,10 +353,10 @@ final class DiskUnit {
         if now >= nextReview {
             nextReview = now + .milliseconds(500)
             patience.look(at: now, oldest: underWay.values.map { now - $0.sentAt }.max() ?? .zero)
-            endLateCommands(at: now)
+            if !link.completesEveryCommand { endLateCommands(at: now) }
             keyCheck.goOn(at: self, now)
         }
-        // What libiscsi did not take, or what has waited too long.
+        // What the connection did not take, or what has waited too long.
         if !waiting.isEmpty, gate == .served || now - heldSince >= Self.heldLimit { goOn() }
         return delayed.map(\.until).min()
     }

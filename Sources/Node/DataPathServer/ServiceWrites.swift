@@ -1,4 +1,3 @@
-import ISCSI
 import SCSI
 
 /// The writes of the node service that may still reach the disk. They outlive their timeout, their connection and their session.

@@ -1,14 +1,13 @@
 import ClusterModel
 import DataPath
 import Foundation
-import ISCSI
 import SCSI
 
 /// The node's session: kept alive, opened anew when it was lost, and reset without anything overtaking the reset.
 final class SessionLink {
-    private let target: ISCSITarget
+    private let target: String
     private let clock: () -> ContinuousClock.Instant
-    private let connect: () throws(ISCSIError) -> any TargetConnection
+    private let connect: () throws -> any TargetConnection
     private var connection: (any TargetConnection)?
     private var isReady = false
     private var loginBegan: ContinuousClock.Instant
@@ -37,8 +36,8 @@ final class SessionLink {
     ///   - clock: What time it is; nothing here asks another one.
     ///   - connect: Begins to log in.
     init(
-        to target: ISCSITarget, clock: @escaping () -> ContinuousClock.Instant = { .now },
-        connect: @escaping () throws(ISCSIError) -> any TargetConnection
+        to target: String, clock: @escaping () -> ContinuousClock.Instant = { .now },
+        connect: @escaping () throws -> any TargetConnection
     ) {
         self.target = target
         self.clock = clock
@@ -52,6 +51,9 @@ final class SessionLink {
 
     /// ``DataPathStatus/session``.
     var session: UInt64 { isReady ? lastSession : 0 }
+
+    /// See ``TargetConnection/completesEveryCommand``.
+    var completesEveryCommand: Bool { connection?.completesEveryCommand ?? false }
 
     func unit(_ disk: DiskID) -> DiskUnit {
         let unit = units[disk] ?? DiskUnit(disk, link: self)
@@ -76,18 +78,15 @@ final class SessionLink {
             if !endings.isEmpty { endCommands() }
             return
         }
-        switch connection.loginOutcome() {
-        case .success:
+        switch connection.loginState(after: now - loginBegan) {
+        case .ready:
             isReady = true
             lastSession += 1
             problem = nil
             hasChanged = true
-            log("logged in to \(target.name) at \(target.portal)")
-        case .failure(let error): lose(error.description)
-        case nil:
-            // Without a connection a new attempt is quicker; a target that is there may be busy.
-            let limit = connection.isHostThere ? Self.answerLimit : .seconds(5)
-            if now - loginBegan >= limit { lose("\(ISCSIError.noAnswer(target, after: limit))") }
+            log("logged in to \(target)")
+        case .failed(let reason): lose(reason)
+        case .pending: break
         }
     }
 
@@ -117,23 +116,22 @@ final class SessionLink {
 
     /// Why the session has to end though it lives.
     private func failure(at now: ContinuousClock.Instant) -> String? {
+        guard !completesEveryCommand else { return nil }
         let isStuck = resets.contains { $0.sentAt.map { now - $0 >= Self.resetLimit } ?? false }
         return isStuck ? "the target does not respond to a reset" : endings.lazy.compactMap { $0.failure(at: now) }.first
     }
 
     private func begin() {
         loginBegan = now
-        do throws(ISCSIError) { connection = try connect() } catch {
-            lose(error.description)
-        }
+        do { connection = try connect() } catch { lose("\(error)") }
     }
 
     private func lose(_ reason: String) {
-        if problem != reason { log("no session to \(target.name): \(reason)") }
+        if problem != reason { log("no session to \(target): \(reason)") }
         problem = reason
         hasChanged = true
         isReady = false
-        nextLogin = now + .seconds(connection == nil ? 1 : 0) + .milliseconds(200)
+        nextLogin = now + .seconds(connection == nil || completesEveryCommand ? 1 : 0) + .milliseconds(200)
         // Before the commands come back: they are for the next session.
         for unit in units.values { unit.hold() }
         serviceWrites.noteSessionLoss()

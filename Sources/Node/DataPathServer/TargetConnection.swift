@@ -2,13 +2,14 @@ import Foundation
 import ISCSI
 import SCSI
 
-/// One login to the target, as ``SessionLink`` uses it. Tests have another kind, whose target lies in memory.
+/// One session to a SCSI target, as ``SessionLink`` uses it: an iSCSI login, or a client of a backend disk.
 protocol TargetConnection: AnyObject {
     var interest: pollfd { get }
     var loss: String? { get }
     var isDrained: Bool { get }
-    var isHostThere: Bool { get }
-    func loginOutcome() -> Result<Void, ISCSIError>?
+    /// Whether the target never loses a command. A timeout then has no purpose, and a stall does not end the session.
+    var completesEveryCommand: Bool { get }
+    func loginState(after elapsed: Duration) -> LoginState
     func exchange(_ events: Int16)
     func ping()
     func close()
@@ -22,4 +23,22 @@ protocol TargetConnection: AnyObject {
     func forget(_ command: SessionCommand)
 }
 
-extension SessionConnection: TargetConnection {}
+enum LoginState {
+    case pending, ready
+    case failed(String)
+}
+
+extension SessionConnection: TargetConnection {
+    var completesEveryCommand: Bool { false }
+
+    func loginState(after elapsed: Duration) -> LoginState {
+        switch loginOutcome() {
+        case .success: return .ready
+        case .failure(let error): return .failed(error.description)
+        case nil:
+            // Without a connection a new attempt is quicker; a target that is there may be busy.
+            let limit = isHostThere ? SessionLink.answerLimit : .seconds(5)
+            return elapsed >= limit ? .failed("\(ISCSIError.noAnswer(target, after: limit))") : .pending
+        }
+    }
+}

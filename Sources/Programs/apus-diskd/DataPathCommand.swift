@@ -1,7 +1,9 @@
 import ArgumentParser
+import Ceph
 import ClusterModel
 import DataPath
 import DataPathServer
+import EmulatedDisks
 import Foundation
 import ISCSI
 
@@ -9,17 +11,18 @@ import ISCSI
 struct DataPathCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "apus-diskd",
-        abstract: "Run the data path of an Apus node, which transfers the disk I/O of its VMs to and from the SAN.",
+        abstract: "Run the data path of an Apus node, which transfers the disk I/O of its VMs to and from a SAN, Ceph or a local disk.",
         discussion: """
             apusd starts this program and configures its exports. The program keeps running when apusd exits. If the program itself \
             exits, the disk I/O of the VMs waits until apusd restarts it.
             """, version: ApusVersion.current)
 
     @Option(help: "The directory for the sockets and the list of exports.") var folder: String
-    @Option(help: "ADDRESS:PORT of the target.") var portal: String
-    @Option(help: "The target's iSCSI qualified name.") var target: String
-    @Option(help: "This node's iSCSI qualified name.") var initiator: String
-    @Option(help: "The seed for the iSCSI session ID. It must be the same at each start.") var identity: String
+    @Option(help: "A JSON file that describes a local disk or an RBD image. It replaces the iSCSI options.") var backend: String?
+    @Option(help: "ADDRESS:PORT of the target.") var portal: String?
+    @Option(help: "The target's iSCSI qualified name.") var target: String?
+    @Option(help: "This node's iSCSI qualified name.") var initiator: String?
+    @Option(help: "The seed for the iSCSI session ID. It must be the same at each start.") var identity: String?
     @Option(help: "The CHAP user name.") var user: String?
     @Option(help: "A file with the CHAP secret.") var secretFile: String?
     @Option(help: "The user ID that all VMs started by earlier versions run as.") var machineUser: UInt32
@@ -27,19 +30,42 @@ struct DataPathCommand: ParsableCommand {
     var machineIDs: UserIDRange
 
     func run() throws {
+        // A client that goes away in the middle of an answer must not end the others' disks.
+        signal(SIGPIPE, SIG_IGN)
+        try (backend.map(backendServer) ?? iscsiServer()).run()
+    }
+
+    private func backendServer(file: String) throws -> DataPathServer {
+        guard [portal, target, initiator, identity, user, secretFile].allSatisfy({ $0 == nil }) else {
+            throw ValidationError("--backend cannot be combined with the iSCSI options.")
+        }
+        return try DataPathServer(
+            folder: DataPathFolder(path: folder), name: try DataPathBackend(contentsOf: file).backend.location, machineUser: machineUser,
+            machineIDs: machineIDs
+        ) {
+            // The key and the monitors can change between sessions.
+            let disk = try DataPathBackend(contentsOf: file)
+            switch disk.backend {
+            case .local(let local): return try LocalBackend(path: local.path, id: disk.id)
+            case .rbd(let image): return try RBDBackend(image: image, id: disk.id)
+            }
+        }
+    }
+
+    private func iscsiServer() throws -> DataPathServer {
+        guard let portal, let target, let initiator, let identity else {
+            throw ValidationError("Specify either --backend, or --portal, --target, --initiator and --identity.")
+        }
         try ISCSILibrary.check()
         var credentials: ISCSITarget.Credentials?
         if let user, let secretFile {
             let secret = try String(contentsOfFile: secretFile, encoding: .utf8).trimmingCharacters(in: .whitespacesAndNewlines)
             credentials = .init(user: user, secret: secret)
         }
-        // A client that goes away in the middle of an answer must not end the others' disks.
-        signal(SIGPIPE, SIG_IGN)
-        let server = try DataPathServer(
+        return try DataPathServer(
             folder: DataPathFolder(path: folder),
             target: ISCSITarget(portal: portal, name: target, initiator: initiator, credentials: credentials),
             identity: ISCSISessionIdentity(stableFor: identity), machineUser: machineUser, machineIDs: machineIDs)
-        try server.run()
     }
 }
 

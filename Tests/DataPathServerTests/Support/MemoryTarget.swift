@@ -1,5 +1,4 @@
 import Foundation
-import ISCSI
 import SCSI
 
 @testable import DataPathServer
@@ -165,7 +164,7 @@ final class MemoryTarget {
 
     private(set) var connections: [MemoryConnection] = []
 
-    func connect() throws(ISCSIError) -> any TargetConnection {
+    func connect() -> any TargetConnection {
         let connection = MemoryConnection(self, isRegistered: true)
         if isReachable { connections.append(connection) } else { connection.loss = "nobody answers" }
         return connection
@@ -209,10 +208,8 @@ final class MemoryConnection: TargetConnection {
 
     var interest: pollfd { pollfd(fd: -1, events: 0, revents: 0) }
     var isDrained: Bool { true }
-    var isHostThere: Bool { true }
-    func loginOutcome() -> Result<Void, ISCSIError>? {
-        loss.map { .failure(.noResources($0)) } ?? .success(())
-    }
+    var completesEveryCommand: Bool { false }
+    func loginState(after elapsed: Duration) -> LoginState { loss.map(LoginState.failed) ?? .ready }
     func exchange(_ events: Int16) {}
     func ping() {}
 

@@ -1,7 +1,6 @@
 import ClusterModel
 import DataPath
 import Foundation
-import ISCSI
 import NBD
 import SCSI
 import UnixSockets
@@ -19,9 +18,7 @@ final class ServerStand {
 
     init() throws {
         let target = target
-        link = SessionLink(
-            to: ISCSITarget(portal: "memory", name: "iqn.test", initiator: "iqn.test.node", credentials: nil), clock: { target.instant },
-            connect: target.connect)
+        link = SessionLink(to: "memory", clock: { target.instant }, connect: target.connect)
         server = try DataPathServer(folder: folder, link: link, machineUser: getuid())
         target.keys = [Stand.key]
         control = try TestClient(folder.controlSocket)

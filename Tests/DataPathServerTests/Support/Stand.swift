@@ -1,7 +1,6 @@
 import ClusterModel
 import DataPath
 import Foundation
-import ISCSI
 import NBD
 import SCSI
 
@@ -22,9 +21,7 @@ final class Stand {
 
     init() {
         let target = target
-        link = SessionLink(
-            to: ISCSITarget(portal: "memory", name: "iqn.test", initiator: "iqn.test.node", credentials: nil), clock: { target.instant },
-            connect: target.connect)
+        link = SessionLink(to: "memory", clock: { target.instant }, connect: target.connect)
         unit = link.unit(DiskID("disk"))
         unit.openCount = 1
         target.keys = [Self.key]

@@ -1,54 +1,6 @@
 import CISCSI
 import SCSI
 
-/// A command whose data lies in memory of the sender's, so that nothing is copied. Sent once, by ``SessionConnection/send(_:_:on:memory:_:)``.
-open class SessionCommand {
-    public enum DataDirection: Sendable {
-        case none, fromDevice, toDevice
-    }
-    public struct Answer {
-        public var status: SCSIStatus
-        public var sense: SCSISense?
-        /// How much less came than the memory has room for.
-        public var missingByteCount: Int
-        public init(status: SCSIStatus, sense: SCSISense? = nil, missingByteCount: Int = 0) {
-            self.status = status
-            self.sense = sense
-            self.missingByteCount = missingByteCount
-        }
-    }
-    /// As long as libiscsi has it.
-    fileprivate var task: UnsafeMutablePointer<scsi_task>?
-    /// What the target knows it by, from when it was sent.
-    fileprivate var name: (lun: LogicalUnitNumber, tag: UInt32, number: UInt32)?
-    fileprivate var isForgotten = false
-
-    /// Whether ``answered(_:)`` was called.
-    public private(set) final var isOver = false
-
-    public init() {}
-
-    /// Called once: the target has answered, or, with nil, the session ended before it did or the command was given up. Its memory is free.
-    open func answered(_ answer: Answer?) {}
-
-    /// To be called by whoever carries the command. What comes after the first call has no effect.
-    public final func end(_ answer: Answer?) {
-        guard !isOver else { return }
-        isOver = true
-        answered(answer)
-    }
-}
-
-/// What a target answers to a task management function (RFC 7143 section 11.6.1).
-public struct TaskManagementResponse: RawRepresentable, Hashable, Sendable {
-    public var rawValue: UInt32
-    public init(rawValue: UInt32) { self.rawValue = rawValue }
-    /// Nothing of the commands that it was for can change the medium any more.
-    public static let complete = TaskManagementResponse(rawValue: ISCSI_TMR_FUNC_COMPLETE.rawValue)
-    /// The target does not have the command: it has answered it, or was never given it in full.
-    public static let noSuchTask = TaskManagementResponse(rawValue: ISCSI_TMR_TASK_DOES_NOT_EXIST.rawValue)
-}
-
 extension SessionConnection {
     /// Hands a command to libiscsi, which keeps it and its memory until it calls back. On the wire after the next ``exchange(_:)``.
     ///
@@ -89,9 +41,9 @@ extension SessionConnection {
             scsi_free_scsi_task(task)
             return false
         }
-        command.task = task
+        command.task = OpaquePointer(task)
         let sent = ISCSILibrary.rest(of: task)
-        command.name = (lun, sent.pointee.itt, sent.pointee.cmdsn)
+        command.taskName = (lun, sent.pointee.itt, sent.pointee.cmdsn)
         return true
     }
 
@@ -110,7 +62,7 @@ extension SessionConnection {
 
     /// ABORT TASK for a command that was sent. What the target answers to the command itself, it has said before it answers this.
     public func abort(_ command: SessionCommand, done: @escaping (TaskManagementResponse?) -> Void) -> Bool {
-        guard let name = command.name else { return false }
+        guard let name = command.taskName else { return false }
         return manage(ISCSI_TM_ABORT_TASK, name.lun, tag: name.tag, number: name.number, done)
     }
 
@@ -130,7 +82,7 @@ extension SessionConnection {
     public func forget(_ command: SessionCommand) {
         guard let task = command.task else { return }
         command.isForgotten = true
-        iscsi_scsi_cancel_task(context, task)
+        iscsi_scsi_cancel_task(context, UnsafeMutablePointer<scsi_task>(task))
     }
 }
 
