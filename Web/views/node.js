@@ -38,7 +38,7 @@ export function Node({ name }) {
     h(Heading, { title: is.word === 'Failed' ? `${name} has failed` : name, is, note: node.problem ?? details(node, member, is) },
       drain && h('button.button', { onClick: () => stopDraining(name) }, 'Cancel drain')),
     problems.length > 0 && h('div.attention', h(ComplaintList, { items: problems.map(complaintOf) })),
-    (!isAway || member?.state === 'isolated') && h('p.note', h(Impact, { impact: impactOf(name, cluster) })),
+    (!isAway || member?.state === 'isolated') && h('p.note', h(Impact, { impact: impactOf(name, cluster), isOnlyNode: cluster.status?.nodes.length === 1 })),
     h('div.columns.is-wide-left',
       h('section',
         is.word === 'Failed' ? h(Loss, { events, cluster }) : drain ? h(Draining, { name, drain, machines }) : h(Machines, { machines, cluster }),

@@ -55,7 +55,7 @@ function NodeRow({ node, cluster, isChosen, choose }) {
     h('td.less', facts && together(
       h(Bar, { part: memoryOf(machines) / facts.memoryTotalMiB }), h('br'),
       h('small.quiet', outOf(mebibytes(memoryOf(machines)), mebibytes(facts.memoryTotalMiB))))),
-    h('td', (member?.isPresent || member?.state === 'isolated') && h(Impact, { impact: impactOf(name, cluster) })))
+    h('td', (member?.isPresent || member?.state === 'isolated') && h(Impact, { impact: impactOf(name, cluster), isOnlyNode: cluster.status?.nodes.length === 1 })))
 }
 
 /** @type {Record<string, (facts: NodeFacts) => string>} */
