@@ -311,8 +311,8 @@ let package = Package(
         program(
             "Sources/Programs/apus",
             [
-                "ByteStreams", "ClusterAPI", "ClusterModel", "DurableFiles", "Executors", "Lab", "NodeClient", "Processes", "VMDefinitions",
-                "VMImport", "Validation", "ValidationReport", argumentParser,
+                "ByteStreams", "ClusterAPI", "ClusterModel", "DurableFiles", "EmulatedDisks", "Executors", "Lab", "NodeClient", "Processes",
+                "VMDefinitions", "VMImport", "Validation", "ValidationReport", argumentParser,
             ]),
         program(
             "Sources/Programs/apusd",

@@ -57,6 +57,16 @@ final class NodeSetupTests {
         #expect(throws: (any Error).self) { try SetUpNode.parse(["--initiator-type", "kernel"]) }
     }
 
+    @Test("Adding a SAN keeps the other settings, and never replaces a SAN") func addSAN() throws {
+        let options = ["--add-san", "--portal", "portal", "--target", "iqn.test", "--initiator", "iqn.host"]
+        let command = try SetUpNode.parse(options)
+        let text = try command.addingSAN(to: "node: a\n# A comment")
+        #expect(text.hasPrefix("node: a\n# A comment\nsan:\n  portal: \"portal:3260\"\n"))
+        #expect(throws: CommandFailure.self) { try command.addingSAN(to: text) }
+        #expect(throws: (any Error).self) { try SetUpNode.parse(["--add-san"]) }
+        #expect(throws: (any Error).self) { try SetUpNode.parse(options + ["--name", "b"]) }
+    }
+
     @Test("A new or existing session becomes permanent, and the secret is on no command line", arguments: [0, 15])
     func login(code: Int) async throws {
         try await initiator(loginCode: code).connect()

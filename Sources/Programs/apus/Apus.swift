@@ -5,12 +5,13 @@ import ClusterModel
 struct Apus: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "apus",
-        abstract: "Run highly available virtual machines (VMs) on a cluster of hosts with shared storage.",
+        abstract: "Run virtual machines (VMs) on a single server or a high availability cluster.",
         discussion: """
-            A node is a host that belongs to the cluster. VM disks are stored on volumes (shared LUNs) that all nodes can access, so any \
-            node can run any VM. You can run a command on any node. The node forwards the request if necessary.
+            A node is a host that belongs to the cluster. VM disks are stored on volumes: shared LUNs, Ceph RBD images, or the local \
+            storage of a single server. You can run a command on any node. The node forwards the request if necessary.
 
             EXAMPLES
+              apus init                            set up this host as a single server
               apus validate                        test the nodes, networks and shared disks
               apus node list                       list the nodes and their resources
               apus vm create web.yaml              create a VM from a definition file
@@ -28,6 +29,7 @@ struct Apus: AsyncParsableCommand {
             """,
         version: "apus \(ApusVersion.current)",
         subcommands: [
+            InitCommand.self,
             VMCommand.self,
             MigrationCommand.self,
             BackupCommand.self,

@@ -10,8 +10,14 @@ enum HomeNode {
     /// On a host that is no node itself: the first node of the lab `lab` that runs.
     case lab(Lab, LabNode)
 
+    /// The socket that `APUS_SOCKET` names.
+    static var namedSocket: String? { ProcessInfo.processInfo.environment["APUS_SOCKET"].flatMap { $0.isEmpty ? nil : $0 } }
+
+    /// The socket for commands that configure this host, and must therefore never select a lab node.
+    static var ownSocket: String { namedSocket ?? NodeDirectories().apiSocket }
+
     static func find() async -> HomeNode {
-        if let named = ProcessInfo.processInfo.environment["APUS_SOCKET"], !named.isEmpty { return .socket(named) }
+        if let namedSocket { return .socket(namedSocket) }
         let own = NodeDirectories().apiSocket
         guard access(own, F_OK) != 0, access("/etc/apus/node.yaml", F_OK) != 0,
             // None, half built, or not ours to see: the error is then about this host's own service.

@@ -57,7 +57,9 @@ extension MembershipService {
         // Tokens that are mistyped are told at once; the rest as it happens.
         _ = try ClusterCreation(request, node: node, joinHandler: joinHandler, folder: folder, founder: founder) { _ in }
         let (engine, by) = (context.engine, requester)
-        let note = note(of: request.validation, before: "Cluster \(request.name) was created")
+        // A single server has no shared disks or links to validate.
+        let isSingleServer = request.validation == nil && request.tokens.isEmpty && request.witness == .none
+        let note = note(of: request.validation, before: "Cluster \(request.name) was created", isOptional: isSingleServer)
         let restoration: ClusterRestoration? = if let restore = request.restore { try backups.restoration(restore) } else { nil }
         return try await begin(.createCluster, of: request.name.rawValue) { report in
             // Before its witness is made that of the new one.

@@ -7,10 +7,10 @@ import ValidationReport
 
 extension MembershipService {
     /// What the history of a cluster says of the validation before a change.
-    nonisolated func note(of validation: PriorValidation?, before what: String) -> EventNote {
+    nonisolated func note(of validation: PriorValidation?, before what: String, isOptional: Bool = false) -> EventNote {
         guard let id = validation?.run else {
             let how = validation == nil ? "without validation" : "with validation skipped (--skip-validation)"
-            return EventNote(node: nil, severity: .warning, cause: nil, sentence: "\(what) \(how).")
+            return EventNote(node: nil, severity: isOptional ? .information : .warning, cause: nil, sentence: "\(what) \(how).")
         }
         do {
             let verdict = RunVerdict(try configuration.reports.load(id.uuidString).run)

@@ -1,6 +1,8 @@
 import ArgumentParser
+import ClusterAPI
 import ClusterModel
 import Foundation
+import NodeClient
 
 struct SetUpNode: AsyncParsableCommand {
     enum InitiatorType: String, CaseIterable, ExpressibleByArgument {
@@ -8,22 +10,27 @@ struct SetUpNode: AsyncParsableCommand {
         case builtIn = "built-in"
     }
 
-    private static let standardFile = "/etc/apus/node.yaml"
+    static let standardFile = "/etc/apus/node.yaml"
 
     static let configuration = CommandConfiguration(
         commandName: "setup", abstract: "Set up this host as a node: write node.yaml and start the node service.",
         discussion: """
             Run this command once on each host, as root. By default, Apus uses the host's name, its IP address, and the shared disks that \
-            the kernel provides through Fibre Channel or open-iscsi. If the kernel has no shared disks, specify an iSCSI portal and \
-            target. A new host then logs in with the kernel's initiator, which needs the package open-iscsi.
+            the kernel provides through Fibre Channel or open-iscsi. To connect to an iSCSI SAN, specify a portal and a \
+            target. A new host then logs in with the kernel's initiator, which needs the package open-iscsi. A host that uses only Ceph \
+            needs no storage options. For a single server, use `apus init` instead.
 
             Apus uses its slower built-in initiator if that login fails, if the existing node.yaml uses the built-in initiator, or if \
             you specify --no-start or --file. Use --initiator-type to select an initiator yourself.
+
+            --add-san connects an existing node to an iSCSI target. The node keeps its other settings, and its VMs keep running. \
+            It uses the built-in initiator only if you select it.
 
             EXAMPLES
               apus node setup
               apus node setup --address 10.71.0.1 --migration-address 10.73.0.1
               apus node setup --portal 10.74.0.100 --target iqn.2001-05.com.example:storage
+              apus node setup --add-san --portal 10.74.0.100 --target iqn.2001-05.com.example:storage
             """)
     @Option(help: "Set the node name. (default: the host name)") var name: String?
     @Option(help: "Set the address on the cluster network. (default: the host's address, if it has only one)") var address: String?
@@ -46,6 +53,7 @@ struct SetUpNode: AsyncParsableCommand {
         })
     var acceleration: AccelerationSetting?
     @Option(help: "Write the node configuration to this file.", completion: .file()) var file = SetUpNode.standardFile
+    @Flag(name: .customLong("add-san"), help: "Connect an existing node to --portal and --target.") var addsSAN = false
     @Flag(help: "Overwrite an existing file.") var force = false
     @Flag(help: "Write the file, but do not start the node service.") var noStart = false
 
@@ -53,38 +61,96 @@ struct SetUpNode: AsyncParsableCommand {
         guard (portal == nil) == (target == nil) else { throw ValidationError("--portal and --target must be used together.") }
         guard portal != nil || initiatorType == .auto else { throw ValidationError("--initiator-type requires --portal and --target.") }
         guard (user == nil) == (secretFile == nil) else { throw ValidationError("--user and --secret-file must be used together.") }
+        guard addsSAN else { return }
+        guard portal != nil else { throw ValidationError("--add-san requires --portal and --target.") }
+        guard [name, address, secondAddress, migrationAddress].allSatisfy({ $0 == nil }), acceleration == nil, !force, !noStart else {
+            throw ValidationError("--add-san accepts only the iSCSI options and --file.")
+        }
     }
 
     func run() async throws {
-        if !force, FileManager.default.fileExists(atPath: file) {
-            throw CommandFailure(message: "\(file) already exists, so this host is already a node. Use --force to overwrite the file.")
-        }
-        var text = try settings(includesSAN: true)
-        let draft = file + ".new"
-        defer { unlink(draft) }
-        // Check all settings before open-iscsi is changed.
-        try await writeAndCheck(text, at: draft)
-        if try await connectKernelInitiator() {
-            text = try settings(includesSAN: false)
-            try await writeAndCheck(text, at: draft)
-        }
-        guard rename(draft, file) == 0 else {
-            throw CommandFailure(message: "Cannot write \(file): \(String(cString: strerror(errno)))")
-        }
+        if addsSAN { return try await addSAN() }
+        let text = try await writeSettings()
         Console.print("\(file):\n\n" + text.split(separator: "\n").map { "    " + $0 }.joined(separator: "\n") + "\n")
         if noStart { return }
-        let start = try await HostProgram.run(["systemctl", "enable", "--now", "apusd"], seconds: 60)
-        guard start.isSuccess else {
-            throw CommandFailure(message: "The node service failed to start: \(start.text) See: journalctl -u apusd")
-        }
+        try await Self.startService()
         Console.print(
             """
             The node service is running. After you set up the other hosts, create a cluster on one of them:
               apus cluster create NAME --nodes \(try ownName()),OTHER --token $(ssh OTHER apus node token)
+            To use this host as a single server instead, run: apus init
             """)
     }
 
-    private func writeAndCheck(_ text: String, at draft: String) async throws {
+    /// Connects the host to its iSCSI target, if any, writes the file and returns its content.
+    @discardableResult
+    func writeSettings() async throws -> String {
+        if !force, FileManager.default.fileExists(atPath: file) {
+            throw CommandFailure(
+                message: "\(file) already exists, so this host is already a node. Use --force to overwrite the file."
+                    + (portal == nil ? "" : " To keep its settings, use --add-san."))
+        }
+        var text = try settings(includesSAN: true)
+        defer { unlink(draft) }
+        // Check all settings before open-iscsi is changed.
+        try await writeDraft(text)
+        if try await connectKernelInitiator() {
+            text = try settings(includesSAN: false)
+            try await writeDraft(text)
+        }
+        try installDraft()
+        return text
+    }
+
+    /// Starts the node service with a command of `systemctl`.
+    static func startService(_ command: [String] = ["enable", "--now"]) async throws {
+        let start = try await HostProgram.run(["systemctl"] + command + ["apusd"], seconds: 60)
+        guard start.isSuccess else {
+            throw CommandFailure(message: "The node service failed to start: \(start.text) See: journalctl -u apusd")
+        }
+    }
+
+    private func addSAN() async throws {
+        guard let data = FileManager.default.contents(atPath: file) else {
+            throw CommandFailure(message: "Cannot read \(file). Run this command as root. On a new host, omit --add-san.")
+        }
+        let text = try addingSAN(to: String(decoding: data, as: UTF8.self))
+        if try await !connectKernelInitiator() {
+            defer { unlink(draft) }
+            try await writeDraft(text)
+            try await requireNoKernelDisks()
+            try installDraft()
+            try await Self.startService(["restart"])
+        }
+        Console.print("The SAN was added. Find its LUNs with `apus disk list`, and create a volume with: apus disk init DISK --label NAME")
+    }
+
+    /// Returns the content of an existing file with a section for the built-in initiator.
+    func addingSAN(to existing: String) throws -> String {
+        guard !Self.hasSAN(existing) else {
+            throw CommandFailure(
+                message: "\(file) already has a san: section. To change it, edit the file and run: systemctl restart apusd")
+        }
+        return existing + (existing.hasSuffix("\n") ? "" : "\n") + (try sanSection()).joined(separator: "\n") + "\n"
+    }
+
+    /// A node with the built-in initiator ignores the shared disks of its kernel.
+    private func requireNoKernelDisks() async throws {
+        let disks = try await NodeClient(socketPath: HomeNode.ownSocket).disks()
+        guard let disk = disks.first(where: { $0.backend == nil && $0.content != .empty }) else { return }
+        throw CommandFailure(
+            message: "With the built-in initiator, this node would lose access to the shared disk \(disk.id). Use --initiator-type kernel.")
+    }
+
+    private var draft: String { file + ".new" }
+
+    private func installDraft() throws {
+        guard rename(draft, file) == 0 else {
+            throw CommandFailure(message: "Cannot write \(file): \(String(cString: strerror(errno)))")
+        }
+    }
+
+    private func writeDraft(_ text: String) async throws {
         do {
             try FileManager.default.createDirectory(
                 atPath: (file as NSString).deletingLastPathComponent, withIntermediateDirectories: true)
@@ -103,9 +169,12 @@ struct SetUpNode: AsyncParsableCommand {
     /// - Parameter existing: The content of the file that the command overwrites; empty on a new host.
     func prefersKernelInitiator(existing: String) -> Bool {
         guard initiatorType == .auto else { return initiatorType == .kernel }
-        let hasSAN = existing.range(of: #"(?m)^([^#\n]*[\s{,])?["']?san["']?\s*:"#, options: .regularExpression) != nil
         // A command that only prepares a file must not connect this host.
-        return !hasSAN && !noStart && file == Self.standardFile
+        return addsSAN || !Self.hasSAN(existing) && !noStart && file == Self.standardFile
+    }
+
+    private static func hasSAN(_ settings: String) -> Bool {
+        settings.range(of: #"(?m)^([^#\n]*[\s{,])?["']?san["']?\s*:"#, options: .regularExpression) != nil
     }
 
     /// Returns whether the kernel now provides the disks of the target.
@@ -119,7 +188,7 @@ struct SetUpNode: AsyncParsableCommand {
             ).connect()
         } catch let failure as KernelInitiator.Failure {
             let problem = "Cannot use the kernel's initiator. \(failure.message)"
-            guard initiatorType == .auto else {
+            guard initiatorType == .auto, !addsSAN else {
                 throw CommandFailure(message: "\(problem)\nCorrect the problem, or use --initiator-type built-in.")
             }
             Console.print("\(problem)\nThis node uses the slower built-in initiator. To change that, see install.md: iSCSI initiators.\n")
@@ -136,21 +205,25 @@ struct SetUpNode: AsyncParsableCommand {
         var lines = ["node: \(try ownName())", "addresses:", "  cluster: \(address)"]
         if let secondAddress { lines.append("  cluster2: \(secondAddress)") }
         lines.append("  migration: \(migrationAddress ?? address)")
-        if includesSAN, let portal, let target {
-            lines += [
-                "san:", "  portal: \"\(Self.withPort(portal))\"", "  target: \"\(target)\"", "  initiator: \"\(try ownInitiator())\"",
-            ]
-            if let user, let secretFile { lines += ["  user: \"\(user)\"", "  secretFile: \"\(secretFile)\""] }
-        }
+        if includesSAN { lines += try sanSection() }
         lines.append("acceleration: \(try acceleration ?? defaultAcceleration())")
         return lines.joined(separator: "\n") + "\n"
     }
 
-    private func defaultAcceleration() throws -> AccelerationSetting {
+    private func sanSection() throws -> [String] {
+        guard let portal, let target else { return [] }
+        var lines = [
+            "san:", "  portal: \"\(Self.withPort(portal))\"", "  target: \"\(target)\"", "  initiator: \"\(try ownInitiator())\"",
+        ]
+        if let user, let secretFile { lines += ["  user: \"\(user)\"", "  secretFile: \"\(secretFile)\""] }
+        return lines
+    }
+
+    func defaultAcceleration() throws -> AccelerationSetting {
         HostCPU(cpuinfo: try String(contentsOfFile: "/proc/cpuinfo", encoding: .utf8)).kvmModule == nil ? .auto : .kvm
     }
 
-    private func ownName() throws -> String {
+    func ownName() throws -> String {
         let given = name ?? ProcessInfo.processInfo.hostName.split(separator: ".").first.map { $0.lowercased() } ?? ""
         do { return try NodeName(given).rawValue } catch { throw CommandFailure(message: "\(error) Specify a node name with --name.") }
     }
@@ -169,7 +242,7 @@ struct SetUpNode: AsyncParsableCommand {
     }
 
     /// The address of a host that has one; link-local ones and those of bridges for guests do not count.
-    private func onlyAddress() throws -> String {
+    func onlyAddress() throws -> String {
         var first: UnsafeMutablePointer<ifaddrs>?
         guard getifaddrs(&first) == 0 else {
             throw CommandFailure(message: "Cannot read the IP addresses of this host. Specify --address.")
