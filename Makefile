@@ -73,6 +73,7 @@ test-backups: build-tests
 
 test-hosts: setup
 	Lab/repository.sh
+	Lab/hosts/single.sh
 	Lab/hosts/test.sh
 	Lab/hosts/networks.sh
 	Lab/hosts/uplinks.sh

@@ -4,12 +4,15 @@
 # Uses the running hosts of `kvm.sh cluster`, on which no other VM should run. Both sides boot the same guest, one after the other, on the same
 # extent of the same LUN. With an argument it measures only that side and keeps the other side's last results. RUNS is the number of load
 # measurements (default: 3), MIGRATIONS that of live migrations (default: 2). Needs root.
+# STORAGE=local compares the volume of `single.sh --bench` with a preallocated raw file on the same file system.
 # shellcheck source=Lab/hosts/kvm-common.sh
 . "$(dirname "$(realpath "$0")")/kvm-common.sh"
 KEEP=1
 results=$share/bench
 runs=${RUNS:-3} migrations=${MIGRATIONS:-2} number=3
 command_line='console=ttyS0 quiet cryptomgr.notests mitigations=off init_on_alloc=0 apus.load=/dev/vda'
+storage=${STORAGE:-san} volume=vms disk_type=block disk_source="dev='/dev/mapper/libvirt-bench'" raw_file=/var/lib/apus-volumes/libvirt-bench.raw
+if [ "$storage" = local ]; then nodes=(n1) migrations=0 volume=local disk_type=file disk_source="file='$raw_file'"; fi
 
 # measure_load SIDE - appends the guest's network and disk rates to the files SIDE.NAME.
 measure_load() {
@@ -56,7 +59,7 @@ firmware: { kernel: /srv/share/vmlinuz, initrd: /srv/share/initrd.zst, commandLi
 disks: [{ name: root, size: 64 MiB }]
 networks: [{ name: lan, bridge: br0, mac: "$(mac_of $number)" }]
 YAML
-  on n1 300 "apus vm show bench >/dev/null 2>&1 || apus vm create /srv/share/bench.yaml --volume vms" || die "cannot create the VM"
+  on n1 300 "apus vm show bench >/dev/null 2>&1 || apus vm create /srv/share/bench.yaml --volume $volume" || die "cannot create the VM"
 }
 
 measure_apus() {
@@ -78,7 +81,9 @@ start_libvirt() {
   for host in "${nodes[@]}"; do
     # Apus maps a thick disk in the same way: linearly onto the multipath device of data1.
     on "$host" 120 "set -e
-      dmsetup create libvirt-bench --table \"0 131072 linear \$(realpath /dev/disk/by-id/dm-uuid-mpath-360014050000000200004000800000000) $((offset / 512))\"
+      if [ $storage = local ]; then fallocate -l 64M $raw_file; else
+        dmsetup create libvirt-bench --table \"0 131072 linear \$(realpath /dev/disk/by-id/dm-uuid-mpath-360014050000000200004000800000000) $((offset / 512))\"
+      fi
       systemd-run --quiet --collect --unit apus-bench-libvirt --slice apusvm.slice -p PrivateMounts=yes \
         /srv/share/libvirt-node.sh 10.90.0.${host#n} /srv/share" \
       || die "cannot start libvirtd on $host"
@@ -89,7 +94,7 @@ start_libvirt() {
 stop_libvirt() {
   local host
   for host in "${nodes[@]}"; do
-    on "$host" 200 "systemctl stop apus-bench-libvirt machine-qemu*.scope 2>/dev/null; rm -rf /run/libvirt
+    on "$host" 200 "systemctl stop apus-bench-libvirt machine-qemu*.scope 2>/dev/null; rm -rf /run/libvirt $raw_file
       [ ! -e /dev/mapper/libvirt-bench ] || dmsetup remove --retry libvirt-bench" || echo "cannot clean up after libvirt on $host" >&2
   done
 }
@@ -111,9 +116,9 @@ measure_libvirt() {
   <features><acpi/></features>
   <cpu mode='custom' match='exact' check='none'><model fallback='forbid'>Nehalem</model></cpu>
   <devices>
-    <disk type='block' device='disk'>
+    <disk type='$disk_type' device='disk'>
       <driver name='qemu' type='raw' cache='none' io='native'/>
-      <source dev='/dev/mapper/libvirt-bench'/>
+      <source $disk_source/>
       <target dev='vda' bus='virtio'/>
     </disk>
     <interface type='bridge'>
@@ -156,7 +161,7 @@ row() {
 
 sides=("$@")
 [ $# != 0 ] || sides=(apus libvirt)
-for side in "${sides[@]}"; do [[ $side =~ ^(apus|libvirt)$ ]] || { sed -n 2,6p "$0" >&2; exit 64; }; done
+for side in "${sides[@]}"; do [[ $side =~ ^(apus|libvirt)$ ]] || { sed -n 2,7p "$0" >&2; exit 64; }; done
 [ -x "$client" ] || { echo "Lab/hosts/bench.sh: there is no KVM cluster; start one with \`Lab/hosts/kvm.sh cluster\`" >&2; exit 1; }
 trap clean_up EXIT
 mkdir -p "$results"
@@ -167,6 +172,12 @@ for side in "${sides[@]}"; do
   "measure_$side"
 done
 step "done"
+if [ "$storage" = local ]; then
+  for operation in read write; do
+    for depth in 1 32; do row "local-disk-$operation-$depth" IOPS "$operation$depth" "libvirt, raw file" "ratio >= 0.9"; done
+  done
+  exit
+fi
 row guest-net-receive Mbit/s receiveMbit libvirt "ratio >= 1"
 row guest-net-send Mbit/s sendMbit libvirt "ratio >= 1"
 row guest-net-requests requests/s requests libvirt "ratio >= 1"
