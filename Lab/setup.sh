@@ -1,7 +1,8 @@
 #!/bin/bash
-# setup.sh [bench|browser|files|s3|package|node] - installs the Debian packages that building, testing and the lab need, and the system user that QEMU runs as.
+# setup.sh [bench|browser|files|s3|package|node|ceph-node] - installs the Debian packages that building, testing and the lab need, and the system user that QEMU runs as.
 # With `bench` also what the benchmarks compare with, with `browser` what the tests of the console need, with `files` what reads files in backups. With `package` only what builds the
 # programs and Debian packages of them, with `node` only what a node of the lab runs. Quick when there is nothing to do; safe to run again.
+# `ceph-node` is `node` with Ceph.
 # `s3` adds the servers of the S3 test: Tinyproxy, and MinIO from conda-forge, which needs micromamba.
 # Needs root, and a network when a package is missing.
 set -euo pipefail
@@ -9,11 +10,14 @@ set -euo pipefail
 building=(
   gcc g++ libc6-dev libiscsi-dev libnbd-dev libsqlite3-dev libpam0g-dev libssl-dev zlib1g-dev
   libcfg-dev libcmap-dev libcorosync-common-dev libcpg-dev libvotequorum-dev      # the client libraries of Corosync
+  librados-dev librbd-dev                        # only for the headers: the programs load Ceph's libraries on demand
 )
+ceph=(ceph-mon ceph-osd ceph-mgr ceph-common python3-rados)
 packages=(
   "${building[@]}"
+  "${ceph[@]}"
   node-qrcode-generator node-react node-react-dom novnc node-xterm fonts-clear-sans      # the console in the browser
-  qemu-system-x86 qemu-block-extra qemu-utils ovmf swtpm      # machines; block-extra has the iscsi driver
+  qemu-system-x86 qemu-block-extra qemu-utils ovmf swtpm      # machines; block-extra has the iscsi and rbd drivers
   corosync                                       # membership
   restic fuse3 rclone                            # backups of machines, and a server for them
   tgt iproute2 procps util-linux passwd socat                 # the lab's SAN, networks and namespaces
@@ -37,16 +41,17 @@ case ${1:-} in
   files) packages+=(guestfish libguestfs-xfs linux-image-amd64) ;;
   s3) packages+=(tinyproxy-bin) ;;
   package) packages=("${building[@]}" build-essential debhelper lintian python3 apt-utils gnupg) ;;
-  node)
+  node | ceph-node)
     packages=(
       corosync gdisk iproute2 iputils-ping kmod libiscsi7 libnbd0 libsqlite3-0 lsscsi nftables ovmf perl procps qemu-system-x86 qemu-utils
       sg3-utils socat swtpm swtpm-tools udev
     )
+    [ "$1" = node ] || packages+=("${ceph[@]}")
     ;;
-  *) echo "make setup: \"$1\" is not known; the words are bench, browser, files, s3, package and node" >&2; exit 64 ;;
+  *) echo "make setup: \"$1\" is not known; the words are bench, browser, files, s3, package, node and ceph-node" >&2; exit 64 ;;
 esac
-# These two are for systems in which nothing runs.
-case ${1:-} in package | node) runs=0 ;; *) runs=1 ;; esac
+# These are for systems in which nothing runs.
+case ${1:-} in package | node | ceph-node) runs=0 ;; *) runs=1 ;; esac
 die() { echo "make setup: $*" >&2; exit 1; }
 
 minio=/var/cache/apus-lab/minio
@@ -88,6 +93,12 @@ if [ ${#missing[@]} != 0 ] || [ $lists = 0 ]; then
   }
   echo "make setup: installing ${#missing[@]} Debian packages and what they need, a minute or two: ${missing[*]:-only the package lists}"
   install=(apt-get -qq install -y --no-install-recommends -o DPkg::Lock::Timeout=120 "${missing[@]}")
+  # The packages of Ceph start services, but each lab runs its own. A host that already has Ceph keeps its services.
+  if [ -d /run/systemd/system ] && [[ " ${missing[*]} " == *" ceph-mon "* ]] && [ ! -e /etc/ceph/ceph.conf ] && [ ! -e /usr/bin/ceph-crash ]; then
+    ceph_units=(ceph-crash.service ceph-{mon,osd,mgr}.target)
+    trap 'rm -f "$log"; systemctl -q unmask --runtime "${ceph_units[@]}"; systemctl -q disable "${ceph_units[@]}"' EXIT
+    systemctl -q mask --runtime "${ceph_units[@]}" || die "cannot keep the services of Ceph from starting"
+  fi
   # The lists may be old or absent: refresh them when they do not do.
   if [ $lists = 0 ] || ! quietly "${install[@]}"; then
     quietly timeout 300 apt-get -qq update || die "cannot fetch Debian's package lists; is there a network? $(tail -3 "$log")"
