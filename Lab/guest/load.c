@@ -4,6 +4,8 @@
  *   send\n                sends data until the client closes the connection
  *   read DEPTH MS\n       reads 4 KiB at random offsets for MS milliseconds, then replies "REQUESTS MICROSECONDS\n"
  *   write DEPTH MS\n      the same with writes
+ *   seqread DEPTH MS\n    like read, but 1 MiB at consecutive offsets; DEPTH is at most 4
+ *   seqwrite DEPTH MS\n   the same with writes
  *
  * Disk requests use O_DIRECT and Linux AIO. The program overwrites the first 32 MiB of DEVICE. A failure is replied as "error: ...". */
 #define _GNU_SOURCE
@@ -21,8 +23,8 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { port = 9000, block = 4096, area = 32 << 20, max_depth = 64 };
-static _Alignas(block) unsigned char buffer[max_depth * block];
+enum { port = 9000, block = 4096, area = 32 << 20, max_depth = 64, large_block = 1 << 20 };
+static _Alignas(block) unsigned char buffer[max_depth * block], disk_buffer[4 * large_block];
 
 static long microseconds(void) {
     struct timespec t;
@@ -34,6 +36,7 @@ static long microseconds(void) {
 static int open_filled(const char *path) {
     int device = open(path, O_RDWR | O_DIRECT);
     memset(buffer, 0x5a, sizeof buffer);
+    memset(disk_buffer, 0x5a, sizeof disk_buffer);
     for (off_t at = 0; device >= 0 && at < area; at += sizeof buffer) {
         if (pwrite(device, buffer, sizeof buffer, at) == sizeof buffer) continue;
         close(device);
@@ -43,17 +46,17 @@ static int open_filled(const char *path) {
 }
 
 /* Keeps `depth` requests in flight until the time `end`. Returns how many completed, or -1 and sets errno. */
-static long random_io(aio_context_t context, int device, int opcode, int depth, long end) {
+static long run_io(aio_context_t context, int device, int opcode, int size, int depth, long end) {
     struct iocb requests[max_depth], *idle[max_depth];
     struct io_event events[max_depth];
     for (int i = 0; i < depth; i++) {
         requests[i] = (struct iocb){
-            .aio_fildes = device, .aio_lio_opcode = opcode, .aio_buf = (uintptr_t)(buffer + i * block), .aio_nbytes = block};
+            .aio_fildes = device, .aio_lio_opcode = opcode, .aio_buf = (uintptr_t)(disk_buffer + i * size), .aio_nbytes = size};
         idle[i] = &requests[i];
     }
-    for (long completed = 0, idle_count = depth;;) {
+    for (long completed = 0, next = 0, idle_count = depth;;) {
         if (idle_count > 0 && microseconds() < end) {
-            for (int i = 0; i < idle_count; i++) idle[i]->aio_offset = random() % (area / block) * block;
+            for (int i = 0; i < idle_count; i++) idle[i]->aio_offset = (size == block ? random() : next++) % (area / size) * size;
             if (syscall(SYS_io_submit, context, idle_count, idle) != idle_count) return -1;
             idle_count = 0;
         }
@@ -61,7 +64,7 @@ static long random_io(aio_context_t context, int device, int opcode, int depth, 
         long count = syscall(SYS_io_getevents, context, 1, depth, events, NULL);
         if (count < 0) return -1;
         for (int i = 0; i < count; i++) {
-            if (events[i].res != block) {
+            if (events[i].res != size) {
                 errno = EIO;
                 return -1;
             }
@@ -71,7 +74,7 @@ static long random_io(aio_context_t context, int device, int opcode, int depth, 
     }
 }
 
-static void measure_disk(int client, const char *path, int opcode, int depth, int milliseconds) {
+static void measure_disk(int client, const char *path, int opcode, int size, int depth, int milliseconds) {
     static int device = -1;
     aio_context_t context = 0;
     if (device < 0) device = open_filled(path);
@@ -79,7 +82,7 @@ static void measure_disk(int client, const char *path, int opcode, int depth, in
         dprintf(client, "error: cannot prepare %s: %s\n", path, strerror(errno));
         return;
     }
-    long start = microseconds(), count = random_io(context, device, opcode, depth, start + milliseconds * 1000L);
+    long start = microseconds(), count = run_io(context, device, opcode, size, depth, start + milliseconds * 1000L);
     if (count < 0) dprintf(client, "error: a request to %s failed: %s\n", path, strerror(errno));
     else dprintf(client, "%ld %ld\n", count, microseconds() - start);
     syscall(SYS_io_destroy, context);
@@ -91,15 +94,17 @@ static void serve(int client, const char *path) {
     /* Byte by byte, because the data of `receive` follows the line. */
     for (size_t i = 0; i < sizeof line - 1 && read(client, line + i, 1) == 1 && line[i] != '\n'; i++) {}
     sscanf(line, "%15s %d %d", command, &depth, &milliseconds);
-    int is_read = !strcmp(command, "read");
+    int is_sequential = !strncmp(command, "seq", 3), size = is_sequential ? large_block : block;
+    const char *operation = is_sequential ? command + 3 : command;
+    int is_read = !strcmp(operation, "read"), depth_limit = is_sequential ? sizeof disk_buffer / large_block : max_depth;
     if (!strcmp(command, "receive")) {
         long total = 0;
         for (ssize_t got; (got = read(client, buffer, sizeof buffer)) > 0;) total += got;
         dprintf(client, "%ld\n", total);
     } else if (!strcmp(command, "send")) {
         while (write(client, buffer, sizeof buffer) > 0) {}
-    } else if ((is_read || !strcmp(command, "write")) && depth >= 1 && depth <= max_depth && milliseconds > 0) {
-        measure_disk(client, path, is_read ? IOCB_CMD_PREAD : IOCB_CMD_PWRITE, depth, milliseconds);
+    } else if ((is_read || !strcmp(operation, "write")) && depth >= 1 && depth <= depth_limit && milliseconds > 0) {
+        measure_disk(client, path, is_read ? IOCB_CMD_PREAD : IOCB_CMD_PWRITE, size, depth, milliseconds);
     } else {
         dprintf(client, "error: invalid command\n");
     }

@@ -8,11 +8,12 @@ struct LoadCommand: ParsableCommand {
         discussion: """
             Prints {"receiveMbit", "sendMbit", "requests", "read1", "read32", "write1", "write32"}: the Mbit/s that the guest receives
             and sends on one TCP connection, echo requests per second on 16 connections, and random 4 KiB disk requests per second at
-            queue depths 1 and 32. The guest overwrites the start of DEVICE.
+            queue depths 1 and 32. "readMB" and "writeMB" are the sequential rates in MB/s, with four requests of 1 MiB in flight.
+            The guest overwrites the start of DEVICE.
             """)
 
     @Argument(help: "IPv4 address.") var address: String
-    @Option(help: "Duration of each of the seven measurements.") var seconds: Double = 2
+    @Option(help: "Duration of each of the nine measurements.") var seconds: Double = 2
 
     func validate() throws {
         guard seconds >= 0.01, seconds <= 60 else { throw ValidationError("--seconds must be 0.01 to 60") }
@@ -26,6 +27,7 @@ struct LoadCommand: ParsableCommand {
         result["requests"] = try requestRate(connectionCount: 16)
         for operation in ["write", "read"] {
             for depth in [1, 32] { result["\(operation)\(depth)"] = try diskRate(operation, depth: depth) }
+            result["\(operation)MB"] = try diskRate("seq" + operation, depth: 4) * Double(1 << 20) / 1e6
         }
         try printJSON(result.mapValues { ($0 * 10).rounded() / 10 })
     }
