@@ -3,7 +3,7 @@
 SWIFT ?= swift
 SOURCES = Package.swift Sources Tests
 PREFIX ?= lab
-NODES ?= 2
+STORAGE ?= $(or $(APUS_STORAGE),iscsi)
 # Swift's libraries are linked in: the programs run where no Swift is installed, and quicker.
 RELEASE = -c release --static-swift-stdlib
 # Where SwiftPM builds.
@@ -20,13 +20,13 @@ help:
 	@echo "make test-all run make test, plus the tests in Tests/extended.txt and every case of the fault matrices"
 	@echo "make test-backups run the backup tests with the restic of Debian 13 and an S3 server; ONLY=Restic selects tests"
 	@echo "make test-hosts test the packages of make package on emulated Debian hosts"
-	@echo "make storm    inject node, link and array faults while guests write to disk; MINUTES=20 sets the duration, SEED=1 the fault sequence"
-	@echo "make operation-storm run random commands concurrently, with faults, and verify all disks and copies; MINUTES=100, SEED=1"
+	@echo "make storm    inject node, link and array faults while guests write to disk; MINUTES=20 sets the duration, SEED=1 the fault sequence, STORAGE=ceph the storage"
+	@echo "make operation-storm run random commands concurrently, with faults, and verify all disks and copies; MINUTES=100, SEED=1, STORAGE=iscsi, ceph or mixed"
 	@echo "make site-storm cut the link and kill nodes at two sites, and verify the recovery points; MINUTES=100, SEED=1"
 	@echo "make site-soak check that CYCLES=3000 replication cycles leak nothing, with the host's QEMU and that of Debian 13"
 	@echo "make simulate simulate the cluster rules under faults: SEED=42 for one seed, SEEDS=1000 for a batch from SEED, STEPS=5000, STORM=log, cluster or failover"
-	@echo "make demo     boot a VM from the SAN, migrate it and fail it over; KEEP=1 keeps the lab running"
-	@echo "make lab      start a lab of NODES=$(NODES) nodes, PREFIX=$(PREFIX); \`apus lab down\` removes it"
+	@echo "make demo     boot a VM from the SAN, migrate it and fail it over; STORAGE=ceph uses Ceph, KEEP=1 keeps the lab running"
+	@echo "make lab      start a lab of NODES=2 nodes, STORAGE=iscsi, ceph, mixed or local, PREFIX=$(PREFIX); \`apus lab down\` removes it"
 	@echo "make bench    benchmark against virsh and etcd; ONLY=name selects one benchmark, RUNS=5 sets the number of runs"
 	@echo "make package  build packages for this Debian release in build-packages/; DEBIAN=trixie selects another release, BIN=directory uses prebuilt programs"
 	@echo "make repository add those packages to a signed apt repository in build-repository/; SIGNING_KEY=id uses your own GnuPG key"
@@ -86,10 +86,11 @@ test-hosts: setup
 
 storm: setup
 	$(SWIFT) build --build-tests
-	APUS_SEED=$(or $(SEED),1) APUS_MINUTES=$(or $(MINUTES),20) $$($(SWIFT) build --show-bin-path)/apusPackageTests.xctest --testing-library swift-testing --filter FailureStormTests
+	APUS_SEED=$(or $(SEED),1) APUS_MINUTES=$(or $(MINUTES),20) APUS_STORAGE=$(STORAGE) \
+	  $$($(SWIFT) build --show-bin-path)/apusPackageTests.xctest --testing-library swift-testing --filter FailureStormTests
 
 operation-storm: build-tests
-	APUS_SEED=$(or $(SEED),1) APUS_MINUTES=$(or $(MINUTES),100) APUS_ONLY=$(ONLY) APUS_SKIP=$(SKIP) \
+	APUS_SEED=$(or $(SEED),1) APUS_MINUTES=$(or $(MINUTES),100) APUS_STORAGE=$(STORAGE) APUS_ONLY=$(ONLY) APUS_SKIP=$(SKIP) \
 	  $(BUILD)/debug/apusPackageTests.xctest --testing-library swift-testing --filter ClusterTests.OperationStormTests
 
 site-storm: build-tests
@@ -105,10 +106,10 @@ simulate:
 demo: setup
 	@[ -x $(BUILD)/debug/apusd ] || echo "The first build takes about half an hour on two slow cores, or a few minutes on a fast host. Later builds take seconds."
 	@for product in apus apusd apus-diskd apus-heartbeat apus-relay apus-lab-client; do $(SWIFT) build --product $$product || exit 1; done
-	KEEP=$(KEEP) BIN=$(or $(BIN),$(BUILD)/debug) Lab/demo.sh
+	KEEP=$(KEEP) STORAGE=$(STORAGE) BIN=$(or $(BIN),$(BUILD)/debug) Lab/demo.sh
 
 lab: build
-	$(BUILD)/debug/apus lab up --prefix $(PREFIX) --nodes $(NODES)
+	$(BUILD)/debug/apus lab up --prefix $(PREFIX) --storage $(STORAGE) $(if $(NODES),--nodes $(NODES))
 
 lab-down:
 	$(BUILD)/debug/apus lab down --prefix $(PREFIX)

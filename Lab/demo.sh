@@ -2,7 +2,7 @@
 # demo.sh - a machine boots from the SAN, moves between two nodes while a client talks to it, leaves one that is drained, and comes back when
 # the other loses power.
 #
-#   [KEEP=1] [BIN=.build/debug] Lab/demo.sh    in the sources; the package apus-lab has it as /usr/share/apus/lab/demo.sh
+#   [KEEP=1] [STORAGE=ceph] [BIN=.build/debug] Lab/demo.sh    in the sources; the package apus-lab has it as /usr/share/apus/lab/demo.sh
 #
 # KEEP=1 leaves the lab up at the end. Prints a story for people; everything is measured in this run.
 # On a very slow host, raise INTERVAL_MS (2), the time between two requests of the client, and MAX_BLACKOUT (300ms), the longest pause of
@@ -12,6 +12,12 @@ lab=$(dirname "$(realpath "$0")")
 [ "$lab" != /usr/share/apus/lab ] || BIN=${BIN:-/usr/bin}
 bin=$(realpath "${BIN:-$lab/../.build/debug}") prefix=demo vm=web1 address=10.77.0.10
 apus=$bin/apus peer=$bin/apus-lab-client
+storage=${STORAGE:-iscsi}
+case $storage in
+  iscsi) backend="the SAN" parts="a two-node cluster, a SAN with three LUNs" ;;
+  ceph) backend=Ceph parts="a three-node cluster, a Ceph cluster" ;;
+  *) echo "STORAGE must be iscsi or ceph, not \"$storage\"." >&2; exit 64 ;;
+esac
 work=$(mktemp -d /tmp/apus-demo.XXXXXX)
 
 say() { printf '\n\033[1m%s\033[0m\n' "$*"; }
@@ -55,9 +61,13 @@ await_answer() {
   done
 }
 
-say "1. Create a lab: a two-node cluster, a SAN with three LUNs, four networks and a client"
-timeout 400 "$apus" lab up --prefix $prefix --nodes 2
+say "1. Create a lab: $parts, four networks and a client"
+timeout 400 "$apus" lab up --prefix $prefix --storage "$storage"
 APUS_SOCKET=$("$apus" lab path --prefix $prefix n1); export APUS_SOCKET
+if [ "$storage" = ceph ]; then
+  echo "Ceph has no witness disk, so n3 provides the third vote. The demo pauses n3 to keep the VM on n1 and n2."
+  "$apus" node pause n3
+fi
 "$apus" cluster status
 "$apus" node list
 
@@ -76,7 +86,7 @@ networks: [{ name: lan, mac: "52:54:00:00:00:0a", bridge: br0 }]
 YAML
 "$apus" vm create "$work/$vm.yaml" --image "$work/guest.img"
 "$apus" vm start $vm
-printf 'Waiting for the VM to boot from the SAN '
+printf 'Waiting for the VM to boot from %s ' "$backend"
 await_answer || { echo; echo "The VM does not respond." >&2; exit 1; }
 echo " the VM responds at $address."
 
@@ -118,12 +128,19 @@ echo " the VM responds on n1 after $away ms. Event log:"
 "$apus" events | tail -5
 "$apus" vm list
 
-say "8. Verify the disk: read every record that the guest wrote from the SAN"
+say "8. Verify the disk: read every record that the guest wrote from $backend"
 "$apus" vm stop $vm
 "$apus" vm show $vm --json >"$work/vm.json"
 # The machine's disk begins at byteOffset of the LUN; the guest's journal 1 MiB into it, 16 MiB long (Lab/guest/image.sh).
 start=$(value "$work/vm.json" byteOffset)
-"$peer" journal "$("$apus" lab path --prefix $prefix --lun 2)" --offset $((start + 1048576)) --bytes 16777216 >"$work/journal.json" \
+if [ "$storage" = ceph ]; then
+  volume=$work/csv1.img
+  configuration=$("$apus" lab status --prefix $prefix --json | sed -n 's/.*"cephConfiguration" *: *"\([^"]*\)".*/\1/p')
+  timeout 300 "$apus" lab exec --prefix $prefix san -- rbd --conf "$configuration" --id apus export --no-progress apus/csv1 "$volume"
+else
+  volume=$("$apus" lab path --prefix $prefix --lun 2)
+fi
+"$peer" journal "$volume" --offset $((start + 1048576)) --bytes 16777216 >"$work/journal.json" \
   && broken=no || broken=yes
 cat "$work/journal.json"
 

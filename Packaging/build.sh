@@ -17,7 +17,7 @@ done
 cp -r Packaging/debian Packaging/udev Packaging/host-update Packaging/node.yaml Systemd Web "$source/"
 tar -C Ansible --exclude=__pycache__ -c ansible_collections | tar -C "$source" -x
 cp -r Docs "$source/manual"
-mkdir "$source/lab"; cp -r Lab/guest Lab/demo.sh Lab/cloud-image.sh Lab/link-delay.sh Lab/link-delay.c "$source/lab/"
+mkdir "$source/lab"; cp -r Lab/ceph Lab/guest Lab/demo.sh Lab/cloud-image.sh Lab/link-delay.sh Lab/link-delay.c "$source/lab/"
 
 maintainer="${DEBFULLNAME:-$(git log -1 --format=%an)} <${DEBEMAIL:-$(git log -1 --format=%ae)}>"
 SOURCE_DATE_EPOCH=$(git log -1 --format=%ct); export SOURCE_DATE_EPOCH

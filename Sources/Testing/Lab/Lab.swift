@@ -60,6 +60,7 @@ public struct Lab: Sendable {
 
     /// The file behind a disk of the SAN.
     public func backingFile(lun: Int) throws(LabError) -> String {
+        try requireSAN()
         guard (1...description.disks.count).contains(lun) else {
             throw .refused("Lab \(folder.prefix) has no LUN \(lun). Its LUNs are 1 to \(description.disks.count).")
         }
@@ -99,6 +100,12 @@ public struct Lab: Sendable {
         try await Command.check(["qemu-img", "check", "-f", "qcow2", image], seconds: 60)
         try await Command.check(["qemu-img", "convert", "-f", "qcow2", "-O", "raw", image, image + ".raw"], seconds: 60)
         return try await journalReport(image + ".raw", offset: offset, byteCount: byteCount)
+    }
+
+    func requireSAN() throws(LabError) {
+        guard description.storage.hasSAN else {
+            throw .refused("Lab \(folder.prefix) has no SAN. Create a lab with `--storage iscsi` or `--storage mixed`.")
+        }
     }
 
     func keeper(_ member: Member) -> Keeper { Keeper(prefix: folder.prefix, member: member, groups: groups) }

@@ -69,6 +69,10 @@ public struct LabBuilder: Sendable {
     }
 
     private func build(in folder: LabFolder, _ progress: @Sendable (String) -> Void) async throws(LabError) -> Lab {
+        var description = description
+        let cephSystem = try await CephDaemons.findSystem(for: description, tools: tools)
+        // The nodes get the client library of the same release.
+        if let cephSystem { description.systems = Dictionary(uniqueKeysWithValues: description.nodes.map { ($0, cephSystem) }) }
         try Files.makeFolder(folder.path)
         var record = LabRecord(
             description: description, tools: tools, credentials: .random(), nodes: nodes, isComplete: false)
@@ -87,15 +91,22 @@ public struct LabBuilder: Sendable {
         let limit = description.migrationLimit.map { ", migration limited to \($0)" } ?? ""
         progress("networks: \(description.networks.map(\.rawValue).joined(separator: ", "))\(limit)")
 
-        let san = SAN(keeper: lab.keeper(.san), folder: folder, description: description, credentials: record.credentials)
-        try await san.makeDisks()
-        try await san.start()
-        progress("SAN: \(description.disks.count) disks at \(SAN.portal), \(lab.sanTarget)")
+        try Files.makeFolder(folder.disks, mode: 0o700)
+        if description.storage.hasSAN {
+            let san = SAN(keeper: lab.keeper(.san), folder: folder, description: description, credentials: record.credentials)
+            try await san.makeDisks()
+            try await san.start()
+            progress("SAN: \(description.disks.count) disks at \(SAN.portal), \(lab.sanTarget)")
+        }
 
         try NodeFiles(lab: lab).write()
         for node in lab.nodes {
             try await node.boot(limit: description.migrationLimit)
             progress("\(node.name): cluster \(node.address(on: .cluster) ?? ""), API \(node.apiSocket)")
+        }
+        if description.storage.hasCeph {
+            try await CephDaemons(lab: lab).create(system: cephSystem)
+            progress("Ceph: pool \(try lab.ceph().pool), configuration \(try lab.ceph().configFile)")
         }
         record.isComplete = true
         try record.write(to: folder)

@@ -11,12 +11,13 @@ extension Lab {
     ///
     /// - Parameters:
     ///   - members: All nodes of the lab, unless some are named.
-    ///   - witness: ``WitnessChoice/auto`` takes LUN 1 for two or more nodes.
+    ///   - witness: ``WitnessChoice/auto`` takes LUN 1 for two or more nodes, if the lab has a SAN.
     ///   - progress: Told each step, as `apus cluster create` shows it.
     public func formCluster(
         of members: [LabNode]? = nil, witness: WitnessChoice = .auto, progress: (String) -> Void = { _ in }
     ) async throws(LabError) {
         let nodes = members ?? self.nodes
+        let witness: WitnessChoice = witness == .auto && !description.storage.hasSAN ? .none : witness
         guard let first = nodes.first else { return }
         do {
             var tokens: [String] = []
@@ -43,8 +44,48 @@ extension Lab {
         }
     }
 
-    /// Makes a disk of the SAN a Cluster Shared Volume, ready for machines.
+    /// Creates a volume on the lab's storage.
+    ///
+    /// - Parameter lun: The LUN of the SAN. A Ceph image of the same size replaces it in a lab without a SAN, and from LUN 3 in a mixed lab.
     public func makeVolume(lun: Int = 2, label: String = "csv1") async throws(LabError) {
+        guard (1...description.disks.count).contains(lun) else { throw .invalid("Lab \(folder.prefix) has no LUN \(lun).") }
+        switch (description.storage, lun) {
+        case (.iscsi, _), (.mixed, ...2): try await makeSANVolume(lun: lun, label: label)
+        case (.ceph, _), (.mixed, _): try await makeCephVolume(label: label, byteCount: description.disks[lun - 1].byteCount)
+        case (.local, _): try await makeLocalVolume(label: label)
+        }
+    }
+
+    /// Creates a volume on a new Ceph image, which is named after the label.
+    public func makeCephVolume(label: String, byteCount: UInt64 = 8 << 30) async throws(LabError) {
+        let request = AddCephVolumeRequest(image: try ceph().image(label), label: label, byteCount: byteCount)
+        do { _ = try await withClient { try await $0.call(Endpoints.addCephVolume, body: request) } } catch {
+            throw .refused("Cannot create the Ceph volume \(label) of lab \(folder.prefix): \(error)")
+        }
+    }
+
+    /// Creates a volume in a new file at ``localVolumePath(_:)``. The file is preallocated, and the cluster must have one node.
+    public func makeLocalVolume(label: String, byteCount: UInt64 = 1 << 30) async throws(LabError) {
+        let request = AddLocalVolumeRequest(path: localVolumePath(label), label: label, byteCount: byteCount)
+        do { _ = try await withClient { try await $0.call(Endpoints.addLocalVolume, body: request) } } catch {
+            throw .refused("Cannot create the local volume \(label) of lab \(folder.prefix): \(error)")
+        }
+    }
+
+    /// A path for a local volume. It is on the host's disk, and is the same on the host and on the nodes.
+    public func localVolumePath(_ label: String) -> String { "\(folder.backends)/\(label).img" }
+
+    /// Calls the API of the first running node.
+    func withClient<Value>(_ body: (NodeClient) async throws -> Value) async throws -> Value {
+        guard let node = nodes.first(where: \.isRunning) else { throw LabError.refused("All nodes of lab \(folder.prefix) are off.") }
+        let client = NodeClient(socketPath: node.apiSocket)
+        let result: Result<Value, any Error>
+        do { result = .success(try await body(client)) } catch { result = .failure(error) }
+        await client.close()
+        return try result.get()
+    }
+
+    private func makeSANVolume(lun: Int, label: String) async throws(LabError) {
         guard let first = nodes.first else { return }
         do {
             let request = InitializeDiskRequest(disk: try await diskID(lun: lun), label: label)
@@ -63,6 +104,7 @@ extension Lab {
 
     /// The identity of a disk of the SAN, as its nodes name it.
     public func diskID(lun: Int) async throws(LabError) -> DiskID {
+        try requireSAN()
         guard let first = nodes.first else { throw .refused("Lab \(folder.prefix) has no nodes.") }
         do {
             let disks = try await NodeClient(socketPath: first.apiSocket).disks()

@@ -25,11 +25,18 @@ public struct LabDescription: Hashable, Sendable, Codable {
     /// Nodes that have the programs and libraries of another release of Debian: the folder with that system, whose `/usr` they see. nil for none;
     /// ``LabNode/install(system:)`` changes it.
     public var systems: [NodeName: String]?
+    /// nil in the record of a lab that an earlier release has built.
+    private let storageKind: LabStorage?
+    private let cephOptions: CephOptions?
+
+    /// Without a SAN, ``disks`` only specifies the sizes of the Ceph volumes.
+    public var storage: LabStorage { storageKind ?? .iscsi }
+    public var ceph: CephOptions { cephOptions ?? CephOptions() }
 
     /// - Throws: ``LabError/invalid(_:)`` with the field and what is allowed.
     public init(
         prefix: String = "lab", nodeCount: Int = 2, migrationLimit: BitRate? = nil, disks: [LabDisk] = LabDisk.standard,
-        clusterLinks: Int = 1, owner: Int32? = nil
+        clusterLinks: Int = 1, owner: Int32? = nil, storage: LabStorage = .iscsi, ceph: CephOptions = CephOptions()
     ) throws(LabError) {
         guard (1...6).contains(prefix.utf8.count), prefix.utf8.allSatisfy({ (UInt8(ascii: "a")...UInt8(ascii: "z")).contains($0) }) else {
             throw .invalid("Invalid lab prefix \"\(prefix)\". Use 1 to 6 lowercase letters.")
@@ -45,6 +52,8 @@ public struct LabDescription: Hashable, Sendable, Codable {
             throw .invalid("Invalid disk product name \"\(disk.product)\". Use 1 to 16 uppercase letters, digits, - and _.")
         }
         guard (1...2).contains(clusterLinks) else { throw .invalid("A lab must have 1 or 2 links between its nodes, not \(clusterLinks).") }
+        storageKind = storage
+        cephOptions = storage.hasCeph ? ceph : nil
         self.clusterLinks = clusterLinks
         self.owner = owner
         self.prefix = prefix

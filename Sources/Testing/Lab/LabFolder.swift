@@ -22,6 +22,9 @@ struct LabFolder: Sendable {
     var description: String { path + "/lab.json" }
     var hosts: String { path + "/hosts" }
     var tgtdLog: String { path + "/san/tgtd.log" }
+    /// Local volumes and the files of Ceph. The nodes can write to it under the same path.
+    var backends: String { disks + "/backends" }
+    var ceph: String { backends + "/ceph" }
 
     func disk(lun: Int) -> String { "\(disks)/lun\(lun).img" }
     /// `/etc/apus`, `/var/lib/apus` and `/run/apus` of a node.

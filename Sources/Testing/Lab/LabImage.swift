@@ -26,28 +26,13 @@ public struct LabImage: Sendable {
         return LabImage(path)
     }
 
-    /// Opens a disk of a VM in the files of the SAN, without a copy. Nothing may write to the disk while you use the result.
+    /// Opens a disk of a VM directly on its volumes. Nothing may write to the disk while you use the result.
     public static func disk(_ disk: String, of vm: VMName, in lab: Lab) async throws -> LabImage {
-        guard let node = lab.nodes.first(where: \.isRunning) else { throw LabError.refused("All nodes of the lab are off.") }
-        let client = NodeClient(socketPath: node.apiSocket)
-        let machine = try await client.machine(vm).machine
-        let volumes = try await client.disks()
-        await client.close()
+        let machine = try await lab.withClient { try await $0.machine(vm).machine }
         guard let definition = machine.definition.disks.first(where: { $0.name == disk }) else {
             throw LabError.invalid("\(vm) has no disk \(disk).")
         }
-        // A VMDK descriptor joins ranges of files.
-        var descriptor = "# Disk DescriptorFile\nversion=1\nCID=0\nparentCID=ffffffff\ncreateType=\"monolithicFlat\"\n"
-        for extent in machine.extents(of: disk) {
-            guard let volume = volumes.first(where: { $0.id == extent.disk }) else {
-                throw LabError.refused("\(node.name) does not see the volume \(extent.disk).")
-            }
-            descriptor += "RW \(extent.byteCount / 512) FLAT \"\(try lab.backingFile(lun: volume.lun))\" \(extent.byteOffset / 512)\n"
-        }
-        let path = try lab.scratchFolder() + "/\(UUID()).vmdk"
-        try Files.write(Data(descriptor.utf8), to: path)
-        let format = definition.isThin == true ? "qcow2" : "raw"
-        return LabImage(#"json:{"driver":"\#(format)","file":{"driver":"vmdk","file":{"driver":"file","filename":"\#(path)"}}}"#)
+        return try await LabVolumes(lab).image(machine.extents(of: disk), isThin: definition.isThin == true)
     }
 
     /// Copies the first 4 KiB to a file.

@@ -17,6 +17,10 @@ public enum LabLogs {
             let record = try LabRecord.read(site)
             let target = directory + "/" + site.prefix
             try copyFiles(in: site.path + "/san", to: target + "/san") { $0.hasSuffix(".log") }
+            // The databases in the subdirectories also have .log files.
+            if record.description.storage.hasCeph {
+                try copyFiles(in: site.ceph, to: target + "/ceph") { $0.hasSuffix(".log") && !$0.contains("/") }
+            }
             for node in record.description.nodes {
                 for source in [site.run(node), site.corosync(node) + "/log"] {
                     try copyFiles(in: source, to: "\(target)/\(node)") { $0.hasSuffix(".log") }

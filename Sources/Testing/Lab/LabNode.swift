@@ -64,6 +64,7 @@ public struct LabNode: Sendable {
         // The limit and the parts of the networks may have been changed since this value was made.
         let record = try LabRecord.read(lab.folder)
         try await boot(limit: record.description.migrationLimit, splits: record.splits)
+        try await CephDaemons(lab: lab).start(on: self)
         _ = consume lock
     }
 

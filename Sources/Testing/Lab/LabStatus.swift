@@ -12,6 +12,9 @@ public struct LabStatus: Hashable, Sendable, Codable {
     public var sanPortal: String
     public var sanTarget: String
     public var disks: [Disk]
+    public var storage: LabStorage?
+    /// The `ceph.conf` for clients, if the lab has Ceph.
+    public var cephConfiguration: String?
 
     public struct Node: Hashable, Sendable, Codable {
         public var name: NodeName
@@ -61,6 +64,7 @@ extension Lab {
         return LabStatus(
             prefix: folder.prefix, migrationLimit: description.migrationLimit, nodes: rows,
             sanIsRunning: !san.processes(named: "tgtd").isEmpty, sanIsCut: cuts.contains(Networks.port(.san, .storage)),
-            sanPortal: SAN.portal, sanTarget: sanTarget, disks: disks)
+            sanPortal: SAN.portal, sanTarget: sanTarget, disks: description.storage.hasSAN ? disks : [], storage: description.storage,
+            cephConfiguration: description.storage.hasCeph ? try ceph().configFile : nil)
     }
 }

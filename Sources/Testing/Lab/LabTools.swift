@@ -72,9 +72,12 @@ public struct LabTools: Hashable, Sendable, Codable {
 
     /// A folder with another release of Debian, for ``LabDescription/systems``; made first if need be, which takes minutes and a network. Needs the sources.
     ///
-    /// - Parameter release: Its codename.
-    public func system(of release: String) async throws(LabError) -> String {
-        try await Command.check([scripts + "/../Packaging/in-release", release, scripts + "/setup.sh", "node"], seconds: 900)
+    /// - Parameters:
+    ///   - release: Its codename.
+    ///   - hasCeph: Also installs the daemons and libraries of Ceph.
+    public func system(of release: String, hasCeph: Bool = false) async throws(LabError) -> String {
+        let packages = hasCeph ? "ceph-node" : "node"
+        try await Command.check([scripts + "/../Packaging/in-release", release, scripts + "/setup.sh", packages], seconds: 900)
         return "/var/cache/apus-build/" + release
     }
 }

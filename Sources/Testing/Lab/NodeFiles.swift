@@ -81,8 +81,9 @@ struct NodeFiles: Sendable {
         return settings
     }
 
-    private func san(of node: LabNode) -> SANConfiguration {
-        SANConfiguration(
+    private func san(of node: LabNode) -> SANConfiguration? {
+        guard lab.description.storage.hasSAN else { return nil }
+        return SANConfiguration(
             portal: SAN.portal, target: lab.sanTarget, initiator: SAN.initiator(node.name), user: lab.record.credentials.user,
             secretFile: "/etc/apus/san-secret")
     }

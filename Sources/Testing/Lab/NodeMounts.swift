@@ -16,7 +16,7 @@ enum NodeMounts {
     /// open, as udev gives to members of a group on a real host. Where the host has no `/etc/apus`, an overlay makes room for it, so that
     /// nothing stays on the host.
     static let node = """
-        etc=$3 state=$4 run=$5 hosts=$6 corosync=$7 system=$8
+        etc=$3 state=$4 run=$5 hosts=$6 corosync=$7 system=$8 backends=$9
         [ -z "$system" ] || mount --bind "$system/usr" /usr
         # A lab node must not update the host. It behaves the same whether or not the host has the package apus-node.
         [ ! -d /usr/lib/apus ] || mount -t tmpfs -o mode=755 apus-lab /usr/lib/apus
@@ -28,7 +28,11 @@ enum NodeMounts {
         }
         room /etc etc
         mount --bind "$etc" /etc/apus
+        # The overlay would keep writes to this directory in memory, and lose them in a power cut.
+        mkdir -p "$backends" "$root/backends"
+        mount --bind "$backends" "$root/backends"
         room /var/lib state
+        mount --bind "$root/backends" "$backends"
         mount --bind "$state" /var/lib/apus
         mount --bind "$hosts" /etc/hosts
         # Its paths are built in (corosync(8)); its pid file lies in /run, its sockets belong to the network namespace.
@@ -78,7 +82,10 @@ enum NodeMounts {
         case .node(let name):
             try await keeper.script(
                 [self.common, node, end].joined(separator: "\n"),
-                common + [folder.etc(name), folder.state(name), folder.run(name), folder.hosts, folder.corosync(name), system ?? ""])
+                common + [
+                    folder.etc(name), folder.state(name), folder.run(name), folder.hosts, folder.corosync(name), system ?? "",
+                    folder.backends,
+                ])
         case .san, .client, .switches:
             try await keeper.script([self.common, end].joined(separator: "\n"), common)
         }

@@ -14,7 +14,6 @@ struct SAN: Sendable {
     static var portal: String { "\(LabNetwork.sanAddress):\(port)" }
 
     func makeDisks() async throws(LabError) {
-        try Files.makeFolder(folder.disks, mode: 0o700)
         for (index, disk) in description.disks.enumerated() {
             try Files.makeSparse(folder.disk(lun: index + 1), byteCount: disk.byteCount)
             guard disk.isInMemory == true else { continue }

@@ -4,7 +4,7 @@ import Foundation
 import Lab
 import LabTesting
 
-/// Reads disks from the SAN's backing files with `qemu-img`, independently of the nodes.
+/// Reads disks from the volumes with `qemu-img`, independently of the nodes.
 struct VolumeReader: Sendable {
     let lab: Lab
     let volumes: [SharedDiskStatus]
@@ -25,18 +25,10 @@ struct VolumeReader: Sendable {
     func read(
         _ extents: [ClusterModel.Extent], of subject: String, isThin: Bool = false, snapshot: SnapshotName? = nil
     ) async throws -> Data {
-        // A VMDK descriptor concatenates ranges of files.
-        var descriptor = "version=1\nCID=1\nparentCID=ffffffff\ncreateType=\"monolithicFlat\"\n"
-        for extent in extents {
-            guard let lun = volumes.first(where: { $0.id == extent.disk })?.lun else { throw Unexpected("\(subject) is on no volume.") }
-            descriptor += "RW \(extent.byteCount / 512) FLAT \"\(try lab.backingFile(lun: lun))\" \(extent.byteOffset / 512)\n"
+        let output = directory + "/disk.raw"
+        do { try await LabVolumes(lab, volumes: volumes).export(extents, isThin: isThin, snapshot: snapshot, to: output) } catch {
+            throw Unexpected("Cannot read \(subject): \(error)")
         }
-        let (input, output) = (directory + "/extents.vmdk", directory + "/disk.raw")
-        try Data(descriptor.utf8).write(to: URL(filePath: input))
-        let options = "driver=\(isThin ? "qcow2" : "raw"),file.driver=vmdk,file.file.filename=\(input)"
-        let selection = snapshot.map { ["-l", "snapshot.name=\($0)"] } ?? []
-        let result = try await lab.client.exec(["qemu-img", "convert", "-U", "--image-opts"] + selection + [options, output])
-        guard result.isSuccess else { throw Unexpected("Cannot read \(subject): \(result.errors)") }
         return try Data(contentsOf: URL(filePath: output))
     }
 }

@@ -11,11 +11,10 @@ enum SiteJournal {
     private static let byteCount: UInt64 = 2 << 20
     static let kernelOption = "apus.journal=80:/dev/vda,/dev/vdb:\(LabGuest.journalOffset):\(byteCount)"
 
-    /// Reads the journal of a VM directly from the SAN of a site. A running VM is suspended while its disks are copied.
+    /// Reads the journal of a VM directly from the volumes of a site. A running VM is suspended while its disks are copied.
     static func read(_ vm: VMName, at site: TestSite) async throws -> JournalReport {
         let machine = try await site.client().machine(vm).machine
-        var files: [DiskID: String] = [:]
-        for disk in try await site.client().disks() { files[disk.id] = try site.lab.backingFile(lun: disk.lun) }
+        let volumes = LabVolumes(site.lab, volumes: try await site.client().disks())
         let node = try site.node()
         let name = "journal-\(UUID().uuidString)"
         let (outside, inside) = ("\(node.stateFolder)/\(name)", "/var/lib/apus/\(name)")
@@ -31,7 +30,7 @@ enum SiteJournal {
             // Let the last write reach the SAN.
             try await Task.sleep(for: .milliseconds(50))
             for disk in disks {
-                let bytes = try content(of: machine.extents(of: disk.name), in: files, limit: disk.isThin == true ? .max : end)
+                let bytes = try await volumes.read(machine.extents(of: disk.name), limit: disk.isThin == true ? .max : end)
                 try bytes.write(to: URL(filePath: "\(outside)/\(disk.name)"))
             }
         }
@@ -43,16 +42,5 @@ enum SiteJournal {
         }
         return try await JournalReport.read(
             striped: disks.map { "\(outside)/\($0.name)" }, offset: LabGuest.journalOffset, byteCount: byteCount, tools: site.lab.tools)
-    }
-
-    private static func content(of extents: [ClusterModel.Extent], in files: [DiskID: String], limit: UInt64) throws -> Data {
-        var bytes = Data()
-        for extent in extents where bytes.count < limit {
-            let file = try FileHandle(forReadingFrom: URL(filePath: #require(files[extent.disk])))
-            defer { try? file.close() }
-            try file.seek(toOffset: extent.byteOffset)
-            bytes += try file.read(upToCount: Int(min(extent.byteCount, limit))) ?? Data()
-        }
-        return bytes
     }
 }

@@ -10,7 +10,7 @@ import Testing
 struct TestSite: Sendable {
     let stage: ClusterStage
 
-    init(_ lab: Lab) { stage = ClusterStage(lab, hasWitness: lab.nodes.count.isMultiple(of: 2)) }
+    init(_ lab: Lab) { stage = ClusterStage(lab, hasWitness: lab.nodes.count.isMultiple(of: 2) && lab.description.storage.hasSAN) }
 
     var lab: Lab { stage.lab }
     /// `hq` or `dr`.

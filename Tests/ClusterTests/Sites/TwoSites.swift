@@ -28,17 +28,18 @@ struct TwoSites: Sendable {
     /// ``TestLab`` saves the node logs if the test fails.
     ///
     /// - Parameters:
-    ///   - hq: The number of nodes, like `dr`. A cluster with an even number has a witness disk.
+    ///   - hq: The number of nodes, like `dr`. A cluster with an even number and a SAN has a witness disk.
     ///   - quota: The space that each site grants the other. nil leaves the sites unpaired.
     ///   - system: Another Debian release for all nodes, from `LabTools.system(of:)`.
     ///   - prepare: Runs for each site before its nodes form the cluster.
     static func run(
-        hq: Int = 1, dr: Int = 1, quota: String? = "6G", system: String? = nil, prepare: @Sendable (Lab) async throws -> Void = { _ in },
+        hq: Int = 1, dr: Int = 1, storage: LabStorage = .iscsi, quota: String? = "6G", system: String? = nil,
+        prepare: @Sendable (Lab) async throws -> Void = { _ in },
         test: (TwoSites) async throws -> Void
     ) async throws {
         let prefix = labPrefix.own
         func describe(_ nodeCount: Int) throws -> LabDescription {
-            var description = try LabDescription(prefix: prefix, nodeCount: nodeCount, owner: getpid())
+            var description = try LabDescription(prefix: prefix, nodeCount: nodeCount, owner: getpid(), storage: storage)
             if let system { description.systems = Dictionary(uniqueKeysWithValues: description.nodes.map { ($0, system) }) }
             return description
         }

@@ -3,6 +3,7 @@ import ClusterModel
 import Foundation
 import Lab
 import NodeClient
+import Synchronization
 import Testing
 
 /// A lab whose nodes form a cluster, and what the stories do to it.
@@ -16,6 +17,7 @@ final class ClusterStage: Sendable {
     let nodes: [NodeName]
     let hasWitness: Bool
     private let clients: [NodeName: NodeClient]
+    private let pausedNodes = Mutex<Set<NodeName>>([])
 
     static func get() throws -> ClusterStage { try #require(current, "This test runs without its lab.") }
 
@@ -23,10 +25,11 @@ final class ClusterStage: Sendable {
     ///   - usesMigrationNetwork: Keeps the default fallback. Without it, a cut of the cluster network partitions the cluster.
     ///   - prepare: What is done to the lab before its nodes form the cluster.
     static func build(
-        prefix: String, nodes: Int, hasWitness: Bool, links: Int = 1, usesMigrationNetwork: Bool = false, tools: LabTools? = nil,
-        _ prepare: (Lab) async throws -> Void = { _ in }
+        prefix: String, nodes: Int, hasWitness: Bool, storage: LabStorage = .iscsi, ceph: CephOptions = CephOptions(),
+        links: Int = 1, usesMigrationNetwork: Bool = false, tools: LabTools? = nil, _ prepare: (Lab) async throws -> Void = { _ in }
     ) async throws -> ClusterStage {
-        let description = try LabDescription(prefix: prefix, nodeCount: nodes, clusterLinks: links, owner: getpid())
+        let description = try LabDescription(
+            prefix: prefix, nodeCount: nodes, clusterLinks: links, owner: getpid(), storage: storage, ceph: ceph)
         let lab = try await LabBuilder(description, tools: tools ?? .find(), nodes: .unjoined, serviceSeconds: 90).up()
         try await prepare(lab)
         try await lab.formCluster(witness: hasWitness ? .disk(try await lab.diskID(lun: 1)) : .none)
@@ -142,6 +145,7 @@ final class ClusterStage: Sendable {
     /// All nodes are open, see each other, have their votes, hold the witness and know the same configuration.
     func settle() async throws {
         let total = nodes.count % 2 == 0 && hasWitness ? nodes.count + 1 : nodes.count
+        let paused = pausedNodes.withLock { $0 }
         let operating = Task { await agreeToNodes() }
         defer { operating.cancel() }
         try await wait(until: "all settled") { seen in
@@ -149,7 +153,7 @@ final class ClusterStage: Sendable {
             return seen.values.allSatisfy { report in
                 report.isOpen && report.configuration.hasPrefix("The cluster has quorum and accepts changes.")
                     && Self.sees(report) == Set(nodes)
-                    && report.nodes.allSatisfy { $0.state == .up && $0.votes == 1 }
+                    && report.nodes.allSatisfy { $0.state == (paused.contains($0.name) ? .paused : .up) && $0.votes == 1 }
                     && report.votesPresent == total && report.votesTotal == total && report.index == first.index
                     && report.witness?.holder == first.witness?.holder && (!hasWitness || report.witness?.holder != nil)
             }
@@ -180,6 +184,14 @@ final class ClusterStage: Sendable {
 
     // MARK: Acting
 
+    /// Keeps VMs on n1 and n2, as ``GuestMachine`` requires. The other nodes still vote, and can lead and fence.
+    func pauseExtraNodes() async throws {
+        for node in nodes.dropFirst(2) {
+            try await lab.apus(["node", "pause", node.rawValue])
+            pausedNodes.withLock { _ = $0.insert(node) }
+        }
+    }
+
     func powerOff(_ names: [NodeName]) async throws { for name in names { try await node(name).powerOff() } }
     /// All at the same time, as after a power cut.
     func powerOn(_ names: [NodeName]) async throws {
@@ -194,7 +206,7 @@ final class ClusterStage: Sendable {
         for node in lab.nodes where node.isRunning {
             for program in ["corosync", "apusd"] { node.signal(SIGCONT, processesNamed: program) }
         }
-        if lab.san.processes(named: "tgtd").isEmpty { try await lab.startSAN() }
+        if lab.description.storage.hasSAN, lab.san.processes(named: "tgtd").isEmpty { try await lab.startSAN() }
         let status = try await lab.status()
         if status.sanIsCut { try await lab.restoreSAN() }
         for network in lab.description.networks where network == .cluster || network == .cluster2 { try await lab.join(network) }
@@ -202,6 +214,11 @@ final class ClusterStage: Sendable {
             for network in line.cut { try await node(line.name).restore(network) }
         }
         try await powerOn(nodes)
+        guard lab.description.storage.hasCeph else { return }
+        let ceph = try lab.ceph()
+        ceph.thaw()
+        try await ceph.releaseMaps()
+        try await ceph.waitUntilActive()
     }
 }
 

@@ -36,13 +36,16 @@ struct LabUp: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "up", abstract: "Create a lab with a cluster, a witness disk and a volume for VMs.",
         discussion: """
-            With two or more nodes, LUN 1 becomes the witness, as with `apus cluster create`. LUN 2 becomes the volume csv1.
+            With two or more nodes, LUN 1 becomes the witness, as with `apus cluster create`. LUN 2 becomes the volume csv1. A lab \
+            without a SAN has no witness, and csv1 is a Ceph image or a file.
 
             EXAMPLES
               apus lab up --nodes 2                   a running cluster named lab
               apus lab up --nodes 3 --witness none    three nodes without a witness
               apus lab up --nodes 2 --links 2         two networks for Corosync
               apus lab up --sites 2                   two clusters named hq and dr, each with its own SAN
+              apus lab up --storage ceph              three nodes with a volume on Ceph
+              apus lab up --storage local             a single server with a volume in a file
               apus lab up --nodes 3 --unjoined        three standalone nodes
               apus lab up --nodes 2 --static --migration-limit 1Gbit
             """)
@@ -64,12 +67,15 @@ struct LabUp: AsyncParsableCommand {
     enum WitnessKind: String, ExpressibleByArgument, CaseIterable { case auto, disk, none }
 
     @OptionGroup var lab: LabOptions
-    @Option(help: "The number of nodes, 1 to 32.") var nodes = 2
+    @Option(help: "The number of nodes, 1 to 32. (default: 2; 3 with Ceph alone, 1 with local storage)") var nodes: Int?
+    @Option(help: "The storage for volumes. A mixed lab has csv1 on the SAN and csv2 on Ceph.") var storage = LabStorage.iscsi
+    @Flag(help: "Run a Ceph monitor and an OSD on each node instead of on a separate host.") var hyperconverged = false
+    @Flag(help: "Also run a Ceph manager, which reports usage and recovery.") var cephManager = false
     @Option(help: "The number of sites, 1 or 2. Each site has its own nodes and SAN.") var sites = 1
     @Option(help: "The number of Corosync links, 1 or 2. The second link uses the network cluster2.") var links = 1
     @Option(help: ArgumentHelp("Limit the bandwidth of each node on the migration network, for example to 1Gbit.", valueName: "rate"))
     var migrationLimit: String?
-    @Option(name: .customLong("csv-gib"), help: "The size of each of the two LUNs for volumes, in GiB.", transform: parseGibibytes)
+    @Option(name: .customLong("csv-gib"), help: "The size of each disk for volumes, in GiB.", transform: parseGibibytes)
     var csvGiB = 8
     @Option(help: ArgumentHelp("The apusd executable. (default: the one installed with this program)", valueName: "path")) var apusd:
         String?
@@ -81,6 +87,15 @@ struct LabUp: AsyncParsableCommand {
 
     func validate() throws {
         guard (1...2).contains(sites) else { throw ValidationError("--sites must be 1 or 2.") }
+        if hyperconverged || cephManager, !storage.hasCeph {
+            throw ValidationError("--hyperconverged and --ceph-manager require --storage ceph or --storage mixed.")
+        }
+        if witness == .disk || kind == .static, !storage.hasSAN {
+            throw ValidationError("--witness disk and --static require a SAN. Use --storage iscsi or --storage mixed.")
+        }
+        if storage == .local, kind == .cluster, nodes ?? 1 > 1 {
+            throw ValidationError("A cluster with local storage has one node. Omit --nodes, or use --sites 2 for two servers.")
+        }
         if kind != .cluster, witness != nil {
             throw ValidationError("--witness requires a cluster and cannot be combined with --\(kind.rawValue).")
         }
@@ -94,7 +109,9 @@ struct LabUp: AsyncParsableCommand {
         var tools = try LabTools.find()
         if let apusd { tools.apusd = URL(fileURLWithPath: apusd).standardizedFileURL.path }
         let description = try LabDescription(
-            prefix: lab.prefix, nodeCount: nodes, migrationLimit: limit, disks: disks, clusterLinks: links, owner: owner)
+            prefix: lab.prefix, nodeCount: nodes ?? storage.usualNodeCount, migrationLimit: limit, disks: disks, clusterLinks: links,
+            owner: owner,
+            storage: storage, ceph: CephOptions(hasManager: cephManager, isHyperconverged: hyperconverged))
 
         let first: LabNodes =
             switch kind {
@@ -142,10 +159,24 @@ struct LabUp: AsyncParsableCommand {
             }
         try await lab.formCluster(witness: choice, progress: progress)
         guard lab.description.disks.count > 1 else { return }
-        try await lab.makeVolume()
-        progress("LUN 2: volume csv1")
+        let byteCount = UInt64(csvGiB) << 30
+        if storage.hasSAN {
+            try await lab.makeVolume()
+            progress("LUN 2: volume csv1")
+        }
+        if storage.hasCeph {
+            let label = storage.hasSAN ? "csv2" : "csv1"
+            try await lab.makeCephVolume(label: label, byteCount: byteCount)
+            progress("Ceph image \(try lab.ceph().image(label).name): volume \(label)")
+        }
+        if storage == .local {
+            try await lab.makeLocalVolume(label: "csv1", byteCount: byteCount)
+            progress("\(lab.localVolumePath("csv1")): volume csv1")
+        }
     }
 }
+
+extension LabStorage: ExpressibleByArgument {}
 
 struct LabDown: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -182,15 +213,17 @@ struct LabStatusCommand: AsyncParsableCommand {
         }
         printColumns(rows)
         print("")
-        rows = [["LUN", "PRODUCT", "SERIAL", "MIB", "FILE"]]
-        rows += status.disks.map { [String($0.lun), $0.product, $0.serial, String($0.byteCount >> 20), $0.file] }
-        printColumns(rows)
-        print(
-            """
-            \nSAN \(status.sanIsRunning ? "on" : "OFF")\(status.sanIsCut ? ", DISCONNECTED," : "") at \(status.sanPortal), \
-            \(status.sanTarget)
-            """
-        )
+        if lab.description.storage.hasSAN {
+            rows = [["LUN", "PRODUCT", "SERIAL", "MIB", "FILE"]]
+            rows += status.disks.map { [String($0.lun), $0.product, $0.serial, String($0.byteCount >> 20), $0.file] }
+            printColumns(rows)
+            let state = (status.sanIsRunning ? "on" : "OFF") + (status.sanIsCut ? ", DISCONNECTED," : "")
+            print("\nSAN \(state) at \(status.sanPortal), \(status.sanTarget)")
+        }
+        if let file = status.cephConfiguration {
+            let place = lab.description.ceph.isHyperconverged ? "the nodes" : status.sanIsCut ? "san, DISCONNECTED" : "san"
+            print("Ceph on \(place), configuration \(file)")
+        }
         print("Migration network: \(status.migrationLimit.map { "limited to \($0)" } ?? "not limited")")
         if let site = lab.description.site {
             print("Site \(site.rawValue). Show the other site with: apus lab status --prefix \(site.peer.prefix(in: status.prefix))")

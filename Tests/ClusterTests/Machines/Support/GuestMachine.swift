@@ -246,41 +246,31 @@ struct GuestMachine: Sendable {
     func checkImage() async throws {
         let client = try client(ClusterStage.n1)
         _ = try await client.stopMachine(name, force: true)
-        let disks = try await client.disks()
-        let folder = try stage.lab.scratchFolder()
-        let image = try #require(
-            FileManager.default.createFile(atPath: folder + "/thin", contents: nil) ? FileHandle(forWritingAtPath: folder + "/thin") : nil)
-        for extent in try await client.machine(name).machine.extents(of: "root") {
-            let lun = try #require(disks.first { $0.id == extent.disk }?.lun)
-            let file = try #require(FileHandle(forReadingAtPath: stage.lab.backingFile(lun: lun)))
-            try file.seek(toOffset: extent.byteOffset)
-            try image.write(contentsOf: try #require(try file.read(upToCount: Int(extent.byteCount))))
-        }
-        try image.close()
-        let journal = try await stage.lab.journalReport(image: folder + "/thin", byteCount: Self.journalByteCount)
+        let volumes = LabVolumes(stage.lab, volumes: try await client.disks())
+        let image = try stage.lab.scratchFolder() + "/thin"
+        try await volumes.read(client.machine(name).machine.extents(of: "root")).write(to: URL(filePath: image))
+        let journal = try await stage.lab.journalReport(image: image, byteCount: Self.journalByteCount)
         try #require(journal.good, "\(journal)")
     }
 
-    /// Reads the guest's journal on the SAN at one moment.
+    /// Reads the guest's journal on its volume at one moment.
     func journal() async throws -> JournalReport {
         let client = try client(ClusterStage.n1)
-        let extent = try #require(try await client.machine(name).machine.extents["root"])
-        var lun: Int?
+        var extent = try #require(try await client.machine(name).machine.extents["root"])
+        extent.byteOffset += LabGuest.journalOffset
+        var disks: [SharedDiskStatus] = []
         // A node whose SAN has just come back logs in first.
         _ = try await eventually(within: 60) {
-            lun = try await client.disks().first { $0.id == extent.disk }?.lun
-            return lun != nil
+            disks = try await client.disks()
+            return disks.contains { $0.id == extent.disk }
         }
-        let number = try #require(lun)
         let copy = try stage.lab.scratchFolder() + "/journal"
         // A guest that writes while it is read would look as if records were missing.
         let stopped = try ClusterStage.nodes.flatMap { try processes(on: $0) }
         for process in stopped { kill(process, SIGSTOP) }
         defer { for process in stopped { kill(process, SIGCONT) } }
         try await Task.sleep(for: .milliseconds(20))
-        let file = try #require(FileHandle(forReadingAtPath: stage.lab.backingFile(lun: number)))
-        try file.seek(toOffset: extent.byteOffset + LabGuest.journalOffset)
-        let bytes = try #require(try file.read(upToCount: Int(Self.journalByteCount)))
+        let bytes = try await LabVolumes(stage.lab, volumes: disks).read([extent], limit: Self.journalByteCount)
         for process in stopped { kill(process, SIGCONT) }
         try bytes.write(to: URL(filePath: copy))
         return try await stage.lab.journalReport(copy, offset: 0, byteCount: Self.journalByteCount)
