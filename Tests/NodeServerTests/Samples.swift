@@ -192,6 +192,13 @@ enum Samples {
 
     static let createRequest = CreateMachineRequest(definition: definition, volume: "csv1", image: "/srv/debian.raw")
     static let volume = VolumeRequest(volume: "csv1")
+    static let rbdImage = RBDImage(monitors: ["192.0.2.1"], pool: "apus", image: "ceph1", user: "apus", key: Secret("a2V5"))
+    static let backendMessages: [any Described] = [
+        AddLocalVolumeRequest(path: "/srv/data.img", label: "data", byteCount: 1 << 30),
+        AddCephVolumeRequest(image: rbdImage, label: "ceph1", byteCount: 1 << 40), GrowVolumeRequest(volume: "ceph1", byteCount: 2 << 40),
+        UpdateCephVolumeRequest(volume: "ceph1", monitors: ["mon1"], user: "apus", key: rbdImage.key), BackendSummary(.rbd(rbdImage)),
+        VolumeStepRequest(step: .probe(disk: disk, image: rbdImage), index: 7), VolumeStepRequest(step: .syncBackend(disk: disk), index: 7),
+    ]
     static let drainVolume = DrainVolumeRequest(volume: "csv1", destination: "csv2")
     static let volumeStep = VolumeStepRequest(step: .rescan(disk: disk, byteCount: 1 << 40), index: 7)
     static let initializeRequest = InitializeDiskRequest(disk: disk, label: "csv1", force: true)
@@ -343,7 +350,7 @@ enum Samples {
             JoinPreparation(secret: Data([7]), founder: n1, cluster: prod), joinOffer, JoinOrder(session: Data([1])), joinState,
             MemberOrder(action: .leave, clusterID: id, force: true), WitnessChoice.auto, WitnessChoice.none,
             WitnessChoice.share("/mnt/witness"),
-        ] + (bundle.map { [$0, MembershipDelivery(session: Data([1]), bundle: $0)] } ?? []) as [any Described]
+        ] + backendMessages + (bundle.map { [$0, MembershipDelivery(session: Data([1]), bundle: $0)] } ?? []) as [any Described]
 
     /// A value for every place in the table that takes or gives one, and every case of the enums that have them.
     static let all: [any Described] =

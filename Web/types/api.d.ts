@@ -673,6 +673,7 @@ interface SetBackupPlanRequest {
 }
 
 interface SharedDiskStatus {
+  backend?: { kind: 'local' | 'ceph', location: string, monitors?: string[], node?: string, user?: string }  // Absent for a LUN of the SAN.
   blockByteCount: number
   byteCount: number
   content: { empty: {} } | { clusterSharedVolume: { id: string, label: string } } | { foreign: { description: string } } | { damaged: { description: string } }

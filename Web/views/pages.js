@@ -3,6 +3,8 @@ import { machineRefusal } from '../state/session.js'
 import { current } from '../state/store.js'
 import { AddImage } from '../wizards/add-image.js'
 import { AddNode } from '../wizards/add-node.js'
+import { AddCephVolume, AddLocalVolume } from '../wizards/add-backend-volume.js'
+import { ChangeVolume } from '../wizards/change-volume.js'
 import { AddVolume } from '../wizards/add-volume.js'
 import { Apply } from '../wizards/apply.js'
 import { EncryptionKeys } from '../wizards/backup-key.js'
@@ -68,6 +70,11 @@ const guarded = {
   'add-image': ['administrator', 'add images'],
   'add-node': ['administrator', 'add nodes'],
   'add-volume': ['administrator', 'create volumes'],
+  'add-ceph-volume': ['administrator', 'create volumes'],
+  'add-local-volume': ['administrator', 'create volumes'],
+  'storage/ceph': ['administrator', 'edit volumes'],
+  'storage/drain': ['administrator', 'drain volumes'],
+  'storage/grow': ['administrator', 'grow volumes'],
   'create-cluster': ['administrator', 'create clusters'],
   'nodes/drain': ['administrator', 'drain nodes'],
   'nodes/fencing': ['administrator', 'configure fence devices'],
@@ -163,7 +170,9 @@ export function pageAt([place = '', name, part], query) {
       if (!name) return h(Nodes)
       if (part === 'drain') return h(Drain, { key, name })
       return part === 'fencing' ? h(Fencing, { key, name }) : h(Node, { key, name })
-    case 'storage': return h(Storage, { volume: name })
+    case 'storage':
+      if (name && (part === 'grow' || part === 'drain' || part === 'ceph')) return h(ChangeVolume, { key, name, action: part })
+      return h(Storage, { volume: name })
     case 'networks': return h(Networks)
     case 'events': return h(Events)
     case 'receivers': return name ? h(ChangeReceiver, { key, name }) : h(Receivers)
@@ -194,6 +203,8 @@ export function pageAt([place = '', name, part], query) {
     case 'add-image': return h(AddImage)
     case 'add-node': return h(AddNode)
     case 'add-volume': return h(AddVolume)
+    case 'add-ceph-volume': return h(AddCephVolume)
+    case 'add-local-volume': return h(AddLocalVolume)
     case 'quorum': return h(Quorum)
     default: return h(Missing, { what: 'page', name: place })
   }

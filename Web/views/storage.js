@@ -1,5 +1,6 @@
 import { addVolume, quorumActions } from '../actions/cluster.js'
 import { addImage } from '../actions/images.js'
+import { backendActions, removeVolume, resumeVolume } from '../actions/volumes.js'
 import { Page } from '../frame/page.js'
 import { h, together, useEffect, useState } from '../parts/element.js'
 import { Heading } from '../parts/heading.js'
@@ -25,11 +26,12 @@ export function Storage({ volume }) {
   const capacity = useCapacity()
   useEffect(() => { document.getElementById(`volume-${volume}`)?.scrollIntoView() }, [volume, isReady])
   return h(Page, {
-    title: 'Storage', shell: 'apus disk list --extents', actions: [[addVolume(session), addImage(session)], quorumActions(cluster, session)],
+    title: 'Storage', shell: 'apus disk list --extents',
+    actions: [[addVolume(session), ...backendActions(cluster, session), addImage(session)], quorumActions(cluster, session)],
   },
     h(Heading, {
       title: 'Storage', note: together(
-        `${counted(volumes.length, 'volume')} on ${counted(disks.length, 'shared disk')}. `,
+        `${counted(volumes.length, 'volume')} on ${counted(disks.length, 'disk')}. `,
         'A VM disk needs enough contiguous free space.'),
     }),
     volumes.map(volume => h(VolumeSection, {
@@ -37,18 +39,18 @@ export function Storage({ volume }) {
     })),
     h(Images, { mayRemove: !refusal(session, 'administrator') }),
     h('section',
-      h('h2.subhead', 'Shared disks'),
-      disks.length === 0 ? h('p.quiet', 'No shared disks were found.') : h('table',
+      h('h2.subhead', 'Disks'),
+      disks.length === 0 ? h('p.quiet', 'No disks were found.') : h('table',
         h('thead', h('tr',
           h('th.number', 'LUN'), h('th', 'Content'), h('th.number', 'Size'), h('th.less', 'ID'),
           nodes.map(node => h('th.who', { key: node.name }, node.name)), h('td.less'))),
         h('tbody', disks.map(disk =>
-          h(DiskRow, { key: disk.id, disk, nodes, canTake: isEmpty(disk) && !refusal(session, 'administrator') }))))))
+          h(DiskRow, { key: disk.id, disk, nodes, canTake: isEmpty(disk) && !disk.backend && !refusal(session, 'administrator') }))))))
 }
 
 /** @param {{ disk: SharedDiskStatus, nodes: NodeStatus[], canTake: boolean }} props canTake: whether it can be made a volume */
 const DiskRow = ({ disk, nodes, canTake }) => h('tr',
-  h('td.number', disk.lun),
+  h('td.number', disk.backend ? { local: 'Local', ceph: 'Ceph' }[disk.backend.kind] : disk.lun),
   h('th', { scope: 'row' }, carries(disk)),
   h('td.number', bytes(disk.byteCount)),
   h('td.less.quiet', disk.id),
@@ -77,7 +79,23 @@ const VolumeSection = ({ volume: { label, disk, usedPart, largestFree }, nodes, 
   h('div.extents', gathered(pieces(disk), disk.byteCount).map(piece => h(Piece, { key: piece.byteOffset, piece }))),
   h('p.ruler', ruler.map(part => h('span', { key: part }, bytes(disk.byteCount * part)))),
   h('ul.access', nodes.map(node => h('li', { key: node.name }, h(Access, { node, disk }), ' ', node.name))),
+  disk.backend && h('p.quiet.after', `${disk.backend.kind === 'ceph' ? 'Ceph image' : 'Local disk'} ${disk.backend.location}`),
+  h(VolumeButtons, { label, disk }),
   h(RoomOverTime, { disk }))
+
+/** @param {{ label: string, disk: SharedDiskStatus }} props */
+function VolumeButtons({ label, disk }) {
+  const session = useStore(state => state.session)
+  const isUsed = disk.volumeState !== 'unused'
+  if (refusal(session, 'administrator') || !isUsed && !disk.backend) return null
+  /** @param {string} word @param {string} action */
+  const link = (word, action) => h('a.button.is-slim', { href: pageOf('storage', label, action), 'aria-label': `${word} ${label}` }, `${word}…`)
+  return h('p.row.after',
+    isUsed && together(link('Grow', 'grow'), link('Drain', 'drain'), disk.backend?.kind === 'ceph' && link('Edit', 'ceph')),
+    disk.volumeState === 'draining'
+      && h('button.button.is-slim', { onClick: () => resumeVolume(label, disk), 'aria-label': `Resume ${label}` }, 'Resume'),
+    h('button.button.is-slim', { onClick: () => removeVolume(label, disk), 'aria-label': `Remove volume ${label}` }, 'Remove volume…'))
+}
 
 /** @param {{ disk: SharedDiskStatus }} props */
 function RoomOverTime({ disk }) {

@@ -16,7 +16,7 @@ export function AddVolume() {
   const { work, goTo } = useStep()
   const [id, setID] = useState(query.get('disk') ?? '')
   const [label, setLabel] = useState(`csv${volumesOf(cluster).length + 1}`)
-  const free = [...cluster.disks.values()].filter(disk => !('clusterSharedVolume' in disk.content) && !isWitness(disk))
+  const free = [...cluster.disks.values()].filter(disk => !('clusterSharedVolume' in disk.content) && !isWitness(disk) && !disk.backend)
   const disk = free.find(disk => disk.id === id) ?? free.find(isEmpty)
   const make = async () => {
     if (!disk || !isEmpty(disk) && !await mayDestroy(disk)) return
@@ -28,6 +28,9 @@ export function AddVolume() {
     title: 'Create volume', cancel: pageOf('storage'), steps: [
       { title: 'Disk and name', isReady: Boolean(disk && label.trim()), word: 'Create volume', next: make, show: () => together(
         h('p', 'Volumes store VM disks. All nodes can access a volume, so a VM can run on any node.'),
+        h('p.row', 'Without a SAN:',
+          h('a.button.is-slim', { href: pageOf('add-ceph-volume') }, 'Add Ceph volume…'),
+          cluster.nodes.size === 1 && h('a.button.is-slim', { href: pageOf('add-local-volume') }, 'Add local volume…')),
         !free.length && h('p.quiet', 'No shared disk is available. Map another LUN to the nodes on the storage array. It appears here automatically.'),
         free.map(option => h(Option, {
           key: option.id, name: 'disk', isChosen: option === disk, choose: () => setID(option.id), note: `${carries(option)}. ${option.id}`,

@@ -14,7 +14,7 @@ export function WitnessOptions({ witness, setWitness, disks }) {
       choice: 'auto', title: 'Automatic (recommended)',
       note: 'With an even number of nodes, uses the first shared disk. With an odd number, uses an empty disk of at most 1 GiB if one exists.',
     },
-    ...disks.filter(isEmpty).map(({ id, lun, byteCount }) =>
+    ...disks.filter(disk => isEmpty(disk) && !disk.backend).map(({ id, lun, byteCount }) =>
       ({ choice: `disk:${id}`, title: `Disk LUN ${lun}`, note: `${bytes(byteCount)}, empty. ${id}` })),
     {
       choice: `share:${path}`, title: 'File share',

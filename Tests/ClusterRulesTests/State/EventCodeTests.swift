@@ -51,10 +51,11 @@ struct EventCodeTests {
 
     @Test("Every code is recorded, and its message has no placeholder")
     func everyCode() throws {
-        let events =
+        var events =
             try finalState().history.dropFirst() + placementEvents() + PairingRulesTests.events() + TwoSiteStormTests.events()
             + ProtectionEventTests.events() + RehearsalTests.events()
             + QuarantineTests.events() + KeptProtectionTests.events() + FailoverCommitTests.events()
+        events += try BackendRulesTests.events()
         // A cluster is created at level 1.
         #expect(
             Set(EventCode.allCases.map(\.rawValue)).subtracting(PowerTests.codes.map(\.rawValue))

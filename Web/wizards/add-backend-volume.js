@@ -1,0 +1,83 @@
+import { h, together, useState } from '../parts/element.js'
+import { TextField } from '../parts/fields.js'
+import { pageOf } from '../state/address.js'
+import { route } from '../state/calls.js'
+import { volumesOf } from '../state/disks.js'
+import { order } from '../state/orders.js'
+import { useCluster } from '../state/store.js'
+import { Close, Problem, Wizard, useStep } from './wizard.js'
+
+/** @typedef {{ monitors: string, user: string, key: string }} CephAccess */
+
+/**
+ * Converts the value of a size field to bytes, in whole MiB.
+ * @param {string} gibibytes
+ */
+export const byteCountOf = gibibytes => gibibytes === '' ? undefined : Math.round(Number(gibibytes) * 1024) * 2 ** 20
+
+/** @param {{ access: CephAccess, set: (access: CephAccess) => void, keyHint: string }} props */
+export const CephFields = ({ access, set, keyHint }) => together(
+  h(TextField, {
+    label: 'Monitors', hint: 'The value of mon_host in ceph.conf.', value: access.monitors, set: monitors => set({ ...access, monitors }),
+  }),
+  h(TextField, { label: 'Ceph user', value: access.user, set: user => set({ ...access, user }) }),
+  h(TextField, {
+    label: 'Key', hint: keyHint, value: access.key, set: key => set({ ...access, key }), attributes: { type: 'password', autoComplete: 'new-password' },
+  }))
+
+/** Creates or attaches a volume in a file or on a block device. */
+export function AddLocalVolume() {
+  const isSingle = useCluster().nodes.size <= 1
+  const [path, setPath] = useState('')
+  return h(BackendWizard, {
+    title: 'Add local volume', kind: 'local', source: { path: path.trim() }, isReady: isSingle && path.trim().startsWith('/'),
+    text: isSingle ? 'Only this node can access a local volume. You must drain and remove it before you add a node.'
+      : 'A local volume needs a cluster of one node. Add a volume on Ceph or on a SAN instead.',
+    sizeHint: 'The size of a new file. Leave it empty for a block device or an existing volume.',
+    fields: h(TextField, { label: 'Path', hint: 'The absolute path of a file or an empty block device.', value: path, set: setPath }),
+  })
+}
+
+/** Creates or attaches a volume on an RBD image. */
+export function AddCephVolume() {
+  const [pool, setPool] = useState('')
+  const [image, setImage] = useState('')
+  const [access, setAccess] = useState({ monitors: '', user: 'apus', key: '' })
+  return h(BackendWizard, {
+    title: 'Add Ceph volume', kind: 'ceph', isReady: [pool, image, ...Object.values(access)].every(text => text.trim()),
+    source: { image: { ...access, monitors: [access.monitors], pool: pool.trim(), image: image.trim() } },
+    text: 'The volume is one RBD image. Every node must be up, have the package librbd1, and reach Ceph.',
+    sizeHint: 'The size of a new image. Leave it empty for an existing image.',
+    fields: together(
+      h(CephFields, { access, set: setAccess, keyHint: 'The output of: ceph auth get-key client.USER' }),
+      h(TextField, { label: 'Pool', value: pool, set: setPool }),
+      h(TextField, { label: 'Image', value: image, set: setImage })),
+  })
+}
+
+/** @param {{ title: string, kind: string, source: object, isReady: boolean, text: string, sizeHint: string, fields: ReactNode }} props */
+function BackendWizard({ title, kind, source, isReady, text, sizeHint, fields }) {
+  const volumes = volumesOf(useCluster())
+  const { work, goTo } = useStep()
+  const [name, setName] = useState('')
+  const [size, setSize] = useState('')
+  const [problem, setProblem] = useState('')
+  const label = name.trim()
+  const add = async () => {
+    setProblem('')
+    const body = { ...source, label, byteCount: byteCountOf(size) }
+    if (await order(`Adding volume ${label}`, 'POST', route('disks', kind), body, { refused: setProblem })) goTo(2, label)
+  }
+  const isUnused = volumes.find(volume => volume.label === work)?.disk.volumeState === 'unused'
+  return h(Wizard, { title, cancel: pageOf('storage'), steps: [
+    { title: 'Location and name', word: 'Add volume', next: add, isReady: isReady && label !== '', show: () => together(
+      h('p', text),
+      h('div.fields', fields,
+        h(TextField, { label: 'Size (GiB)', hint: sizeHint, unit: 'GiB', value: size, set: setSize }),
+        h(TextField, { label: 'Volume name', value: name, set: setName })),
+      h(Problem, { text: problem })) },
+    { title: 'Done', buttons: () => h(Close, { to: pageOf('storage') }), show: () => together(
+      h('p', `Volume ${work} was added.`),
+      isUnused && h('p', 'It belongs to another cluster, and was not changed. ', h('a', { href: pageOf('restore') }, 'Restore configuration…'))) },
+  ] })
+}
