@@ -10,11 +10,12 @@ struct ClusterTrait: SuiteTrait, TestScoping {
     var hasWitness: Bool
     /// Networks that Corosync has.
     var links = 1
+    var storage = LabStorage.iscsi
 
     func provideScope(for test: Test, testCase: Test.Case?, performing function: @Sendable () async throws -> Void) async throws {
         let prefix = labPrefix.own
         try await TestLab.run(prefix: prefix) {
-            let stage = try await ClusterStage.build(prefix: prefix, nodes: nodes, hasWitness: hasWitness, links: links)
+            let stage = try await ClusterStage.build(prefix: prefix, nodes: nodes, hasWitness: hasWitness, storage: storage, links: links)
             try await ClusterStage.$current.withValue(stage) { try await function() }
             await stage.close()
         }
@@ -22,8 +23,8 @@ struct ClusterTrait: SuiteTrait, TestScoping {
 }
 
 extension Trait where Self == ClusterTrait {
-    static func cluster(nodes: Int, hasWitness: Bool, links: Int = 1) -> ClusterTrait {
-        ClusterTrait(nodes: nodes, hasWitness: hasWitness, links: links)
+    static func cluster(nodes: Int, hasWitness: Bool, links: Int = 1, storage: LabStorage = .iscsi) -> ClusterTrait {
+        ClusterTrait(nodes: nodes, hasWitness: hasWitness, links: links, storage: storage)
     }
 }
 
