@@ -43,6 +43,15 @@ struct ResticErrorTests {
         }
     }
 
+    @Test("A full server is reported after six failed locks, and not as a missing repository")
+    func fullServer() {
+        let retry = "Save(<lock/fd4bfff831>) returned error, retrying after 4.3s: unexpected HTTP response (500)\n"
+        let retries = String(repeating: retry, count: 6)
+        #expect(ResticDiagnostics(retries).cannotWriteLock && !ResticDiagnostics(retry).cannotWriteLock)
+        let error = ResticError(nil, output: "", errors: retries, location: "rest:http://server/")
+        #expect(error.kind == .other && error.description.contains("(500). Check its free space"), "\(error)")
+    }
+
     @Test("Credentials in URLs are removed")
     func credentials() {
         let error = ResticError(1, output: "", errors: "Fatal: http://anna:pine%2Dcone@proxy:3128", location: bucket)

@@ -37,4 +37,7 @@ struct ResticDiagnostics {
     ///
     /// restic 0.14 exits after the first. restic 0.18 keeps retrying, even after a rejected S3 login or for a missing bucket.
     var cannotOpenRepository: Bool { lines.count { $0.hasPrefix("Stat(<config/>) returned error") } >= 3 }
+
+    /// Whether six attempts to write a lock have failed, as in a full repository. restic 0.18 keeps retrying for 15 minutes.
+    var cannotWriteLock: Bool { lines.count { $0.hasPrefix("Save(<lock/") } >= 6 }
 }

@@ -34,7 +34,8 @@ public struct ResticError: Error, Hashable, CustomStringConvertible {
         let lines = diagnostics.lines
         let cause = status == nil || status == 0 ? diagnostics.lastRequestError : diagnostics.fatalError
         let words = cause ?? lines.last ?? "no error message (exit code \(status ?? 1))"
-        let isOpening = status == nil || errors.contains("Is there a repository at the following location")
+        let isOpening =
+            (status == nil && !diagnostics.cannotWriteLock) || errors.contains("Is there a repository at the following location")
         let backend = RepositoryLocation(location).kind
         let badLogins = ["401 Unauthorized", "(401)", "Access Key Id you provided", "request signature we calculated"]
         if status == 127 {
@@ -67,6 +68,8 @@ public struct ResticError: Error, Hashable, CustomStringConvertible {
             self.init("The repository in \(location) is locked by another process: \(words)")
         } else if words.contains("no space left on device") || words.contains("disk quota exceeded") {
             self.init("restic ran out of space for the repository \(location): \(words). Free space on that file system.")
+        } else if diagnostics.cannotWriteLock {
+            self.init("restic cannot write to the repository \(location): \(words). Check its free space and permissions.")
         } else {
             self.init("restic failed for the repository \(location): \(words)")
         }

@@ -125,7 +125,7 @@ struct ResticProgram: Sendable {
         return UInt64(usage.f_bavail) * UInt64(usage.f_frsize) < 2 << 30 ? ["--no-cache"] : []
     }
 
-    /// The status is nil if restic was stopped because it could not open the repository.
+    /// The status is nil if restic was stopped because it could not open or lock the repository.
     private typealias Ended = (status: Int32?, output: Data, errors: String)
 
     private func runOnce(_ arguments: [String], in place: String, _ limit: Duration?, _ process: ProcessProgress?) async throws -> Ended {
@@ -167,7 +167,8 @@ struct ResticProgram: Sendable {
         while openingErrors == nil, !Task.isCancelled, ContinuousClock.now < openingDeadline {
             if let result = await task.value(until: .now + .seconds(1)) { return try result.get() }
             let text = try errors.redactedText(limit: 16 << 10)
-            if ResticDiagnostics(text).cannotOpenRepository { openingErrors = text }
+            let diagnostics = ResticDiagnostics(text)
+            if diagnostics.cannotOpenRepository || diagnostics.cannotWriteLock { openingErrors = text }
         }
         if openingErrors == nil, let result = await task.value(until: deadline) { return try result.get() }
         let isCancelled = Task.isCancelled
