@@ -46,6 +46,7 @@ package actor ConditionMonitor {
         environment.condition.attach { await self.condition(with: $0) }
         await withDiscardingTaskGroup { group in
             group.addTask { await self.probe.run() }
+            group.addTask { await BackendMonitor(environment: self.environment, context: self.context).run() }
             for await devices in essentialDevices { for device in devices { await testIfDue(device) } }
         }
         environment.condition.attach(nil)
@@ -69,6 +70,8 @@ package actor ConditionMonitor {
         let storage = await probe.condition(of: state.volumes, connected: facts.disks)
         var condition = NodeCondition()
         condition.volumes = storage.volumes
+        let backends = environment.backendHealth.conditions
+        for (index, volume) in storage.volumes.enumerated() { condition.volumes[index].backend = backends[volume.disk] }
         condition.hasWitnessAccess = Self.witnessAccess(standing, state)
         condition.systemDiskProblem = HostFacts.systemDiskProblem(at: environment.configuration.directories.state)
         condition.storesConfiguration = standing.log.storageFailure == nil

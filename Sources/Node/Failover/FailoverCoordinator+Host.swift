@@ -20,7 +20,7 @@ extension FailoverCoordinator {
             heartbeats: HeartbeatMonitor(
                 context: context, storage: storage, peerLease: PeerLeaseRenewal(environment: environment, engine: context.engine),
                 logger: environment.logger), clock: SystemClock(),
-            logger: environment.logger, polledFacts: environment.polledFacts)
+            logger: environment.logger, polledFacts: environment.polledFacts, backendHealth: environment.backendHealth)
     }
 }
 

@@ -12,7 +12,7 @@ extension FailoverCoordinator {
         guard let state = await log.stateToLead(), let update = state.update, update.isUnderWay,
             let node = update.nodes.first.flatMap({ state.nodes[$0] })
         else {
-            updating = nil
+            (updating, cephWait) = (nil, CephWait())
             return
         }
         // A request to a node that is down would only wait for its deadline.
@@ -24,6 +24,17 @@ extension FailoverCoordinator {
         if step == .finish, let trouble = await trouble(with: node, state) { step = .wait(for: trouble) }
         if let failure = failedDrains[node.id], failure.request == DrainRequest(for: node.id, in: state) {
             step = .stop(because: "\(DrainRequest.failureMessage(for: node.name)) \(failure.reason)")
+        }
+        if cephWait.update != update.id { cephWait = CephWait(update: update.id) }
+        let recovery = CephRecovery(in: state, readings: backendHealth.readings)
+        switch cephWait.gate.decide(step, for: node, host: progress?.phase, recovery: recovery, at: clock.now) {
+        case .proceed: cephWait.reported = []
+        case .stop(let reason): step = .stop(because: reason)
+        case .wait(let reason):
+            guard !cephWait.reported.contains(reason) else { return }
+            let message = "The update of \(node.name) is waiting for Ceph. \(reason)"
+            if await note(message, of: node.id, because: "", .information) { cephWait.reported.insert(reason) }
+            return
         }
         if await hasProgressed(node, state) || updating?.step != step { updating = (step, clock.now) }
         let minutes = if case .wait(_, let minutes) = step { minutes } else { 30 }
@@ -54,6 +65,14 @@ extension FailoverCoordinator {
             logger.error("failed to update a host", metadata: ["node": "\(node.name)", "reason": "\(reason)"])
             _ = await log.submit(.endUpdate(problem: reason))
         }
+    }
+
+    /// The state of an update's wait for Ceph.
+    struct CephWait {
+        var update: UUID?
+        var gate = CephUpdateGate()
+        /// The reasons that are already in the event log.
+        var reported: Set<String> = []
     }
 
     /// The state of the drain or failback that an update waits for. Any change restarts the timeout of the step.

@@ -22,6 +22,7 @@ package actor FailoverCoordinator {
     /// Signals that nodes or VMs have changed.
     let changes: Inbox<Void>
     let polledFacts: PolledFacts
+    let backendHealth: BackendHealth
 
     /// The fencing progress of each failed node.
     var fences: [NodeID: Fence] = [:]
@@ -38,6 +39,7 @@ package actor FailoverCoordinator {
     /// The current step of the rolling update, and when it started or last made progress.
     var updating: (step: UpdateStep, since: Duration)?
     var updateProgress: UpdateProgress?
+    var cephWait = CephWait()
     /// Since when each node has accepted VMs, as far as this leader has seen.
     var wellSince: [NodeID: Duration] = [:]
     private var quarantine = QuarantineTimer()
@@ -47,8 +49,10 @@ package actor FailoverCoordinator {
 
     init(
         node: NodeName, log: any LeaderLog, changes: Inbox<Void>, nodes: any ClusterNodes, devices: any FencingDevices,
-        heartbeats: any StorageHeartbeats, clock: any NodeClock, logger: Logger, polledFacts: PolledFacts = PolledFacts()
+        heartbeats: any StorageHeartbeats, clock: any NodeClock, logger: Logger, polledFacts: PolledFacts = PolledFacts(),
+        backendHealth: BackendHealth = BackendHealth()
     ) {
+        self.backendHealth = backendHealth
         self.polledFacts = polledFacts
         self.node = node
         self.log = log

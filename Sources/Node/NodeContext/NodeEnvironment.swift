@@ -19,6 +19,7 @@ package struct NodeEnvironment: Sendable {
     package let polledFacts = PolledFacts()
     /// The condition that this node reports in its facts.
     package let condition = LocalCondition()
+    package let backendHealth = BackendHealth()
 
     package init(configuration: NodeConfiguration, registry: any MachineRegistry, peers: Peers, logger: Logger) {
         self.configuration = configuration

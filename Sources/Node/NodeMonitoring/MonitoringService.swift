@@ -72,6 +72,8 @@ package struct MonitoringService: NodeComponent {
         metrics.isKVMWorking = hypervisor.status.isKVMWorking
         metrics.dataPath = storage.status
         metrics.volumes = state?.volumes ?? [:]
+        metrics.backends = environment.backendHealth.conditions
+        metrics.backendAvailableBytes = environment.backendHealth.readings.compactMapValues(\.availableBytes)
         metrics.migrations = machines.migrationHistory.endings
         metrics.lastBlackoutMilliseconds = machines.migrationHistory.records().lazy.compactMap(\.blackoutMilliseconds).first
         if isTellingOfAll(report) {

@@ -21,6 +21,9 @@ struct NodeMetrics {
     var dataPath: DataPathStatus?
     /// What volumes are called.
     var volumes: [DiskID: String] = [:]
+    /// The health and free space of the Ceph pools and file systems below the volumes.
+    var backends: [DiskID: BackendCondition] = [:]
+    var backendAvailableBytes: [DiskID: UInt64] = [:]
     /// Migrations that left this node and ended, since the service started.
     var migrations: [MigrationOutcome: Int] = [:]
     var lastBlackoutMilliseconds: Double?
@@ -49,6 +52,7 @@ struct NodeMetrics {
         addUsage(to: &text)
         addGuests(to: &text)
         addDataPath(to: &text)
+        addBackends(to: &text)
         addMigrations(to: &text)
         addReplication(to: &text)
         if let cluster { cluster.add(to: &text) }
@@ -150,6 +154,21 @@ struct NodeMetrics {
         text.add(
             .gauge, "apus_disk_fenced", "Whether this node is fenced from a shared disk that its VMs use.",
             used.map { (labels($0), $0.state == .refused ? 1 : 0) })
+    }
+
+    private func addBackends(to text: inout MetricsText) {
+        var problems: [(MetricsText.Labels, Double)] = []
+        var space: [(MetricsText.Labels, Double)] = []
+        for (disk, condition) in backends.sorted(by: { $0.key < $1.key }) {
+            guard let volume = volumes[disk] else { continue }
+            if let bytes = backendAvailableBytes[disk] { space.append((["node": node.rawValue, "volume": volume], Double(bytes))) }
+            for kind in BackendProblem.Kind.allCases {
+                let isPresent = condition.problems.contains { $0.kind == kind }
+                problems.append((["node": node.rawValue, "volume": volume, "kind": kind.rawValue], isPresent ? 1 : 0))
+            }
+        }
+        text.add(.gauge, "apus_disk_backend_problem", "Whether the Ceph pool or file system of a volume has a known problem.", problems)
+        text.add(.gauge, "apus_disk_backend_available_bytes", "Free space in the Ceph pool or file system of a volume.", space)
     }
 
     private func addReplication(to text: inout MetricsText) {

@@ -39,6 +39,8 @@ struct MetricsTests {
         ]
         metrics.dataPath = dataPath
         metrics.volumes = [disk: "csv1"]
+        metrics.backends = [disk: BackendCondition(problems: [BackendProblem(.nearlyFull, "", remedy: "")])]
+        metrics.backendAvailableBytes = [disk: 4_096]
         metrics.migrations = [.completed: 3]
         metrics.lastBlackoutMilliseconds = 41.5
         var report = ClusterStatusReport(
@@ -97,6 +99,9 @@ struct MetricsTests {
         #expect(page["apus_machine_last_backup_timestamp_seconds", ["machine": "web"]] == 90.5)
         #expect(page["apus_rehearsal_machine_recovery_seconds", ["rehearsal": "weekly", "machine": "web"]] == 41)
         #expect(page["apus_replication_lag_seconds", ["machine": "web", "peer": "dr", "role": "primary"]] == 12.5)
+        #expect(page["apus_disk_backend_problem", ["node": "n1", "volume": "csv1", "kind": "nearly-full"]] == 1)
+        #expect(page["apus_disk_backend_problem", ["node": "n1", "volume": "csv1", "kind": "full"]] == 0)
+        #expect(page["apus_disk_backend_available_bytes", ["node": "n1", "volume": "csv1"]] == 4_096)
         #expect(page.kinds["apus_disk_oldest_request_seconds"] == "gauge")
         #expect(!page.values.keys.contains { $0.labels["disk"] == "unused" })
     }

@@ -29,6 +29,8 @@ public struct ClusterUpdateStatus: Hashable, Sendable, Codable {
     public var problem: String?
     /// ``ClusterEvent/id`` of the newest event: what follows tells how it goes.
     public var lastEvent: UInt64
+    /// Why the update must wait for Ceph before its next step.
+    public var cephProblem: String?
     public init(nodes: [NodeName], isUnderWay: Bool, problem: String?, lastEvent: UInt64) {
         self.nodes = nodes
         self.isUnderWay = isUnderWay

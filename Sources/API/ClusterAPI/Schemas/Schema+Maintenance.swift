@@ -14,6 +14,7 @@ extension ClusterUpdateStatus: Described {
         [
             "nodes": "Remaining nodes. While the update is in progress, the first one is being updated.",
             "problem": "Why the update stopped before all nodes were updated.",
+            "cephProblem": "Why the update must wait for Ceph before its next step.",
             "lastEvent": "ID of the newest event. Later events report the progress.",
         ]
     }

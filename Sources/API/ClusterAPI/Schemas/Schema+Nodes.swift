@@ -39,6 +39,11 @@ extension NodeCondition: Described {
 }
 extension VolumeCondition: Described {}
 extension VolumeCondition.Access: Described {}
+extension BackendCondition: Described {
+    public static var notes: [String: Note] { ["canFence": "Whether the node can fence a Ceph client. Absent if unknown."] }
+}
+extension BackendProblem: Described {}
+extension BackendProblem.Kind: Described {}
 extension LinkCondition: Described {}
 extension LinkCondition.Kind: Described {}
 

@@ -118,7 +118,9 @@ extension MembershipService {
         guard let state = await context.engine.configuration() else {
             throw error(.unreachable, "The cluster configuration is not available on \(node).")
         }
-        return Self.status(state)
+        var status = Self.status(state)
+        if status.isUnderWay { status.cephProblem = CephRecovery(in: state, readings: environment.backendHealth.readings).obstacle }
+        return status
     }
 
     public func cancelUpdate() async throws(APIError) -> ClusterUpdateStatus {

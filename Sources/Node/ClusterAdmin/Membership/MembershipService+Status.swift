@@ -31,6 +31,7 @@ extension MembershipService {
             report.warnings += state.networkWarnings(about: facts)
         }
         report.warnings += await volumeMonitor.warnings
+        report.warnings += result.problems.filter { $0.volumes != nil }.map { "\($0.message) \($0.remedy)" }
         let hasLinkProblem = result.problems.contains { $0.kind == .clusterLink }
         let covered = hasLinkProblem ? linkWarnings(of: view.standing, state) : []
         let backups = Set(state.backupWarnings(at: now)).subtracting(state.backupWarnings(at: now, includesVMResults: false))

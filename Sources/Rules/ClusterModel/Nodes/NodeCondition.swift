@@ -22,6 +22,9 @@ public struct NodeCondition: Hashable, Sendable, Codable {
 
     /// The access to a volume; nil if it is unknown.
     public func access(to disk: DiskID) -> VolumeCondition.Access? { volumes.first { $0.disk == disk }?.access }
+
+    /// The health of the storage below a volume; nil if it is unknown.
+    public func backend(of disk: DiskID) -> BackendCondition? { volumes.first { $0.disk == disk }?.backend }
 }
 
 /// The access of a node to one volume.
@@ -44,6 +47,8 @@ public struct VolumeCondition: Hashable, Sendable, Codable {
     public var label: String
     /// What the node can do on the volume.
     public var access: Access
+    /// nil for a LUN of the SAN, and until the first query has completed.
+    public var backend: BackendCondition?
 
     /// Creates the condition of one volume.
     public init(disk: DiskID, label: String, access: Access) { (self.disk, self.label, self.access) = (disk, label, access) }

@@ -74,6 +74,8 @@ public struct ProtectionProblem: Hashable, Sendable, Codable {
     public var node: NodeName?
     /// The affected VMs.
     public var machines: [VMName]
+    /// The affected volumes, for a problem of a Ceph pool or file system.
+    public var volumes: [String]?
 
     /// Creates a problem.
     public init(

@@ -16,7 +16,9 @@ struct FencingForecast {
         (self.state, self.survivors, self.facts, self.volumes) = (state, survivors, facts, volumes)
         preempts = survivors.reduce(into: [:]) { result, node in
             let condition = facts[node.id]?.condition
-            result[node.id] = volumes.map { Self.certainty(of: condition?.access(to: $0), needsRegistration: true) }.min() ?? .yes
+            let registrations = volumes.map { Self.certainty(of: condition?.access(to: $0), needsRegistration: true) }
+            let blocklists = volumes.filter { state.backends?[$0]?.rbd != nil }.map { Certainty(condition?.backend(of: $0)?.canFence) }
+            result[node.id] = (registrations + blocklists).min() ?? .yes
         }
     }
 
@@ -79,6 +81,9 @@ struct FencingForecast {
         guard let condition = facts[node.id]?.condition else { return "\(node.name) does not report its condition." }
         if let failed = condition.volumes.first(where: { $0.access == .failed }) {
             return "\(node.name) cannot access the volume \(failed.label)."
+        }
+        if let volume = condition.volumes.first(where: { state.backends?[$0.disk]?.rbd != nil && $0.backend?.canFence != true }) {
+            return volume.backend?.problems.first?.description ?? "\(node.name) has not checked the Ceph volume \(volume.label) yet."
         }
         guard let unreserved = condition.volumes.first(where: { $0.access == .unreserved }) else {
             return "\(node.name) is not registered with all volumes yet."

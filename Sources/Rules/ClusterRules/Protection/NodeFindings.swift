@@ -21,6 +21,7 @@ struct NodeFindings {
             checkResources(of: node, condition)
             checkLinks(of: node, condition)
         }
+        problems += BackendFindings.problems(in: state, conditions: self.conditions)
         for (network, pairs) in brokenLinks { attribute(pairs, on: network) }
         if state.witness.witness != .none, state.witness.condition == .lost {
             problems.append(

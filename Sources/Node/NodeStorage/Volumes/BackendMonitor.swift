@@ -1,0 +1,106 @@
+import Ceph
+import ClusterModel
+import ClusterRules
+import Executors
+import Foundation
+import Logging
+import Membership
+import NodeContext
+
+/// Polls the Ceph pools and file systems below the volumes, and stores the results in `BackendHealth`. The leader also records events.
+///
+/// Each pool and file has its own task, so a stalled one delays no other.
+package actor BackendMonitor {
+    private static let interval = Duration.seconds(10)
+    /// Ceph applies changed capabilities only to new connections.
+    private static let queriesPerConnection = 6
+
+    private let environment: NodeEnvironment
+    private let context: ClusterContext
+    /// The volumes of each pool or file.
+    private var sources: [DiskBackend: [DiskID: DiskBackend]] = [:]
+    private var polled: Set<DiskBackend> = []
+
+    package init(environment: NodeEnvironment, context: ClusterContext) { (self.environment, self.context) = (environment, context) }
+
+    /// Runs until it is canceled.
+    package func run() async {
+        await withDiscardingTaskGroup { group in
+            group.addTask { await self.recordEvents() }
+            while await pause(about: .seconds(1)) {
+                let state = await context.engine.view?.state
+                // A block device has no file system.
+                let backends = (state?.backends ?? [:]).filter { state?.disks[$0] != nil && $1.local?.path.hasPrefix("/dev/") != true }
+                environment.backendHealth.retain(backends)
+                sources = backends.reduce(into: [:]) { $0[Self.source(of: $1.value), default: [:]][$1.key] = $1.value }
+                for source in sources.keys where polled.insert(source).inserted { group.addTask { await self.poll(source) } }
+            }
+        }
+    }
+
+    /// Volumes with the same pool and credentials share one query.
+    private static func source(of backend: DiskBackend) -> DiskBackend {
+        guard var image = backend.rbd else { return backend }
+        image.image = "*"
+        return .rbd(image)
+    }
+
+    private func poll(_ source: DiskBackend) async {
+        defer { polled.remove(source) }
+        while sources[source] != nil, !Task.isCancelled {
+            do {
+                switch source {
+                case .local(let disk): await publish(try await Self.fileSystem(at: disk.path), of: source)
+                case .rbd(let image):
+                    let client = try await CephClient.connect(to: image)
+                    let mayBlocklist = try await client.mayBlocklist()
+                    for _ in 0..<(mayBlocklist ? Self.queriesPerConnection : 1) where sources[source] != nil && !Task.isCancelled {
+                        await publish(.ceph(try await client.health(ofPool: image.pool), mayBlocklist: mayBlocklist), of: source)
+                    }
+                }
+            } catch { await publish(.failed("\(error)"), of: source) }
+        }
+    }
+
+    /// Stores a reading, and waits until the next one is due or the volumes change.
+    private func publish(_ reading: BackendReading, of source: DiskBackend) async {
+        guard let volumes = sources[source], !Task.isCancelled else { return }
+        for (disk, backend) in volumes { environment.backendHealth.record(reading, of: disk, on: backend) }
+        let next = ContinuousClock.now + Self.interval
+        while .now < next, sources[source] == volumes, await pause(for: .seconds(1)) {}
+    }
+
+    /// If the file system hangs, this occupies one thread, and the previous reading expires.
+    private static func fileSystem(at path: String) async throws -> BackendReading {
+        let (readings, continuation) = AsyncStream.makeStream(of: BackendReading.self)
+        Thread.detachNewThread {
+            var info = statvfs()
+            if statvfs(path, &info) == 0 {
+                let unit = UInt64(info.f_frsize)
+                continuation.yield(.fileSystem(availableBytes: UInt64(info.f_bavail) * unit, totalBytes: UInt64(info.f_blocks) * unit))
+            } else {
+                continuation.yield(.failed("\(String(cString: strerror(errno))). Make sure that it is mounted, and that the file exists."))
+            }
+        }
+        for await reading in readings { return reading }
+        throw CancellationError()
+    }
+
+    /// Every node tracks the alerts, so that a new leader does not repeat them.
+    private func recordEvents() async {
+        var alerts = BackendAlerts()
+        let start = ContinuousClock.now
+        while await pause(about: .seconds(5)) {
+            guard environment.gate.mayStart else { continue }
+            let previous = alerts
+            for note in alerts.events(after: environment.backendHealth.conditions.mapValues(\.problems), at: .now - start) {
+                guard await context.stateToLead() != nil else { break }
+                let outcome = await context.submit(.noteEvent(note: note))
+                if case .applied = outcome { continue }
+                environment.logger.warning("failed to record a storage event, will retry", metadata: ["reason": "\(outcome)"])
+                alerts = previous
+                break
+            }
+        }
+    }
+}
