@@ -1,0 +1,75 @@
+import BrowserTesting
+import ClusterAPI
+import ClusterModel
+import Foundation
+import Lab
+import LabTesting
+import NodeClient
+import Testing
+
+/// The dialogs for volumes. They need a lab with one node and Ceph.
+@Suite(.enabled(if: geteuid() == 0, "The lab needs root."))
+struct VolumeTests {
+    @Test("A local volume is added, grown, drained to Ceph and removed", .timeLimit(.minutes(10)))
+    func lifeCycle() async throws {
+        let prefix = LabPrefix(letter: "w").own
+        try await TestLab.run(prefix: prefix) {
+            let description = try LabDescription(prefix: prefix, nodeCount: 1, owner: getpid(), storage: .ceph)
+            let lab = try await LabBuilder(description, tools: .find(), nodes: .unjoined, serviceSeconds: 90).up()
+            try await lab.plugInClient()
+            _ = try await NodeClient(socketPath: lab.nodes[0].apiSocket).call(
+                Endpoints.setUser, ConsoleStage.user, body: UserRequest(role: .administrator, password: Secret(ConsoleStage.password)))
+            try await lab.formCluster(of: lab.nodes, witness: .none)
+            try await Chromium.run(by: lab.client.entering([]), trusting: [lab.nodes[0].publicKey()], seconds: 600) { browser in
+                let stage = ConsoleStage(lab: lab, browser: browser)
+                try await add(stage, browser)
+                try await change(stage, browser)
+            }
+        }
+    }
+
+    private func add(_ stage: ConsoleStage, _ browser: Browser) async throws {
+        try await stage.visit("add-volume")
+        try await browser.click(.link, "Add local volume…")
+        try await browser.write(stage.lab.localVolumePath("data"), into: "Path")
+        try await browser.write("64M", into: "Size (GiB)")
+        try await browser.write("data", into: "Volume name")
+        try await browser.click(.button, "Add volume")
+        try await browser.see("Volume data was added.", within: .seconds(60))
+        _ = try await stage.idleMachines(1)
+
+        let ceph = try stage.lab.ceph()
+        try await stage.open("add-ceph-volume")
+        let fields: KeyValuePairs = [
+            "Monitors": ceph.monitors.joined(separator: " "), "Key": "mistyped", "Pool": ceph.pool, "Image": "ceph1", "Size (GiB)": "1",
+            "Volume name": "ceph1",
+        ]
+        for (name, text) in fields { try await browser.write(text, into: name) }
+        try await browser.click(.button, "Add volume")
+        try await browser.see("Invalid Ceph key.")
+        #expect(try await browser.barriers(pictures: ".extents").isEmpty)
+        try await browser.write(ceph.key, into: "Key")
+        try await browser.click(.button, "Add volume")
+        try await browser.see("Volume ceph1 was added.", within: .seconds(60))
+        try await browser.click(.link, "Close")
+        try await browser.see("Ceph image apus/ceph1")
+    }
+
+    private func change(_ stage: ConsoleStage, _ browser: Browser) async throws {
+        try await browser.click(.link, "Grow data")
+        try await browser.write("96M", into: "New size (GiB)")
+        try await browser.click(.button, "Grow")
+        try await browser.see("96 MiB used", within: .seconds(60))
+        try await browser.click(.link, "Drain data")
+        try await browser.choose("ceph1", from: "Destination")
+        try await browser.click(.button, "Drain")
+        try await browser.see("Draining: accepts no new VMs", within: .seconds(60))
+        let client = try stage.client("n1")
+        let destination = try await client.disks().first { $0.backend?.kind == .ceph }?.id
+        #expect(try await eventually(within: 60) { try await client.machines().first?.machine.ownershipSlot.disk == destination })
+        try await browser.picture("volumes")
+        try await browser.click(.button, "Remove volume data")
+        try await browser.click(.button, "Remove")
+        try await browser.see("1 volume on 1 disk.", within: .seconds(60))
+    }
+}
