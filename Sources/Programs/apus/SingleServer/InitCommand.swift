@@ -42,6 +42,7 @@ struct InitCommand: AsyncParsableCommand {
         if let label, (try? NodeName(label)) == nil {
             throw ValidationError("\"\(label)\" is not a valid label. Use lowercase letters, digits and hyphens, such as local-1.")
         }
+        if let size, size < 32 << 20 { throw ValidationError("--size must be at least 32MiB.") }
         if password.host, user == nil { throw ValidationError("--host requires --user with the name of an account on this host.") }
     }
 
