@@ -20,7 +20,7 @@ measure_load() {
   for run in $(seq "$runs"); do
     json=$(at_client timeout 600 "$client" load "$(address_of $number)" --seconds 2) || die "$1: the load measurement failed"
     echo "$1, load $run/$runs: $json"
-    for name in receiveMbit sendMbit requests read1 read32 write1 write32; do field $name <<<"$json" >>"$results/$1.$name"; done
+    for name in receiveMbit sendMbit requests read1 read32 write1 write32 readMB writeMB; do field $name <<<"$json" >>"$results/$1.$name"; done
   done
 }
 
@@ -175,6 +175,7 @@ step "done"
 if [ "$storage" = local ]; then
   for operation in read write; do
     for depth in 1 32; do row "local-disk-$operation-$depth" IOPS "$operation$depth" "libvirt, raw file" "ratio >= 0.9"; done
+    row "local-disk-$operation-sequential" MB/s "${operation}MB" "libvirt, raw file" "ratio >= 0.9"
   done
   exit
 fi

@@ -29,10 +29,11 @@ has_rebooted() { local id; id=$(boot_id) && [ "$id" != "$1" ]; }
 check_vm() {
   local pid offset journal
   eventually 240 "the guest writes" goes_on n1
-  pid=$(vm_field tick processID) && offset=$(vm_field tick byteOffset) || die "cannot read the status of the VM"
+  pid=$(vm_field tick processID) || die "cannot find the QEMU process"
+  offset=$(vm_field tick byteOffset) || die "cannot find the disk of the VM"
   prints /dev/dm- "readlink /proc/$pid/fd/* | grep ^/dev/" || die "QEMU does not use the direct path"
   # The volume starts after a label of 1 MiB.
-  journal=$(on n1 60 "dd if=$2 bs=1M skip=$((offset + 1048576)) count=1 iflag=direct,skip_bytes status=none" | "$here/guest/journal.sh") \
+  journal=$(on n1 60 "dd if=$2 bs=1M skip=$((offset + 1048576)) count=4 iflag=direct,skip_bytes status=none" | "$here/guest/journal.sh") \
     || die "the journal of the guest is damaged"
   echo "$journal"
   [[ $journal == *" of $1 boots"* ]] || die "the journal does not have the records of $1 boot(s)"
@@ -68,9 +69,12 @@ eventually 600 "the host reboots" has_rebooted "$before"
 check_vm 2 $volume
 
 step "cutting the power"
+before=$(ticks n1)
 "$hosts" power-off n1
 "$hosts" power-on n1
 check_vm 3 $volume
+first=$(on n1 60 "grep -a -m 1 TICK $(serial_log tick)" | tr -cd 0-9)
+((10#$first > before)) || die "the guest lost completed writes: it had written record $before, and continued with $first"
 
 if [ ${#variant[@]} != 0 ]; then
   step "comparing with libvirt"
