@@ -33,7 +33,10 @@ public final class CephClient: Sendable {
                 "create the RBD image \(connection.image.name)",
                 remedies: [EEXIST: "Choose another name, or omit --size to use the existing image.", ENOTSUP: "Use a replicated pool."])
         }
-        return try await attachImage()
+        do { return try await attachImage() } catch let failure {
+            do { try await removeImage() } catch { throw CephError(failure.code, "\(failure) The new image was kept. \(error)") }
+            throw failure
+        }
     }
 
     /// Checks that the image is writable and has no unsupported features, and disables its cache.

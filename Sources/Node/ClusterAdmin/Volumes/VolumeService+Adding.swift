@@ -54,7 +54,18 @@ extension VolumeService {
                 return NewDisk(id: found, backend: .rbd(image), mayFormat: request.byteCount == nil || state.backends?[found] != nil)
             }
             let created = try await client.createImage(byteCount: request.byteCount ?? 0)
-            return NewDisk(id: created.id, backend: .rbd(image)) { try await client.removeImage() }
+            return NewDisk(id: created.id, backend: .rbd(image)) { try await Self.delete(image) }
+        }
+    }
+
+    /// Deletes a new image. Ceph takes up to 30 s to notice that a data path has exited.
+    private static func delete(_ image: RBDImage) async throws(CephError) {
+        let client = try await CephClient.connect(to: image, within: .seconds(180))
+        let end = ContinuousClock.now + .seconds(45)
+        while true {
+            do { return try await client.removeImage() } catch {
+                guard error.code == EBUSY, ContinuousClock.now < end, await pause(for: .seconds(1)) else { throw error }
+            }
         }
     }
 

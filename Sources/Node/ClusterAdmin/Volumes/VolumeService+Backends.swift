@@ -5,6 +5,7 @@ import ClusterRules
 import EmulatedDisks
 import Executors
 import Foundation
+import Logging
 import NodeContext
 import NodeStorage
 import SCSI
@@ -74,7 +75,12 @@ extension VolumeService {
 
     /// Removes a backend disk that the cluster has no data on. The file or image is kept, and need not be reachable.
     func removeBackendDisk(_ id: DiskID, in state: ClusterState) async throws {
-        if await storage.connectedDisk(id) != nil, try await !isUsedByOtherCluster(id, in: state) {
+        var mayRelease = await storage.connectedDisk(id) != nil
+        do { if mayRelease { mayRelease = try await !isUsedByOtherCluster(id, in: state) } } catch {
+            logger.warning("an unreachable disk keeps its registrations", metadata: ["disk": "\(id)", "error": "\(error)"])
+            mayRelease = false
+        }
+        if mayRelease {
             try await performOnAllNodes(.release(disk: id), failure: "The volume has left the cluster, but its disk is still open.")
             try await access?.clearRegistrations(at: storage.knownDisk(id))
         }
