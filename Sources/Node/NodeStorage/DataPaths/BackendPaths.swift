@@ -9,6 +9,7 @@ import Membership
 import NodeContext
 import NodeHost
 import QEMU
+import SharedDisks
 import Synchronization
 
 /// Keeps one data path for each backend disk that the configuration assigns to this node.

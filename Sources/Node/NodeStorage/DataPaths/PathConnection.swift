@@ -2,6 +2,7 @@ import ClusterAPI
 import ClusterModel
 import Executors
 import Logging
+import SCSI
 import SharedDisks
 
 /// The node service's session on one data path, and the disks that it has found there.

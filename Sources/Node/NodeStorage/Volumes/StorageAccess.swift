@@ -106,6 +106,9 @@ package actor StorageAccess {
     /// The disks of all data paths. A stalled path contributes its last known state, and a path without a session is left out.
     package func inventory() async throws -> [SharedDiskStatus] { try await surveyAllPaths().flatMap(\.link.inventory.statuses) }
 
+    /// The disks of the SAN. It fails if the SAN is unreachable.
+    package func sanInventory() async throws -> [SharedDiskStatus] { try await san.surveyAgain().inventory.statuses }
+
     /// The disks of the paths that have a session. It does not wait for storage that is unresponsive.
     package func visibleDisks() async -> [DiskID] {
         await backends?.addMissing()
