@@ -391,7 +391,8 @@ let package = Package(
         tests(
             "NodeServiceTests",
             [
-                "ClusterAPI", "ClusterAdmin", "ClusterModel", "ClusterRules", "DataPath", "Membership", "NodeContext", "NodeHost",
+                "ClusterAPI", "ClusterAdmin", "ClusterModel", "ClusterRules", "DataPath", "KernelDisks", "Membership", "NodeContext",
+                "NodeHost",
                 "NodeIdentity", "NodeMonitoring", "NodeStorage", "NodeUsers", "RecoveryPoints", "SeededRandom", "VMBackup", "VMProcess",
                 "VMReplication",
                 "VMRuntime", logging,

@@ -136,6 +136,12 @@ public struct MappedDevice: Hashable, Sendable {
         // A mirror goes before what it stands on.
         for name in names(beginningWith: prefix) { try await run(["remove", "--deferred", name]) }
     }
+    /// Removes one device after its last user has closed it. An earlier call can take effect at any moment.
+    public static func removeWhenClosed(_ name: String) async throws(DeviceMapperError) {
+        do throws(DeviceMapperError) { try await run(["remove", "--deferred", name]) } catch {
+            if MappedDeviceState.all(beginningWith: name).contains(where: { $0.name == name }) { throw error }
+        }
+    }
     /// Removes one device. Fails if it is open.
     public static func remove(_ name: String) async throws(DeviceMapperError) { try await run(["remove", "--retry", name]) }
 
@@ -147,7 +153,8 @@ public struct MappedDevice: Hashable, Sendable {
             try await Task.sleep(for: .milliseconds(50))
         }
     }
-    private static func names(beginningWith prefix: String) -> [String] {
+    /// The names of the existing devices with a prefix, in ascending order.
+    public static func names(beginningWith prefix: String) -> [String] {
         ((try? FileManager.default.contentsOfDirectory(atPath: "/dev/mapper")) ?? []).filter { $0.hasPrefix(prefix) }.sorted()
     }
 

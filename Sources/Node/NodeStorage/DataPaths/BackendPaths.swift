@@ -61,6 +61,11 @@ package final class BackendPaths: Sendable {
     func run() async {
         await withDiscardingTaskGroup { group in
             group.addTask { repeat { await self.update() } while await pause(about: .seconds(1)) }
+            group.addTask {
+                while await pause(about: .seconds(1)) {
+                    for entry in self.entries.values { await (entry.path as? DirectDiskPath)?.removeClosedDevices() }
+                }
+            }
             for await connection in newConnections { group.addTask { await connection.keepConnected() } }
         }
     }
@@ -100,7 +105,9 @@ package final class BackendPaths: Sendable {
     private func folder(of id: DiskID) -> DataPathFolder { DataPathFolder(runtime: runtime, backend: id) }
 
     private func makePath(_ id: DiskID, _ backend: DiskBackend) throws -> any DiskPath {
-        try DataPathProcess(backendIn: folder(of: id), name: backend.location, host: host, logger: logger)
+        let process = try DataPathProcess(backendIn: folder(of: id), name: backend.location, host: host, logger: logger)
+        guard let local = backend.local, DirectDiskPath.isAvailable else { return process }
+        return DirectDiskPath(id, path: local.path, process: process, logger: logger)
     }
 
     private func add(_ id: DiskID, _ backend: DiskBackend) throws {
@@ -126,6 +133,7 @@ package final class BackendPaths: Sendable {
     }
 
     private func remove(_ id: DiskID) async throws {
+        try await (entries[id]?.path as? DirectDiskPath)?.release()
         // A failure leaves the directory, so the next service adopts the path and removes it again.
         await state.withLock { $0.entries.removeValue(forKey: id) }?.connection.remove()
         try await stopProcess(in: folder(of: id))

@@ -77,6 +77,7 @@ extension StorageAccess {
     /// Ends QEMU's access to a detached disk before its space is freed. `apus-diskd` already exports only the attached disks.
     package func revokeAccess(toDetachedDisk disk: String, of machine: UUID) async throws {
         try await (dataPath as? KernelDiskPath)?.removeDevice(of: disk, machine: machine)
+        for case let path as DirectDiskPath in paths.values { try await path.removeDevice(of: disk, machine: machine) }
     }
 
     /// No QEMU of the machine is here any more.
