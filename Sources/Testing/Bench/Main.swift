@@ -63,7 +63,7 @@ struct Main: AsyncParsableCommand {
             if stage != .rules, stage != .stream { say("building labs") }
             do {
                 try await stage.run(
-                    part, settings, note: { machine.notes.append($0) },
+                    part, settings, note: { if !machine.notes.contains($0) { machine.notes.append($0) } },
                     measure: { benchmark, rows in
                         do { report.rows += try await rows() } catch  where !Task.isCancelled {
                             failed.append(benchmark)

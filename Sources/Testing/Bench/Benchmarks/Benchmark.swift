@@ -25,6 +25,10 @@ enum Benchmark: String, CaseIterable, Sendable {
     case manyVMs = "vms-1000"
     case failoverHeld = "failover-witness-held"
     case failoverTaken = "failover-witness-taken"
+    case cephFailover = "ceph-failover"
+    case hyperconvergedFailover = "ceph-failover-hyperconverged"
+    case cephDisk = "ceph-disk"
+    case localDisk = "local-disk"
     case replication
     case siteMove = "site-move-8G"
     case siteFailover = "site-failover"
@@ -42,7 +46,7 @@ enum Benchmark: String, CaseIterable, Sendable {
     /// What it is compared with runs in a lab of its own.
     var needsVirsh: Bool {
         switch self {
-        case .liveEcho, .liveIdle, .liveCalm, .liveBusy, .liveQueues, .guestLoad: true
+        case .liveEcho, .liveIdle, .liveCalm, .liveBusy, .liveQueues, .guestLoad, .cephDisk, .localDisk: true
         default: false
         }
     }
@@ -56,6 +60,10 @@ enum Benchmark: String, CaseIterable, Sendable {
         case .commit, .commitMany: .commit
         case .manyNodes, .manyVMs: .largeCluster
         case .failoverHeld, .failoverTaken: .failover
+        case .cephFailover: .cephFailover
+        case .hyperconvergedFailover: .hyperconverged
+        case .cephDisk: .cephVMs
+        case .localDisk: .localVMs
         case .replication, .siteMove, .siteFailover, .thinSiteFailover, .linkCuts, .ageDuringBackup: .sites
         case .siteLatency, .largeDisk, .largeData: .largeDisks
         case .simulateRate, .whatIf: .rules
@@ -65,7 +73,7 @@ enum Benchmark: String, CaseIterable, Sendable {
 
 /// Benchmarks that share labs. One stage after the other: a lab that is up takes some of the machine also when it is idle.
 enum Stage: CaseIterable, Sendable {
-    case machines, stream, commit, failover, sites, largeDisks, largeCluster, rules
+    case machines, cephVMs, localVMs, stream, commit, failover, cephFailover, hyperconverged, sites, largeDisks, largeCluster, rules
 }
 
 /// What a stage is given.
@@ -83,7 +91,7 @@ extension Stage {
     /// Prefixes of all labs that a stage may have built.
     static let prefixes = [
         ApusSide.prefix, VirshSide.prefix, CommitBench.prefix, EtcdSide.prefix, FailoverBench.prefix, LargeClusterBench.prefix,
-        SiteBench.prefix,
+        SiteBench.prefix, CephFailoverBench.prefix,
     ]
 
     /// Builds what the stage needs, and hands each of its benchmarks to `measure` with the way to its rows. The labs stay up.
@@ -94,12 +102,13 @@ extension Stage {
         measure: (Benchmark, () async throws -> [Row]) async throws -> Void
     ) async throws {
         switch self {
-        case .machines:
-            let apus = try await ApusSide.up(settings.tools)
+        case .machines, .cephVMs, .localVMs:
+            let storage: LabStorage = self == .machines ? .iscsi : self == .cephVMs ? .ceph : .local
+            let apus = try await ApusSide.up(settings.tools, storage: storage)
             guard let facts = try await apus.client("n1").nodes().compactMap(\.facts).first else { throw BenchError("No node responds.") }
             note("QEMU \(facts.qemuVersion), \(facts.acceleration.rawValue.uppercased())")
             let needsVirsh = wanted.contains(where: \.needsVirsh)
-            let virsh = needsVirsh ? try await VirshSide.up(settings.tools, acceleration: facts.acceleration) : nil
+            let virsh = needsVirsh ? try await VirshSide.up(settings.tools, acceleration: facts.acceleration, storage: storage) : nil
             let bench = Bench(apus: apus, virsh: virsh, runs: settings.runs, progress: settings.progress)
             for benchmark in wanted { try await measure(benchmark) { try await bench.rows(of: benchmark) } }
         case .stream:
@@ -127,6 +136,13 @@ extension Stage {
             let bench = try await FailoverBench.up(settings.tools, programs, runs: settings.runs, progress: settings.progress)
             for benchmark in wanted {
                 try await measure(benchmark) { try await bench.rows(benchmark, isTaken: benchmark == .failoverTaken) }
+            }
+        case .cephFailover, .hyperconverged:
+            let bench = CephFailoverBench(settings: settings)
+            for benchmark in wanted {
+                try await measure(benchmark) {
+                    self == .cephFailover ? try await bench.external(benchmark) : try await bench.hyperconverged(benchmark)
+                }
             }
         case .sites:
             for benchmark in wanted { try await measure(benchmark) { try await SiteBench.rows(of: benchmark, settings) } }
@@ -166,7 +182,7 @@ struct Bench: Sendable {
                 benchmark, GuestShape(memoryMiB: 1_024, dirty: (200, 400), maxDowntimeMilliseconds: 1_500), total: 0.4)
         case .liveQueues: try await liveMigration(benchmark, GuestShape(memoryMiB: 512, dirty: nil, queues: 2))
         case .devicePause: try await devicePause(benchmark)
-        case .guestLoad: try await guestLoad(benchmark)
+        case .guestLoad, .cephDisk, .localDisk: try await guestLoad(benchmark)
         case .quick: try await quickMigration(benchmark)
         case .drain: try await drain(benchmark)
         case .serviceMemory: try await serviceMemory(benchmark)

@@ -19,14 +19,14 @@ struct FailoverBench: Sendable {
         let cluster = try await ClusterSide.up(tools, prefix: prefix, nodes: 2)
         try await cluster.lab.makeVolume()
         let bench = FailoverBench(cluster: cluster, programs: programs, runs: runs, progress: progress)
-        for number in 1...machineCount { try await bench.makeMachine(number) }
+        for number in 1...machineCount { try await makeMachine(number, in: cluster) }
         return bench
     }
 
     private static let machineCount = 20
 
     /// Without an operating system: what is measured ends when QEMU runs.
-    private func makeMachine(_ number: Int) async throws {
+    static func makeMachine(_ number: Int, in cluster: ClusterSide) async throws {
         guard let mac = MACAddress(String(format: "52:54:00:77:04:%02x", number)) else { throw BenchError("Invalid MAC address.") }
         let definition = VMDefinition(
             name: try VMName("m\(number)"), id: UUID(), memoryMiB: 64, vcpus: 1, cpuModel: GuestShape.cpuModel,

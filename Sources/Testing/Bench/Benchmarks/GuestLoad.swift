@@ -15,17 +15,27 @@ extension Bench {
                 }
             }
         }
+        let storage = apus.lab.description.storage
+        let prefix = storage.hasSAN ? "guest-" : "\(storage)-"
         func row(_ name: String, _ unit: String, _ rate: KeyPath<GuestRates, Double>, ratio: Double) throws -> Row {
             try Row(
-                "guest-" + name, unit: unit, ours: ours.map { $0[keyPath: rate] }, peer: "libvirt \(virsh.version)",
+                prefix + name, unit: unit, ours: ours.map { $0[keyPath: rate] }, peer: "libvirt \(virsh.version)",
                 peers: theirs.map { $0[keyPath: rate] }, goal: .ratioAtLeast(ratio))
+        }
+        let ratio = storage.hasSAN ? 0.75 : storage == .ceph ? 0.8 : 0.9
+        let random = [
+            try row("disk-read-1", "IOPS", \.read1, ratio: ratio), try row("disk-read-32", "IOPS", \.read32, ratio: ratio),
+            try row("disk-write-1", "IOPS", \.write1, ratio: ratio), try row("disk-write-32", "IOPS", \.write32, ratio: ratio),
+        ]
+        guard storage.hasSAN else {
+            return try random + [
+                row("disk-read-sequential", "MB/s", \.readMB, ratio: ratio), row("disk-write-sequential", "MB/s", \.writeMB, ratio: ratio),
+            ]
         }
         return [
             try row("net-receive", "Mbit/s", \.receiveMbit, ratio: 1), try row("net-send", "Mbit/s", \.sendMbit, ratio: 1),
             try row("net-requests", "requests/s", \.requests, ratio: 1),
-            try row("disk-read-1", "IOPS", \.read1, ratio: 0.75), try row("disk-read-32", "IOPS", \.read32, ratio: 0.75),
-            try row("disk-write-1", "IOPS", \.write1, ratio: 0.75), try row("disk-write-32", "IOPS", \.write32, ratio: 0.75),
-        ]
+        ] + random
     }
 }
 
@@ -38,6 +48,8 @@ private struct GuestRates: Decodable {
     var read32: Double
     var write1: Double
     var write32: Double
+    var readMB: Double
+    var writeMB: Double
 
     static func measure(_ side: some Side, pausing other: some Side) async throws -> GuestRates {
         try await other.setPaused(true)

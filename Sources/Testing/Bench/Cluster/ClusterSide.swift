@@ -11,8 +11,13 @@ struct ClusterSide: Sendable {
     var name: String { "apus \(ApusVersion.current)" }
 
     static func up(_ tools: LabTools, prefix: String, nodes: Int) async throws -> ClusterSide {
-        let lab = try await LabBuilder(LabDescription(prefix: prefix, nodeCount: nodes), tools: tools, nodes: .unjoined).up()
-        try await lab.formCluster()
+        try await up(tools, LabDescription(prefix: prefix, nodeCount: nodes), witness: .auto)
+    }
+
+    static func up(_ tools: LabTools, _ description: LabDescription, witness: WitnessChoice) async throws -> ClusterSide {
+        let (prefix, nodes) = (description.prefix, description.nodeCount)
+        let lab = try await LabBuilder(description, tools: tools, nodes: .unjoined).up()
+        try await lab.formCluster(witness: witness)
         let side = ClusterSide(lab: lab)
         do {
             try await side.waitUntilWhole(seconds: max(60, 6 * nodes))

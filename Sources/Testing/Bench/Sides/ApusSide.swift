@@ -13,14 +13,15 @@ struct ApusSide: Side {
     let command: String
     var name: String { "apus \(ApusVersion.current)" }
 
-    /// Builds the lab and makes the first volume.
-    static func up(_ tools: LabTools) async throws -> ApusSide {
+    /// Builds the lab and makes the first volume. A lab with local storage has one node.
+    static func up(_ tools: LabTools, storage: LabStorage = .iscsi) async throws -> ApusSide {
         let command = (tools.apusd as NSString).deletingLastPathComponent + "/apus"
         guard access(command, X_OK) == 0 else { throw BenchError("\(command) is missing; `make bench` builds it.") }
         let guest = try await LabGuest.build(tools)
         // Room for the largest machine; only what is written takes any.
         let disks = LabDisk.standard.map { $0.byteCount < 1 << 30 ? $0 : LabDisk(product: $0.product, byteCount: 24 << 30) }
-        let lab = try await LabBuilder(LabDescription(prefix: prefix, disks: disks), tools: tools, nodes: .unjoined).up()
+        let description = try LabDescription(prefix: prefix, nodeCount: storage == .local ? 1 : 2, disks: disks, storage: storage)
+        let lab = try await LabBuilder(description, tools: tools, nodes: .unjoined).up()
         let side = ApusSide(lab: lab, guest: guest, command: command)
         try await lab.formCluster()
         try await lab.makeVolume()

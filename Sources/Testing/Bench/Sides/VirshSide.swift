@@ -11,6 +11,7 @@ struct VirshSide: Side {
     let lab: Lab
     private let hypervisor: Hypervisor
     private let guest: LabGuest
+    private let disk: VirshDisk
     private let daemons: [RunningCommand]
     private var usesTLS = false
 
@@ -35,7 +36,7 @@ struct VirshSide: Side {
     /// libvirt does only once.
     ///
     /// - Parameter acceleration: The one that Apus uses on this host.
-    static func up(_ tools: LabTools, acceleration: Acceleration) async throws -> VirshSide {
+    static func up(_ tools: LabTools, acceleration: Acceleration, storage: LabStorage = .iscsi) async throws -> VirshSide {
         let scripts = (tools.scripts as NSString).deletingLastPathComponent + "/Bench"
         let (script, hypervisor) = (scripts + "/libvirt-node.sh", Hypervisor(acceleration, scripts: scripts))
         guard access(script, X_OK) == 0 else { throw BenchError("\(script) is missing. Run the benchmark from the source tree.") }
@@ -43,13 +44,14 @@ struct VirshSide: Side {
             throw BenchError("virsh and libvirtd are missing; `make bench` installs them.")
         }
         let guest = try await LabGuest.build(tools)
-        let lab = try await LabBuilder(LabDescription(prefix: prefix), tools: tools, nodes: .bare).up()
+        let lab = try await LabBuilder(LabDescription(prefix: prefix, storage: storage), tools: tools, nodes: .bare).up()
         try await makeAuthority(lab)
         let daemons = try lab.nodes.map { try $0.start([script, $0.address(on: .migration) ?? ""], seconds: 7_200) }
         for node in lab.nodes { try await waitForLibvirt(node, hypervisor) }
-        try await defineSecret(lab)
+        let disk = try await VirshDisk(creatingIn: lab)
+        if let secret = disk.secret { try await define(secret, in: lab) }
         let version = try await lab.node("n1").exec(["virsh", "--version"]).output.trimmingCharacters(in: .whitespacesAndNewlines)
-        return VirshSide(version: version, lab: lab, hypervisor: hypervisor, guest: guest, daemons: daemons)
+        return VirshSide(version: version, lab: lab, hypervisor: hypervisor, guest: guest, disk: disk, daemons: daemons)
     }
 
     /// The same with the memory encrypted, and both sides' certificates checked, as ours are.
@@ -83,19 +85,19 @@ struct VirshSide: Side {
         throw BenchError("libvirtd on \(node.name) did not respond within 60 s: \(said)")
     }
 
-    /// The SAN's password, which libvirt wants to be told apart from the machine.
-    private static func defineSecret(_ lab: Lab) async throws {
-        let usage = "<secret ephemeral='yes'><usage type='iscsi'><target>san</target></usage></secret>"
+    /// libvirt stores the password or key of a disk separately from the domain.
+    private static func define(_ secret: VirshDisk.Secret, in lab: Lab) async throws {
+        let usage = "<secret ephemeral='yes'>\(secret.usage)</secret>"
         for node in lab.nodes {
             let (definition, value) = (node.runtimeFolder + "/secret.xml", node.runtimeFolder + "/secret")
             try usage.write(toFile: definition, atomically: true, encoding: .utf8)
             guard
                 FileManager.default.createFile(
-                    atPath: value, contents: Data(lab.sanCredentials.secret.utf8), attributes: [.posixPermissions: 0o600])
+                    atPath: value, contents: Data(secret.base64.utf8), attributes: [.posixPermissions: 0o600])
             else { throw BenchError("\(value) cannot be written.") }
             try await virsh(node, ["secret-define", "/run/apus/secret.xml"])
             let uuid = try await virsh(node, ["secret-list"]).split(whereSeparator: \.isWhitespace).first.map(String.init) ?? ""
-            try await virsh(node, ["secret-set-value", uuid, "--file", "/run/apus/secret", "--plain"])
+            try await virsh(node, ["secret-set-value", uuid, "--file", "/run/apus/secret"])
         }
     }
 
@@ -170,47 +172,37 @@ struct VirshSide: Side {
         }
     }
 
-    /// The machine that Apus would build of the same shape, in libvirt's words. `cache='none'`, because libvirt refuses to move a
-    /// machine with a cached disk.
+    /// The machine that Apus would build of the same shape, in libvirt's words.
     private func domain(_ shape: GuestShape) -> String {
-        let portal = LabNetwork.sanAddress
-        return """
-            <domain type='\(hypervisor.domainType)'>
-              <name>\(GuestShape.name)</name>
-              <memory unit='MiB'>\(shape.memoryMiB)</memory>
-              <vcpu>\(shape.queues)</vcpu>
-              <os>
-                <type arch='x86_64' machine='\(GuestShape.machineType)'>hvm</type>
-                <kernel>\(shape.echoKernel ?? guest.kernel)</kernel>
-                \(shape.echoKernel == nil ? "<initrd>\(guest.initrd)</initrd>" : "")
-                <cmdline>\(LabGuest.commandLine(options: shape.options))</cmdline>
-              </os>
-              <features><acpi/>\(hypervisor.features)</features>
-              <cpu mode='custom' match='exact' check='none'><model fallback='forbid'>\(GuestShape.cpuModel)</model></cpu>
-              <devices>
-                <emulator>\(hypervisor.emulator)</emulator>
-                <disk type='network' device='disk'>
-                  <driver name='qemu' type='raw' cache='none'/>
-                  <auth username='\(lab.sanCredentials.user)'><secret type='iscsi' usage='san'/></auth>
-                  <source protocol='iscsi' name='\(lab.sanTarget)/2'>
-                    <host name='\(portal)' port='3260'/>
-                    <initiator><iqn name='iqn.2025-01.io.apus.lab:n1'/></initiator>
-                  </source>
-                  <target dev='vda' bus='virtio'/>
-                </disk>
-                <interface type='bridge'>
-                  <mac address='\(GuestShape.mac)'/>
-                  <source bridge='br0'/>
-                  <model type='virtio'/>
-                  \(shape.queues > 1 ? "<driver queues='\(shape.queues)'/>" : "")
-                  <rom enabled='no'/>
-                </interface>
-                <serial type='file'><source path='/run/apus/serial.log'/></serial>
-                <rng model='virtio'><backend model='builtin'/></rng>
-                <memballoon model='none'/>
-                <controller type='usb' model='none'/>
-              </devices>
-            </domain>
-            """
+        """
+        <domain type='\(hypervisor.domainType)'>
+          <name>\(GuestShape.name)</name>
+          <memory unit='MiB'>\(shape.memoryMiB)</memory>
+          <vcpu>\(shape.queues)</vcpu>
+          <os>
+            <type arch='x86_64' machine='\(GuestShape.machineType)'>hvm</type>
+            <kernel>\(shape.echoKernel ?? guest.kernel)</kernel>
+            \(shape.echoKernel == nil ? "<initrd>\(guest.initrd)</initrd>" : "")
+            <cmdline>\(LabGuest.commandLine(options: shape.options))</cmdline>
+          </os>
+          <features><acpi/>\(hypervisor.features)</features>
+          <cpu mode='custom' match='exact' check='none'><model fallback='forbid'>\(GuestShape.cpuModel)</model></cpu>
+          <devices>
+            <emulator>\(hypervisor.emulator)</emulator>
+            \(disk.element)
+            <interface type='bridge'>
+              <mac address='\(GuestShape.mac)'/>
+              <source bridge='br0'/>
+              <model type='virtio'/>
+              \(shape.queues > 1 ? "<driver queues='\(shape.queues)'/>" : "")
+              <rom enabled='no'/>
+            </interface>
+            <serial type='file'><source path='/run/apus/serial.log'/></serial>
+            <rng model='virtio'><backend model='builtin'/></rng>
+            <memballoon model='none'/>
+            <controller type='usb' model='none'/>
+          </devices>
+        </domain>
+        """
     }
 }

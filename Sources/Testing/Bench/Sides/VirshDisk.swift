@@ -1,0 +1,55 @@
+import Foundation
+import Lab
+
+/// The disk of libvirt's guest on the storage of a lab. It has no cache, like the disks of Apus.
+struct VirshDisk: Sendable {
+    struct Secret {
+        /// The `usage` element of the secret.
+        var usage: String
+        var base64: String
+    }
+
+    /// The `disk` element of the domain.
+    let element: String
+    let secret: Secret?
+
+    /// Uses LUN 2, or creates an RBD image or a preallocated raw file.
+    init(creatingIn lab: Lab) async throws {
+        let size = "\(GuestShape.diskMiB)M"
+        let source: String
+        switch lab.description.storage {
+        case .iscsi, .mixed:
+            let password = Data(lab.sanCredentials.secret.utf8).base64EncodedString()
+            secret = Secret(usage: "<usage type='iscsi'><target>san</target></usage>", base64: password)
+            source = """
+                <auth username='\(lab.sanCredentials.user)'><secret type='iscsi' usage='san'/></auth>
+                <source protocol='iscsi' name='\(lab.sanTarget)/2'>
+                  <host name='\(LabNetwork.sanAddress)' port='3260'/>
+                  <initiator><iqn name='iqn.2025-01.io.apus.lab:n1'/></initiator>
+                </source>
+                """
+        case .ceph:
+            let ceph = try lab.ceph()
+            let image = "\(ceph.pool)/\(GuestShape.name)"
+            try await ceph.rbd(["create", image, "--size", size, "--image-feature", "layering"])
+            secret = Secret(usage: "<usage type='ceph'><name>ceph</name></usage>", base64: ceph.key)
+            source = """
+                <auth username='\(ceph.user)'><secret type='ceph' usage='ceph'/></auth>
+                <source protocol='rbd' name='\(image)'><host name='\(LabNetwork.sanAddress)' port='3300'/></source>
+                """
+        case .local:
+            let path = lab.localVolumePath(GuestShape.name)
+            try await lab.node("n1").member.check(["fallocate", "--length", size, path])
+            secret = nil
+            source = "<source file='\(path)'/>"
+        }
+        let isFile = lab.description.storage == .local
+        element = """
+            <disk type='\(isFile ? "file" : "network")' device='disk'>
+              <driver name='qemu' type='raw' cache='none'\(isFile ? " io='native'" : "")/>
+              \(source)
+              <target dev='vda' bus='virtio'/>
+            </disk>
+            """
+    }
+}
