@@ -66,7 +66,10 @@ mon_data_avail_crit = 1
 mon_data_avail_warn = 1
 mon_allow_pool_size_one = true
 mon_warn_on_pool_no_redundancy = false
+# These must apply before a program has received the settings of admin.py from a monitor.
 paxos_propose_interval = 0.1
+mon_client_ping_interval = 1
+mon_client_hunt_interval = 1
 bluestore_block_size = 128G
 osd_memory_target = 1G
 osd_op_num_shards = 2

@@ -13,7 +13,7 @@ private let environment = ProcessInfo.processInfo.environment
 ///
 /// Method: two guests journal to a thick and a thin disk while nodes, links, services and the array fail, by a plan that is drawn from a seed; faults
 /// overlap. After each round all is mended, the machines have to run on one node each and write, and the journals have to be whole. In the end the thin
-/// disk's image has to be whole, too. `make storm SEED=7 MINUTES=20` plays one plan for longer.
+/// disk's image has to be whole, too. `make storm SEED=7 MINUTES=20` plays one plan for longer. `STORAGE=ceph` uses three nodes on Ceph.
 @Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."))
 struct FailureStormTests {
     private static let seed = environment["APUS_SEED"].flatMap(UInt64.init) ?? 1
@@ -21,15 +21,19 @@ struct FailureStormTests {
 
     @Test("whatever fails, in whatever order: the journals are whole, and have one writer at a time", .timeLimit(.minutes(240)))
     func storm() async throws {
-        print("    Seed \(Self.seed), \(Self.length); to replay: make storm SEED=\(Self.seed) MINUTES=\(Self.length / .seconds(60))")
+        let storage = try LabStorage(environment: environment, allowing: [.iscsi, .ceph])
+        print("    To replay: make storm SEED=\(Self.seed) MINUTES=\(Self.length / .seconds(60)) STORAGE=\(storage)")
         let prefix = labPrefix.own
         try await TestLab.run(prefix: prefix) {
             let array = BadArray()
-            let stage = try await ClusterStage.build(prefix: prefix, nodes: 2, hasWitness: true, usesMigrationNetwork: true) {
-                try await array.stand(before: $0)
+            let stage = try await ClusterStage.build(
+                prefix: prefix, nodes: storage.usualNodeCount, hasWitness: storage.hasSAN, storage: storage, usesMigrationNetwork: true
+            ) {
+                if storage.hasSAN { try await array.stand(before: $0) }
             }
             try await stage.settle()
             try await GuestMachine.prepare(stage)
+            try await stage.pauseExtraNodes()
             let machines = [GuestMachine(stage, number: 1), GuestMachine(stage, number: 2, isThin: true)]
             for machine in machines {
                 try await machine.create(bootsFromDisk: false)
@@ -48,8 +52,8 @@ struct FailureStormTests {
         var round = 0
         repeat {
             round += 1
-            try await play(FaultPlan(&generator), stage, array, round)
-            try await array.order("clear")
+            try await play(FaultPlan(&generator, for: stage.lab.description), stage, array, round)
+            if stage.lab.description.storage.hasSAN { try await array.order("clear") }
             try await stage.heal()
             try await stage.settle()
             for machine in machines {
@@ -99,16 +103,19 @@ struct FaultPlan: Sendable {
     }
     var strikes: [Strike] = []
 
-    init(_ generator: inout SeededGenerator) {
+    init(_ generator: inout SeededGenerator, for lab: LabDescription) {
+        let faults = Fault.allCases.filter { $0.storage == nil || $0.storage == lab.storage }
         for _ in 0..<Int.random(in: 3...6, using: &generator) {
-            guard let fault = Fault.allCases.randomElement(using: &generator),
-                let node = ClusterStage.nodes.randomElement(using: &generator)
+            guard let fault = faults.randomElement(using: &generator),
+                let node = lab.nodes.randomElement(using: &generator)
             else { continue }
             let strike = Strike(
                 fault: fault, node: node, begin: .milliseconds(Int.random(in: 0...20_000, using: &generator)),
                 length: .milliseconds(Int.random(in: 500...15_000, using: &generator)))
             // One plug is pulled once at a time.
             if fault.pullsPlug, strikes.contains(where: { $0.fault.pullsPlug && $0.overlaps(strike) }) { continue }
+            // A Ceph fault affects all nodes, so the end of one would also end a second of the same kind.
+            if fault.storage == .ceph, strikes.contains(where: { $0.fault == fault }) { continue }
             strikes.append(strike)
         }
         strikes.sort { $0.begin < $1.begin }
@@ -119,6 +126,16 @@ enum Fault: CaseIterable, Sendable {
     case power, freeze, cluster, storage, silentStorage, allNetworks, target, dataPath, service, corosync
     case slowWrites, lateAnswers, lostAnswers, doubledAnswers, stall, drop, reset
     case isolation, hungService, heartbeat
+    case osdCrash, monitorCrash, cephStall, monitorStall, heldMaps, slowCeph, cephCut
+
+    /// The storage that the fault applies to; nil for all.
+    var storage: LabStorage? {
+        switch self {
+        case .target, .slowWrites, .lateAnswers, .lostAnswers, .doubledAnswers, .stall, .drop, .reset: .iscsi
+        case .osdCrash, .monitorCrash, .cephStall, .monitorStall, .heldMaps, .slowCeph, .cephCut: .ceph
+        default: nil
+        }
+    }
 
     var pullsPlug: Bool {
         switch self {
@@ -163,6 +180,23 @@ enum Fault: CaseIterable, Sendable {
         case .stall: try await array.order("stall=4s")
         case .drop: try await array.order("drop")
         case .reset: try await array.order("reset")
+        case .osdCrash: try lab.ceph().signal(SIGKILL, programs: ["ceph-osd"])
+        case .monitorCrash: try lab.ceph().signal(SIGKILL, programs: ["ceph-mon"])
+        case .cephStall:
+            try lab.ceph().freeze()
+            return { try lab.ceph().thaw() }
+        case .monitorStall:
+            try lab.ceph().signal(SIGSTOP, programs: ["ceph-mon"])
+            return { try lab.ceph().signal(SIGCONT, programs: ["ceph-mon"]) }
+        case .heldMaps:
+            try await lab.ceph().holdMaps()
+            return { try await lab.ceph().releaseMaps() }
+        case .slowCeph:
+            try await lab.throttleStorage(megabitsPerSecond: 1)
+            return { try await lab.throttleStorage(megabitsPerSecond: nil) }
+        case .cephCut:
+            try await lab.cutSAN(isSilent: true)
+            return { try await lab.restoreSAN() }
         }
         return nil
     }

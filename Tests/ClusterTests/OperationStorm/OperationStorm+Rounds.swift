@@ -12,6 +12,10 @@ enum StormFault: String, CaseIterable {
     case restartService = "restart-service"
     case killService = "kill-service"
     case powerCut = "power-cut"
+    case cephStall = "ceph-stall"
+    case cephRestart = "ceph-restart"
+
+    static let onCeph: [Self] = [.cephStall, .cephRestart]
 }
 
 extension OperationStorm {
@@ -74,7 +78,7 @@ extension OperationStorm {
 
         if hasFault {
             try await sites.hq.stage.wait(until: "all nodes have quorum", patience: 180) { @Sendable reports in
-                reports.values.count(where: \.isOpen) == 2
+                reports.values.count(where: \.isOpen) == nodes.count
             }
         }
         // A repair fails if its operation was rejected. The next line and the verification check the result.
@@ -123,6 +127,17 @@ extension OperationStorm {
             try await wait(for: "apusd to exit") {
                 Set(node.member.processes(named: "apusd")).intersection(processes).map { "process \($0)" }
             }
+        case .cephStall:
+            hasFault = true
+            log("Fault: \(fault.rawValue)")
+            let ceph = try lab.ceph()
+            ceph.freeze()
+            defer { ceph.thaw() }
+            try await Task.sleep(for: .seconds(call.pick([2, 8, 25])))
+        case .cephRestart:
+            hasFault = true
+            log("Fault: \(fault.rawValue)")
+            try await lab.ceph().restart()
         case .powerCut:
             hasFault = true
             log("Fault: \(fault.rawValue) on \(node.name)")

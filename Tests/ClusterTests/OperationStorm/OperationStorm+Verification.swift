@@ -94,7 +94,7 @@ extension OperationStorm {
         let volumes = try await client.disks()
         var found: [String] = []
         for volume in volumes {
-            if let nodes = volume.leasedBy { found.append("\(nodes) still lease space on LUN \(volume.lun)") }
+            if let nodes = volume.leasedBy { found.append("\(nodes) still lease space on \(volume.id)") }
             let table = volume.extents.sorted { $0.extent.byteOffset < $1.extent.byteOffset }
             for (one, next) in zip(table, table.dropFirst()) where one.extent.byteOffset + one.extent.byteCount > next.extent.byteOffset {
                 throw Unexpected("\(one) overlaps \(next).")

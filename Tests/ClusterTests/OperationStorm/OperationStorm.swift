@@ -29,6 +29,10 @@ final class OperationStorm {
     var vms: [VMModel] = []
     var images: [String: Presence] = [:]
     var backups: [Backup] = []
+    /// The label of a third volume, which operations add and remove.
+    var extraVolume: String?
+    /// The total growth of `csv2`.
+    var growthByteCount: UInt64 = 0
     /// The step in each verified snapshot. A clone shares the snapshots of its source.
     var snapshotSteps: [String: Int] = [:]
     /// The status of each VM when the cluster was last idle.
@@ -85,8 +89,8 @@ final class OperationStorm {
         kernel = try await StepGuest.kernel(in: lab)
         try await lab.makeVolume(lun: 3, label: "csv2")
         try await sites.dr.apus("site set hq --volume csv1=csv1 --volume csv2=csv1")
-        volumeIDs = ["csv1": try await lab.diskID(lun: 2), "csv2": try await lab.diskID(lun: 3)]
-        let capacity = try await sites.hq.client().disks().map(\.freeByteCount)
+        for label in Self.volumes { volumeIDs[label] = try await volume(label)?.id }
+        let capacity = try await freeByteCount()
         var generator = SeededGenerator(seed: settings.seed)
         try await replenish(round: 0, seed: generator.next())
         try await require("backup add plan \(vms[0]) --to \(repository) --no-verify")
@@ -112,9 +116,18 @@ final class OperationStorm {
         for vm in vms { try await purge(vm) }
         for image in images.keys { try await removeImage(image) }
         try await verify()
-        let free = try await sites.hq.client().disks().map { disk in disk.freeByteCount.map { $0 + (disk.deletedByteCount ?? 0) } }
-        guard free == capacity else { throw Unexpected("The empty volumes have \(free) free bytes instead of \(capacity).") }
+        if let extraVolume {
+            try await require("disk drain \(extraVolume)")
+            try await require("disk remove \(extraVolume)")
+        }
+        let (free, expected) = (try await freeByteCount(), capacity + growthByteCount)
+        guard free == expected else { throw Unexpected("The empty volumes have \(free) free bytes instead of \(expected).") }
         try statistics.requireCoverage()
+    }
+
+    /// The free space of all volumes, including that of deleted VMs.
+    private func freeByteCount() async throws -> UInt64 {
+        try await sites.hq.client().disks().flatMap { [$0.freeByteCount, $0.deletedByteCount] }.compactMap(\.self).reduce(0, +)
     }
 
     /// Keeps one or two images and three or four VMs, of which at least two run. The first VM is replicated and is never deleted.

@@ -1,4 +1,5 @@
 import Foundation
+import Lab
 import LabTesting
 import Testing
 
@@ -10,11 +11,13 @@ struct OperationStormTests {
     @Test("Concurrent operations keep all disks, copies and guests intact")
     func storm() async throws {
         let settings = try await StormSettings(ProcessInfo.processInfo.environment)
-        print("    To repeat: make operation-storm SEED=\(settings.seed) MINUTES=\(settings.minutes)")
+        print("    To repeat: make operation-storm SEED=\(settings.seed) MINUTES=\(settings.minutes) STORAGE=\(settings.storage)")
         let directory = "/tmp/apus-storm-\(UUID().uuidString.prefix(8))"
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(atPath: directory) }
-        try await TwoSites.run(hq: 2, dr: 1) { try await OperationStorm($0, settings: settings, directory: directory).run() }
+        try await TwoSites.run(hq: settings.storage.usualNodeCount, dr: 1, storage: settings.storage) {
+            try await OperationStorm($0, settings: settings, directory: directory).run()
+        }
     }
 }
 
@@ -22,6 +25,7 @@ struct OperationStormTests {
 struct StormSettings: Sendable {
     let seed: UInt64
     let minutes: Double
+    let storage: LabStorage
     private let selected: Set<String>
 
     @MainActor
@@ -30,10 +34,13 @@ struct StormSettings: Sendable {
             (0...100_000).contains(minutes)
         else { throw Unexpected("SEED and MINUTES must be numbers that are not negative.") }
         (self.seed, self.minutes) = (seed, minutes)
-        let known = StormOperation.all.map(\.name) + StormFault.allCases.map(\.rawValue)
+        storage = try LabStorage(environment: environment, allowing: [.iscsi, .ceph, .mixed])
+        let unavailable: [String] = storage.hasCeph ? [] : StormOperation.onCeph.map(\.name) + StormFault.onCeph.map(\.rawValue)
+        let names: [String] = StormOperation.all.map(\.name) + StormFault.allCases.map(\.rawValue)
+        let known = names.filter { !unavailable.contains($0) }
         let lists = ["APUS_ONLY", "APUS_SKIP"].map { (environment[$0] ?? "").split(separator: ",").map(String.init) }
         if let name = lists.joined().first(where: { !known.contains($0) }) {
-            throw Unexpected("There is no operation or fault \"\(name)\". Use one of: \(known.joined(separator: ", "))")
+            throw Unexpected("This storage has no operation or fault \"\(name)\". Use one of: \(known.joined(separator: ", "))")
         }
         selected = Set(lists[0].isEmpty ? known : lists[0]).subtracting(lists[1])
     }

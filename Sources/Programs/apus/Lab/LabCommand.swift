@@ -111,7 +111,7 @@ struct LabUp: AsyncParsableCommand {
         let description = try LabDescription(
             prefix: lab.prefix, nodeCount: nodes ?? storage.usualNodeCount, migrationLimit: limit, disks: disks, clusterLinks: links,
             owner: owner,
-            storage: storage, ceph: CephOptions(hasManager: cephManager, isHyperconverged: hyperconverged))
+            storage: storage, ceph: .init(hasManager: cephManager, isHyperconverged: hyperconverged))
 
         let first: LabNodes =
             switch kind {
