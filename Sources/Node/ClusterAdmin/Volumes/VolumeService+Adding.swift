@@ -45,7 +45,7 @@ extension VolumeService {
             }
             let client = try await CephClient.connect(to: image)
             let found: DiskID?
-            do { found = try await client.imageInfo().id } catch {
+            do throws(CephError) { found = try await client.imageInfo().id } catch {
                 guard error.code == ENOENT, request.byteCount != nil else { throw error }
                 found = nil
             }
