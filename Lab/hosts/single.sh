@@ -31,7 +31,7 @@ check_vm() {
   eventually 240 "the guest writes" goes_on n1
   pid=$(vm_field tick processID) || die "cannot find the QEMU process"
   offset=$(vm_field tick byteOffset) || die "cannot find the disk of the VM"
-  prints /dev/dm- "readlink /proc/$pid/fd/* | grep ^/dev/" || die "QEMU does not use the direct path"
+  prints "/proc/$pid/fd/" "find -L /proc/$pid/fd -maxdepth 1 -type b" || die "QEMU does not use the direct path"
   # The volume starts after a label of 1 MiB.
   journal=$(on n1 60 "dd if=$2 bs=1M skip=$((offset + 1048576)) count=4 iflag=direct,skip_bytes status=none" | "$here/guest/journal.sh") \
     || die "the journal of the guest is damaged"
