@@ -9,7 +9,8 @@ import Testing
 /// Goal: a stalled backend affects only the VMs on it, and reboots none of them.
 @Suite(.serialized, .cluster(nodes: 3, hasWitness: false, storage: .mixed), .enabled(if: geteuid() == 0, "The lab needs root."))
 struct MixedStorageTests {
-    private let (n1, n2) = (ClusterStage.n1, ClusterStage.n2)
+    private let n1 = ClusterStage.n1
+    private let n2 = ClusterStage.n2
 
     @Test("Ceph stalls, then the SAN stalls, and then VMs on both fail over", .timeLimit(.minutes(10)))
     func stalls() async throws {
